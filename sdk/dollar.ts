@@ -31,6 +31,8 @@ export interface CommandOptions {
   verbose?: boolean | undefined;
   /** Overrides `verbose`. */
   quiet?: boolean | undefined;
+  /** Where iterating and `lines` split the output. Default: at line breaks. */
+  delimiter?: string | RegExp | undefined;
   /** The command starts only with `run()`. */
   halt?: boolean | undefined;
 }

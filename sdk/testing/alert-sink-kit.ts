@@ -10,16 +10,14 @@ import type {
   ResourceAlert,
 } from "../alert.ts";
 import type { Plugin } from "../plugin.ts";
-import { channelOf } from "./conformance/capability-call.ts";
+import { sinkChecks } from "./conformance/alert/scenarios.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { Violation } from "./conformance/finding.ts";
-import { type CallOptions, Harness } from "./conformance/harness.ts";
+import { Harness } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
-import type { FaultInjector } from "./conformance/recorded-context.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
 import { SINK_RULES } from "./conformance/rules.ts";
-import { createFakeWorld, type FakeWorld } from "./fakes.ts";
+import type { FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
 
 /** The setup of the conformance kit for an alert sink. */
@@ -28,6 +26,8 @@ export interface AlertSinkSetup extends KitSetup {
   readonly parameters?: Readonly<Record<string, unknown>>;
   /** The recipient's value, if the sink needs one. */
   readonly recipient?: string;
+  /** Further alerts to deliver, for a sink that ignores all examples. */
+  readonly alerts?: readonly Alert[];
   /** Creates a fake world in which the recipient accepts alerts. Called for each rule. */
   readonly world: () => FakeWorld;
 }
@@ -105,9 +105,15 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
   };
 }
 
-/** Fails every HTTP request with a server error, and refuses all else. */
-const serverError: FaultInjector = (_at, request) =>
-  channelOf(request) === "http" ? { reply: { code: 500, text: "Internal Server Error" } } : "refuse";
+/** The other outcome of each example that has one. A sink may send only these. */
+function oppositesOf({ node, fencing, resource }: ExampleAlerts): Alert[] {
+  const alerts: Alert[] = [
+    { ...node, state: "lost", text: "node2 is lost" },
+    { ...fencing, ok: false, text: "Fencing of node2 has failed: no answer" },
+    { ...resource, ok: true, rc: 0, text: "monitor of web on node1 succeeded" },
+  ];
+  return alerts.map((alert) => ({ ...alert, deliveryId: `${alert.deliveryId}-2` }));
+}
 
 /** Runs the conformance scenarios of an alert sink and returns the report. */
 export async function conformAlertSink(
@@ -119,22 +125,7 @@ export async function conformAlertSink(
   const { deliver } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const alerts = exampleAlerts(setup.recipient);
-  const everyKind = Object.values<Alert>({ ...alerts });
-
   const enter = () => new Harness(spec, setup.world(), params, undefined, { recipient: setup.recipient });
-  const expectDelivery = async (rule: string, harness: Harness, alert: Alert, when = ""): Promise<void> => {
-    await harness.expectSuccess(rule, ` for a ${alert.kind} alert${when}`, "deliver", deliver, (ctx) =>
-      spec.deliver(alert, ctx),
-    );
-  };
-  const expectFailure = async (rule: string, when: string, alert: Alert, options: CallOptions): Promise<void> => {
-    const { outcome, call } = await enter().call("deliver", deliver, (ctx) => spec.deliver(alert, ctx), options);
-    // A `NotDelivered` result also reports the failure.
-    if ("error" in outcome || outcome.answer !== undefined) return;
-    const trace = call.requests.at(-1)?.trace;
-    const seen = `\`deliver\` reported success for a ${alert.kind} alert ${when}`;
-    throw new Violation(rule, seen, trace, deliver);
-  };
 
   return await runChecks(
     `alert sink ${spec.name}`,
@@ -142,36 +133,10 @@ export async function conformAlertSink(
     [
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "alert", { deliver })],
       ...loaded.checks,
-      [
-        "takes-every-kind",
-        async () => {
-          for (const alert of everyKind) await expectDelivery("takes-every-kind", enter(), alert);
-        },
-      ],
-      [
-        "takes-it-again",
-        async () => {
-          const harness = enter();
-          for (const when of ["", " that was delivered a second time"])
-            await expectDelivery("takes-it-again", harness, alerts.node, when);
-        },
-      ],
-      [
-        "undelivered-is-no-success",
-        async () => {
-          for (const alert of everyKind) {
-            const nowhere = { world: createFakeWorld({ dead: true }) };
-            await expectFailure("undelivered-is-no-success", "although the recipient was unreachable", alert, nowhere);
-            await expectFailure("undelivered-is-no-success", "that was refused", alert, { fault: () => "refuse" });
-            await expectFailure("undelivered-is-no-success", "that got status 500", alert, { fault: serverError });
-          }
-        },
-      ],
-      [
-        "nothing-after-the-signal",
-        async () =>
-          await expectFailure("nothing-after-the-signal", "after its deadline", alerts.node, { aborted: true }),
-      ],
+      ...sinkChecks({ spec, enter }, Object.values<Alert>({ ...alerts }), [
+        ...oppositesOf(alerts),
+        ...(setup.alerts ?? []),
+      ]),
     ],
     setup,
   );

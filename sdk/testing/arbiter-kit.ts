@@ -1,13 +1,19 @@
 // Conformance kit for arbiters. Its main rule: of several writers with the same tag, exactly one succeeds.
 
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbiter.ts";
 import type { Plugin } from "../plugin.ts";
+import { type CapabilityCall, channelOf, formatCall } from "./conformance/capability-call.ts";
 import { checkDefinition } from "./conformance/definition.ts";
+import { sinceEdition2 } from "./conformance/edition.ts";
+import { recordEvidence } from "./conformance/evidence.ts";
+import { Violation } from "./conformance/finding.ts";
 import { Harness as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
+import { type DescribedFault, requestFaults } from "./conformance/request-faults.ts";
 import { ARBITER_RULES } from "./conformance/rules.ts";
 import { createFakeWorld, type FakeWorld } from "./fakes.ts";
 import { filledParameters } from "./parameters.ts";
@@ -21,8 +27,8 @@ export interface ArbiterSetup extends KitSetup {
 }
 
 interface Harness {
-  readonly read: (how?: "dead" | "aborted") => Promise<RegisterContent | undefined>;
-  readonly replace: (wanted: RegisterReplacement, how?: "dead" | "aborted") => Promise<"replaced" | "conflict">;
+  readonly read: (options?: CallOptions) => Promise<RegisterContent | undefined>;
+  readonly replace: (wanted: RegisterReplacement, options?: CallOptions) => Promise<"replaced" | "conflict">;
 }
 
 /** Texts that must survive a round trip unchanged. */
@@ -97,18 +103,90 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   },
   "unreached-is-no-answer": async ({ read, replace }) => {
     await assert.rejects(
-      async () => await read("dead"),
+      async () => await read({ world: createFakeWorld({ dead: true }) }),
       "`read` returned a result although the server could not be reached.",
     );
     const message = "`replace` reported an outcome although the server could not be reached.";
-    await assert.rejects(async () => await replace({ text: "first\n" }, "dead"), message);
+    await assert.rejects(
+      async () => await replace({ text: "first\n" }, { world: createFakeWorld({ dead: true }) }),
+      message,
+    );
+    recordEvidence();
   },
   "nothing-after-the-signal": async (harness) => {
     const message = "`replace` reported an outcome after its deadline.";
-    await assert.rejects(async () => await harness.replace({ text: "first\n" }, "aborted"), message);
+    await assert.rejects(async () => await harness.replace({ text: "first\n" }, { aborted: true }), message);
     assert.equal((await harness.read()) ?? undefined, undefined);
   },
 };
+
+/** Both writers pass a comparison that the plugin makes itself. */
+async function checkRace(harness: Harness): Promise<void> {
+  const race = async (round: string, condition: Omit<RegisterReplacement, "text">): Promise<void> => {
+    const results = await Promise.allSettled(
+      ["a", "b"].map((writer) => harness.replace({ ...condition, text: `${round} by ${writer}\n` })),
+    );
+    const winners = results.filter((result) => result.status === "fulfilled" && result.value === "replaced");
+    assert.ok(winners.length < 2, `the register was ${round} by both of two concurrent writers`);
+  };
+
+  await race("created", {});
+  const { tag } = (await harness.read()) ?? (await created(harness, "first\n"));
+  await race("replaced", { expectedTag: tag });
+}
+
+/** Calls a function on a register with this content. Resolves with its false claim, if it makes one. */
+type Attempt = (harness: Harness, content: RegisterContent, options: CallOptions) => Promise<string | undefined>;
+
+async function attemptReplace(harness: Harness, wanted: RegisterReplacement, options: CallOptions) {
+  const result = await harness.replace(wanted, options).catch(() => undefined);
+  const isStored = (await harness.read())?.text === wanted.text;
+  if (result !== (isStored ? "conflict" : "replaced")) return undefined;
+  return `\`replace\` returned "${result}" for a text that was ${isStored ? "" : "not "}stored`;
+}
+
+const ERROR_PAGE = "<html><body>Try again later.</body></html>";
+
+const ATTEMPTS: readonly Attempt[] = [
+  async ({ read }, content, options) => {
+    const seen = await read(options).catch(() => content);
+    // Where the body is the text, a changed body cannot be noticed.
+    if (isDeepStrictEqual(seen, content) || seen?.text === ERROR_PAGE) return undefined;
+    return `\`read\` returned ${JSON.stringify(seen)}`;
+  },
+  (harness, { tag }, options) => attemptReplace(harness, { text: "second\n", expectedTag: tag }, options),
+  (harness, _content, options) => attemptReplace(harness, { text: "second\n" }, options),
+];
+
+/** A request can also fail after the server has executed it. */
+function faultsOf(request: CapabilityCall): DescribedFault[] {
+  if (channelOf(request) !== "http") return requestFaults(request);
+  return [
+    ...requestFaults(request),
+    ["was executed, and a proxy answered with status 504", { rewrite: () => ({ code: 504, text: "" }) }],
+    ["answered with an error page", { rewrite: (reply) => ({ ...reply, text: ERROR_PAGE }) }],
+  ];
+}
+
+/** Fails each request of each attempt in turn, with the requests of its kind that follow. */
+async function checkFaults(enter: () => Harness): Promise<void> {
+  for (const attempt of ATTEMPTS) {
+    const run = async (fault: NonNullable<CallOptions["fault"]>): Promise<string | undefined> => {
+      const harness = enter();
+      return await attempt(harness, await created(harness, "first\n"), { fault, isTrial: true });
+    };
+    const usual: CapabilityCall[] = [];
+    await run((_at, request) => void usual.push(request));
+
+    for (const [position, request] of usual.entries()) {
+      for (const [did, fault] of faultsOf(request)) {
+        const claim = await run((at, { name }) => (at >= position && name === request.name ? fault : undefined));
+        if (claim === undefined) continue;
+        throw new Violation("unreached-is-no-answer", `${claim} when \`${formatCall(request)}\` ${did}`, request.trace);
+      }
+    }
+  }
+}
 
 /** Runs the conformance scenarios of an arbiter and returns the report. */
 export async function conformArbiter(
@@ -121,36 +199,30 @@ export async function conformArbiter(
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
 
   const arbiterHarness = (harness: CallBench): Harness => {
-    const how = (what?: "dead" | "aborted"): CallOptions => ({
-      aborted: what === "aborted",
-      ...(what === "dead" ? { world: createFakeWorld({ dead: true }) } : {}),
-    });
     return {
-      async read(what) {
+      async read(options) {
         let content: RegisterContent | undefined;
         const invoke = async (ctx: KitContext): Promise<void> => {
           content = await spec.read(ctx);
         };
-        const { error } = (await harness.call("read", read, invoke, how(what))).outcome;
+        const { error } = (await harness.call("read", read, invoke, options)).outcome;
         if (error !== undefined) throw error;
         return content;
       },
-      async replace(wanted, what) {
+      async replace(wanted, options) {
         let done: "replaced" | "conflict" = "conflict";
         const invoke = async (ctx: KitContext): Promise<void> => {
           done = await spec.replace(wanted, ctx);
         };
-        const { error } = (await harness.call("replace", replace, invoke, how(what))).outcome;
+        const { error } = (await harness.call("replace", replace, invoke, options)).outcome;
         if (error !== undefined) throw error;
         return done;
       },
     };
   };
 
-  const checks = Object.entries(CHECKS).map(
-    ([rule, runCheck]) =>
-      [rule, async () => await runCheck(arbiterHarness(new CallBench(spec, setup.world(), params)))] as const,
-  );
+  const enter = () => arbiterHarness(new CallBench(spec, setup.world(), params));
+  const checks = Object.entries(CHECKS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter())] as const);
   return await runChecks(
     `arbiter ${spec.name}`,
     ARBITER_RULES,
@@ -158,6 +230,8 @@ export async function conformArbiter(
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "arbiter", { read, replace })],
       ...loaded.checks,
       ...checks,
+      sinceEdition2(["one-replaces-it", () => checkRace(enter())]),
+      sinceEdition2(["unreached-is-no-answer", () => checkFaults(enter)]),
     ],
     setup,
     replace,

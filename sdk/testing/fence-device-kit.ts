@@ -4,7 +4,7 @@ import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { type DeviceFactory, DeviceHarness, type FenceDeviceSetup } from "./conformance/device/harness.ts";
-import { DEVICE_SCENARIOS } from "./conformance/device/scenarios.ts";
+import { deviceChecks } from "./conformance/device/scenarios.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
@@ -27,7 +27,7 @@ export async function conformFenceDevice(
     [
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
       ...loaded.checks,
-      ...Object.entries(DEVICE_SCENARIOS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter)] as const),
+      ...deviceChecks(enter),
     ],
     setup,
   );

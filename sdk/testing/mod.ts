@@ -10,7 +10,7 @@ export {
 } from "./alert-sink-kit.ts";
 export { type ArbiterSetup, conformArbiter, testArbiter } from "./arbiter-kit.ts";
 export type { ResourceAgentSetup, TruthfulService } from "./conformance/agent/harness.ts";
-export type { FenceDeviceSetup, TruthfulWorld } from "./conformance/device/harness.ts";
+export type { DeviceReplies, FenceDeviceSetup, TruthfulWorld } from "./conformance/device/harness.ts";
 export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type KitSetup, type Verdict } from "./conformance/report.ts";
 export { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";

@@ -7,7 +7,7 @@ import type { TransportConnection, TransportPeer, TransportSpec, TransportView }
 import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
-import { TRANSPORT_RULES } from "./conformance/rules.ts";
+import { CALL_RULES, TRANSPORT_RULES } from "./conformance/rules.ts";
 import {
   type Arrival,
   COMMON_CHECKS,
@@ -187,10 +187,11 @@ const VIEW_CHECKS: Readonly<Record<string, TransportCheck>> = {
 type Transport = Plugin<"transport", TransportSpec>;
 
 /** Sends injected datagrams to a TCP listener at that address too. */
-function withStreams(network: FakeNetwork, streams: FakeStreams): FakeNetwork {
+function withStreams(network: FakeNetwork, streams: FakeStreams, watch: TransportObserver): FakeNetwork {
   return {
     ...network,
     forge(bytes, from, to) {
+      watch.forged = bytes;
       network.forge(bytes, from, to);
       streams.forge(bytes, splitAddress(from), splitAddress(to));
     },
@@ -206,7 +207,7 @@ async function inNetwork(
 ): Promise<void> {
   const params = filledParameters(spec.parameters, parameters);
   const streams = new FakeStreams();
-  const network = withStreams(createFakeNetwork(), streams);
+  const network = withStreams(createFakeNetwork(), streams, watch);
   const corosync = daemons?.corosync ?? createFakeCorosync(nodes.map(({ id }) => id));
   const arrivals: Arrival[] = [];
   const reported: ReportedViews = new Map(nodes.map(({ id }) => [id, []]));
@@ -232,7 +233,7 @@ async function inNetwork(
       sleep,
       udp: watch.udp(network.machine(self.addresses)),
       tcp: withGrants(tcp, spec.permissions ?? {}, values, (text) => watch.denied(text)),
-      corosync: corosync.daemon(self.id),
+      corosync: watch.corosync(corosync.daemon(self.id)),
       self,
       peers,
     };
@@ -303,7 +304,13 @@ export async function conformTransport(transport: Transport, setup: TransportSet
   const checks = Object.entries(checksOf(transport)).map(
     ([rule, runCheck]) => [rule, async () => await observed(transport, setup, runCheck)] as const,
   );
-  return await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], setup, open);
+  const report = await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], setup, open);
+
+  const because = "the kit does not record the calls of a transport";
+  const verdicts = report.verdicts.map((verdict) =>
+    verdict.is === "unchecked" && verdict.rule in CALL_RULES ? { ...verdict, because } : verdict,
+  );
+  return { ...report, verdicts };
 }
 
 /** Registers one test per conformance rule that applies to the transport. */

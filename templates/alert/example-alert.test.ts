@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { createFakeWorld, exampleAlerts, testAlertSink } from "systole/sdk/testing";
 import sink from "./example-alert.ts";
 
-const parameters = { url: "https://chat.example.net/rooms/operators", token: "secret" };
+// On loopback, because `fetch` is the real one if this file runs without the flags of `npm test`.
+const parameters = { url: "https://127.0.0.1:8443/rooms/operators", token: "secret" };
 
 /** A fake chat server. It appends each message to `lines`. */
 function fakeChat(lines: string[] = []) {
@@ -20,7 +21,7 @@ function fakeChat(lines: string[] = []) {
   });
 }
 
-testAlertSink(sink, { parameters, world: () => fakeChat() });
+testAlertSink(sink, { edition: 2, parameters, world: () => fakeChat() });
 
 test("a lost node is urgent", async () => {
   const lines: string[] = [];

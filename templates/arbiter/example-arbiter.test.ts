@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { createFakeWorld, testArbiter } from "systole/sdk/testing";
 import arbiter from "./example-arbiter.ts";
 
-const parameters = { url: "https://consul.example.net:8501/v1/kv/systole/shop", token: "secret" };
+// On loopback, because `fetch` is the real one if this file runs without the flags of `npm test`.
+const parameters = { url: "https://127.0.0.1:8501/v1/kv/systole/shop", token: "secret" };
 
 /** A fake Consul without the key. */
 function fakeConsul() {
@@ -29,7 +30,7 @@ function fakeConsul() {
   return createFakeWorld({ urls: { [`${parameters.url}?consistent`]: read, ...Object.fromEntries(changes) } });
 }
 
-testArbiter(arbiter, { parameters, world: fakeConsul });
+testArbiter(arbiter, { edition: 2, parameters, world: fakeConsul });
 
 test("an answer that is not an entry is an error, not an empty register", async () => {
   for (const answer of [{ text: "[]" }, { text: "oops" }, { status: 500 }, { status: 403 }]) {

@@ -26,11 +26,14 @@ function pdu() {
       ? { stdout: GREETING, onInput }
       : { code: 255, stderr: "Permission denied" };
 
-  const power = (target: string): "on" | "off" => (outlets.get(target) === "Off" ? "off" : "on");
-  return { world: createFakeWorld({ commands: { sshpass } }), power, outlets };
+  const power = (target: string): "on" | "off" =>
+    target.split(",").every((outlet) => outlets.get(outlet) === "Off") ? "off" : "on";
+  // The kit sends this in place of the PDU's answer to each command in turn.
+  const errorReplies = { "E100: Command Failed": () => "\r\nE100: Command Failed\r\n\r\napc>" };
+  return { world: createFakeWorld({ commands: { sshpass } }), power, errorReplies, outlets };
 }
 
-testFenceDevice(device, { parameters, world: pdu, targets: ["2", "12"] });
+testFenceDevice(device, { edition: 2, parameters, world: pdu, targets: ["2,3", "12"] });
 
 test("a machine is off only when all its outlets are, with no command pending", async () => {
   const { world, outlets } = pdu();

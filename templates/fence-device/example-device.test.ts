@@ -5,9 +5,10 @@ import { test } from "node:test";
 import { createFakeWorld, type ScriptedFetch, testFenceDevice } from "systole/sdk/testing";
 import device from "./example-device.ts";
 
-const parameters = { url: "http://pdu.example.net", password: "secret" };
+// On loopback, because `fetch` is the real one if this file runs without the flags of `npm test`.
+const parameters = { url: "https://127.0.0.1:8443", password: "secret" };
 
-/** A fake HTTP power switch with two plugs. */
+/** A fake HTTP power switch with two plugs. `power` gives the kit the actual state, so it need not trust the device. */
 function fakeSwitch() {
   const plugs = new Map([
     ["victim", "on"],
@@ -20,17 +21,14 @@ function fakeSwitch() {
       if (method === "PUT") plugs.set(name, body);
       return { text: plugs.get(name) ?? "" };
     };
-  return createFakeWorld({
-    urls: {
-      "http://pdu.example.net/plugs/victim": plug("victim"),
-      "http://pdu.example.net/plugs/bystander": plug("bystander"),
-    },
-  });
+  const urls = Object.fromEntries([...plugs.keys()].map((name) => [`${parameters.url}/plugs/${name}`, plug(name)]));
+  const power = (target: string): "on" | "off" => (plugs.get(target) === "off" ? "off" : "on");
+  return { world: createFakeWorld({ urls }), power };
 }
 
-testFenceDevice(device, { parameters, world: fakeSwitch });
+testFenceDevice(device, { edition: 2, parameters, world: fakeSwitch });
 
 test("a wrong password is an error, never a reading", async () => {
-  const context = fakeSwitch().context({ ...parameters, password: "wrong" });
+  const context = fakeSwitch().world.context({ ...parameters, password: "wrong" });
   await assert.rejects(device.spec.power("victim", context), /answered 401/);
 });

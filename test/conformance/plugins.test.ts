@@ -133,8 +133,8 @@ const PEERS: Parameters<typeof testTransport>[1]["nodes"] = [
   { id: "b", addresses: ["192.0.2.2:7001", "[2001:db8::2]:7001"] },
   { id: "c", addresses: ["192.0.2.3:7001", "[2001:db8::3]:7001"] },
 ];
-testTransport(udp, { nodes: PEERS });
-testTransport(corosync, { nodes: PEERS });
+testTransport(udp, { edition: 2, nodes: PEERS });
+testTransport(corosync, { edition: 2, nodes: PEERS });
 
 for (const media of [
   ["ucast eth0 192.0.2.1", "ucast eth0 192.0.2.2", "ucast eth0 192.0.2.3"],
@@ -146,6 +146,7 @@ for (const media of [
     addresses: [`192.0.2.${at}:694`, `198.51.100.${at}:694`].slice(0, links),
   });
   testTransport(heartbeat, {
+    edition: 2,
     nodes: [node("a", 1), node("b", 2), node("c", 3)],
     files: {
       "/etc/ha.d/ha.cf": [...media, "node a b c"].join("\n"),
@@ -154,11 +155,16 @@ for (const media of [
   });
 }
 
-testFenceDevice(dummyDevice, { parameters: { directory: "/var/lib/power" }, world: () => createFakeWorld() });
+testFenceDevice(dummyDevice, {
+  edition: 2,
+  parameters: { directory: "/var/lib/power" },
+  world: () => createFakeWorld(),
+});
 
 const BMCS = ["192.0.2.7", "2001:db8::7"] as const;
 
 testFenceDevice(ipmi, {
+  edition: 2,
   parameters: { addresses: BMCS, username: "admin", password: "secret" },
   targets: BMCS,
   world() {
@@ -167,20 +173,21 @@ testFenceDevice(ipmi, {
     const world = createFakeWorld({
       peers: Object.fromEntries(Object.entries(peers).map(([at, bmc]) => [at, (bytes) => bmc.hear(bytes)])),
     });
-    return { world, power: (target) => (target === BMCS[0] ? first : second).power };
+    const { errorReplies, stateReplies } = first;
+    return { world, power: (target) => (target === BMCS[0] ? first : second).power, errorReplies, stateReplies };
   },
 });
 
 testFenceDevice(redfish, {
+  edition: 2,
   parameters: { addresses: BMCS, username: "admin", password: "secret" },
   targets: BMCS,
-  world: () =>
-    createFakeWorld({
-      urls: {
-        ...new FakeRedfish().urls(`https://${BMCS[0]}:443`),
-        ...new FakeRedfish().urls(`https://[${BMCS[1]}]:443`),
-      },
-    }),
+  world() {
+    const [first, second] = [new FakeRedfish(), new FakeRedfish()];
+    const urls = { ...first.urls(`https://${BMCS[0]}:443`), ...second.urls(`https://[${BMCS[1]}]:443`) };
+    const power = (target: string) => (target === BMCS[0] ? first : second).outlets.actualPower("1") ?? "on";
+    return { world: createFakeWorld({ urls }), power };
+  },
 });
 
 /** A world with one mock. A target is the name of an outlet, or ends with it after a slash. */
@@ -190,23 +197,27 @@ function worldOf(origin: string, { outlets, respond }: { outlets: Outlets; respo
 }
 
 testFenceDevice(proxmox, {
+  edition: 2,
   parameters: { addresses: ["localhost"], ...PROXMOX_USER },
   targets: ["101", "1010"],
   world: () => worldOf("https://localhost:8006", new FakeProxmox(["1010", "101"])),
 });
 
 testFenceDevice(vcenter, {
+  edition: 2,
   parameters: { address: "localhost", ...VCENTER_USER },
   world: () => worldOf("https://localhost", new FakeVcenter(["bystander", "victim"])),
 });
 
 testFenceDevice(shelly, {
+  edition: 2,
   parameters: { addresses: ["localhost"], password: "secret" },
   targets: ["localhost/1", "localhost/0"],
   world: () => worldOf("http://localhost", new FakeShelly({ channels: 2, password: "secret" })),
 });
 
 testFenceDevice(tasmota, {
+  edition: 2,
   parameters: { addresses: ["localhost"], password: "secret" },
   targets: ["localhost/2", "localhost/1"],
   world: () => worldOf("http://localhost", new FakeTasmota({ relays: 2, password: "secret" })),
@@ -215,6 +226,7 @@ testFenceDevice(tasmota, {
 const PLUGS = "http://192.0.2.30";
 
 testFenceDevice(http, {
+  edition: 2,
   parameters: {
     server: PLUGS,
     powerPath: "/plug/{target}",
@@ -234,7 +246,8 @@ testFenceDevice(http, {
       return { text: plugs.get(name) ?? '{"on":true}' };
     };
     const urls = ["victim", "bystander"].map((name) => [`${PLUGS}/plug/${name}`, plug(name)] as const);
-    return createFakeWorld({ urls: Object.fromEntries(urls) });
+    const power = (target: string) => (plugs.get(target) === '{"on":false}' ? "off" : "on");
+    return { world: createFakeWorld({ urls: Object.fromEntries(urls) }), power };
   },
 });
 
@@ -273,6 +286,7 @@ test("http reports neither on nor off for a response that matches both texts or 
 });
 
 testFenceDevice(libvirt, {
+  edition: 2,
   parameters: { uri: "qemu:///system" },
   world() {
     const machines = new Map([
@@ -298,6 +312,7 @@ function fakeVirsh(machines: Map<string, string>, words: readonly string[]): Par
 }
 
 testFenceDevice(pdu, {
+  edition: 2,
   parameters: { address: "192.0.2.20", community: "private" },
   targets: ["2,3", "outlet4"],
   world() {
@@ -305,7 +320,7 @@ testFenceDevice(pdu, {
     const world = createFakeWorld({ peers: { "192.0.2.20:161": (bytes) => device.hear(bytes) } });
     const outlets: Readonly<Record<string, readonly number[]>> = { "2,3": [1, 2], outlet4: [3] };
     const power = (target: string) => (outlets[target]?.some((at) => device.powers[at] === "on") ? "on" : "off");
-    return { world, power };
+    return { world, power, errorReplies: device.errorReplies, stateReplies: device.stateReplies };
   },
 });
 
@@ -319,6 +334,7 @@ function processOf(pid: number, node: string): FakeProcess {
 const nodes = () => [processOf(100, "victim"), processOf(101, "victim"), processOf(200, "bystander")];
 
 testFenceDevice(processPower, {
+  edition: 2,
   parameters: { value: "lab/{node}" },
   world: () => createFakeWorld({ processes: nodes() }),
   switchesOn: false,
@@ -327,10 +343,12 @@ testFenceDevice(processPower, {
 const HOOK = "https://hooks.example.net/systole";
 
 testAlertSink(webhook, {
+  edition: 2,
   parameters: { url: HOOK },
   world: () => createFakeWorld({ urls: { [HOOK]: () => ({ status: 204 }) } }),
 });
 testAlertSink(webhook, {
+  edition: 2,
   recipient: HOOK,
   world: () => createFakeWorld({ urls: { [HOOK]: () => ({}) } }),
 });
@@ -338,10 +356,12 @@ testAlertSink(webhook, {
 const LOGS = { address: "192.0.2.9", port: 601 };
 
 testAlertSink(syslog, {
+  edition: 2,
   parameters: LOGS,
   world: () => createFakeWorld({ endpoints: { "192.0.2.9:601/tcp": () => {} } }),
 });
 testAlertSink(syslog, {
+  edition: 2,
   parameters: { address: "2001:db8::9", port: 514, transport: "udp" },
   world: () => createFakeWorld({ endpoints: { "2001:db8::9:514/udp": () => {} } }),
 });
@@ -444,7 +464,7 @@ function fakeRegister() {
   });
 }
 
-testArbiter(httpRegister, { parameters: { url: REGISTER, token: "t0ken" }, world: fakeRegister });
+testArbiter(httpRegister, { edition: 2, parameters: { url: REGISTER, token: "t0ken" }, world: fakeRegister });
 
 test("http-register rejects ambiguous responses", async () => {
   const params = { url: REGISTER };

@@ -12,6 +12,7 @@ import {
   type SessionKeys,
 } from "../../../plugins/fence/ipmi/packet.ts";
 import { hmacOf, SUITES, type Suite } from "../../../plugins/fence/ipmi/suites.ts";
+import type { DeviceReplies } from "../../../sdk/testing/mod.ts";
 import { Outlets } from "./outlets.ts";
 
 /** A BMC has a single outlet. */
@@ -43,6 +44,17 @@ export class FakeBmc {
   readonly outlets = new Outlets([MACHINE]);
   /** Executed chassis commands: 0 for off, 1 for on. */
   readonly switched: number[] = [];
+  /** Its errors for chassis commands, for `TruthfulWorld.errorReplies`. */
+  readonly errorReplies: DeviceReplies = {
+    "node busy": (request) => this.#refuse(request, [0xc0]),
+    "insufficient privilege": (request) => this.#refuse(request, [0xd4]),
+    "an unspecified error, padded with zeros": (request) => this.#refuse(request, [0xff, 0, 0, 0, 0]),
+  };
+  /** Its truncated chassis statuses, for `TruthfulWorld.stateReplies`. */
+  readonly stateReplies: DeviceReplies = {
+    "an empty status": (request) => this.#refuse(request, [0]),
+    "a status of one byte": (request) => this.#refuse(request, [0, 0]),
+  };
   isOpen = false;
   readonly #options: BmcOptions;
   #suite: Suite = SUITES["3"];
@@ -82,6 +94,12 @@ export class FakeBmc {
   /** @deprecated Use `receive`. */
   hear(bytes: Uint8Array): readonly Uint8Array[] {
     return this.receive(bytes);
+  }
+
+  /** Answers a chassis command of the session with this completion code and data, without executing it. */
+  #refuse(bytes: Uint8Array, response: readonly number[]): Uint8Array | undefined {
+    const message = this.#keys && decodeSessionDatagram(this.#keys, SESSION_ID, bytes)?.payload;
+    return this.#keys !== undefined && message?.[1] === 0 ? this.#respond(this.#keys, message, response)[0] : undefined;
   }
 
   #keyOf(text: string): Uint8Array {
@@ -161,11 +179,11 @@ export class FakeBmc {
     return [plainDatagram(Payload.Rakp4, Uint8Array.from([0, 0, 0, 0, ...this.#clientSession, ...seen]))];
   }
 
-  #respond(sessionKeys: SessionKeys, message: Uint8Array): readonly Uint8Array[] {
+  #respond(sessionKeys: SessionKeys, message: Uint8Array, refusal?: readonly number[]): readonly Uint8Array[] {
     const netFunction = (message[1] ?? 0) >> 2;
     const number = message[4] ?? 0;
     const command = message[5] ?? 0;
-    const response = this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
+    const response = refusal ?? this.#execute({ function: netFunction, command, data: [...message.subarray(6, -1)] });
     const to = [0x81, (netFunction + 1) << 2];
     const rest = [0x20, number, command, ...response];
     const sum = (bytes: readonly number[]) => -bytes.reduce((all, byte) => all + byte, 0) & 0xff;

@@ -15,6 +15,7 @@ import {
 import { MODELS } from "../../../plugins/fence/pdu/models.ts";
 import { Kind } from "../../../plugins/fence/pdu/request.ts";
 import { type Engine, emptyHmac, hmacOf, type Keys, keysOf, type User } from "../../../plugins/fence/pdu/security.ts";
+import type { DeviceReplies } from "../../../sdk/testing/mod.ts";
 import { Outlets } from "./outlets.ts";
 
 const OUTLETS = ["1", "2", "3", "4"];
@@ -41,9 +42,30 @@ export interface PduUser {
   readonly hash: "md5" | "sha1" | "sha224" | "sha256" | "sha384" | "sha512";
 }
 
+/** The response to a GET or a SET that is not executed. */
+interface Refusal {
+  readonly error: number;
+  readonly value: Uint8Array;
+  /** Default: the requested one. */
+  readonly oid?: string;
+}
+
 /** A fake SNMP PDU. */
 export class FakePdu {
   readonly outlets = new Outlets(OUTLETS);
+  /** Its errors, for `TruthfulWorld.errorReplies`. */
+  readonly errorReplies: DeviceReplies = {
+    noSuchName: (request) => this.#refuse(request, { error: 2, value: item(Tag.Null) }),
+    "genErr with the value for off": (request) => this.#refuse(request, { error: 5, value: this.#offValue }),
+  };
+  /** Its responses without a known state of the outlet, for `TruthfulWorld.stateReplies`. */
+  readonly stateReplies: DeviceReplies = {
+    "state 99": (request) => this.#refuse(request, { error: 0, value: numberItem(99) }),
+    "a text": (request) => this.#refuse(request, { error: 0, value: textItem("") }),
+    "another variable": (request) =>
+      this.#refuse(request, { error: 0, value: this.#offValue, oid: "1.3.6.1.2.1.1.7.0" }),
+  };
+  #refusal: Refusal | undefined;
   readonly #options: PduOptions;
   readonly #user: User | undefined;
   readonly #keys: Keys | undefined;
@@ -75,6 +97,19 @@ export class FakePdu {
   /** @deprecated Use `receive`. */
   hear(bytes: Uint8Array): readonly Uint8Array[] {
     return this.receive(bytes);
+  }
+
+  get #offValue(): Uint8Array {
+    return numberItem(this.#model.state.off);
+  }
+
+  /** Undefined for a request other than GET and SET. */
+  #refuse(bytes: Uint8Array, refusal: Refusal): Uint8Array | undefined {
+    this.#refusal = refusal;
+    const [response] = this.receive(bytes);
+    const isUsed = this.#refusal === undefined;
+    this.#refusal = undefined;
+    return isUsed ? response : undefined;
   }
 
   #receiveCommunity([version, community, request]: readonly Item[]): readonly Uint8Array[] {
@@ -119,12 +154,22 @@ export class FakePdu {
     const [pair] = readItems(list?.content ?? content) ?? [];
     const [name, value] = readItems(pair?.content ?? content) ?? [];
     const requested = (name && readOid(name)) ?? "";
+    const refusal = this.#refusal;
+    if (refusal !== undefined && tag !== Kind.Next) {
+      this.#refusal = undefined;
+      return this.#response(number, refusal.error, refusal.oid ?? requested, refusal.value);
+    }
+
     const all = this.#variables();
     const oid = tag === Kind.Next ? Object.keys(all).find((one) => isAfter(one, requested)) : requested;
     const isDone = tag !== Kind.Set || this.#set(requested, readNumber(value));
     const found = tag === Kind.Set ? numberItem(readNumber(value) ?? 0) : all[oid ?? ""];
     const error = isDone && found !== undefined ? 0 : 2;
-    const variable = item(Tag.Sequence, oidItem(oid ?? requested), found ?? item(Tag.Null));
+    return this.#response(number, error, oid ?? requested, found ?? item(Tag.Null));
+  }
+
+  #response(number: Item | undefined, error: number, oid: string, value: Uint8Array): Uint8Array {
+    const variable = item(Tag.Sequence, oidItem(oid), value);
     const response = [
       numberItem(readNumber(number) ?? 0),
       numberItem(error),

@@ -261,6 +261,9 @@ export const AGENT_RULES = {
   },
 } as const satisfies Readonly<Record<string, KitRule>>;
 
+const NO_ERROR_REPLIES =
+  "the driver has parsed no faulty reply; for a binary protocol, return the device's errors as `errorReplies` beside the world";
+
 export const DEVICE_RULES = {
   ...DEFINITION_RULES,
   "power-answers": {
@@ -270,39 +273,49 @@ export const DEVICE_RULES = {
   "reads-on": {
     law: '`power` must return "on" for a machine that is on, and have no side effects.',
     why: "The cluster reads the power often, also when all nodes are healthy.",
+    faultless: true,
   },
   "off-is-true": {
     law: '`power` must return "off" only when the machine is off.',
     why: "The cluster then starts its services elsewhere. If the machine still runs, data is destroyed.",
+    unreached: "the world does not show the real state; return `{ world, power }`",
   },
   "off-is-seen": {
     law: "`power` must query the device each time, and never rely on state that `setPower` has stored.",
     why: "A command that was sent is not a machine that is off.",
+    faultless: true,
   },
   "never-guesses-off": {
     law: '`power` must not treat an unrecognized response as "off".',
     why: 'Busy or broken devices send unexpected responses. A wrong "off" destroys data.',
+    unreached: NO_ERROR_REPLIES,
   },
   "error-is-not-off": {
-    law: '`power` must not treat an HTTP error or a failed command as "off".',
+    law: '`power` must not treat an error reply or a failed command as "off".',
     why: "An expired password or a busy device would confirm every fence, while the machine runs on.",
+    unreached: NO_ERROR_REPLIES,
   },
   "unknown-target-is-not-off": {
     law: '`power` must not return "off" for a target that the device does not know.',
     why: "A misspelled name, or a machine that has moved to another host, would count as fenced while it runs.",
+    faultless: true,
   },
   "paused-is-not-off": {
     law: '`power` must not treat a state such as "paused" or "stopping" as "off".',
     why: 'Such a machine still runs, or can resume with its services. Compare with the states that mean "off", and with no others.',
+    unreached:
+      "the driver has parsed no third state; if a binary protocol has one, return it as `stateReplies` beside the world",
   },
   "matches-whole-names": AGENT_RULES["matches-whole-names"],
   "cuts-the-power": {
     law: "`setPower` off must not depend on the operating system of the machine.",
     why: "A node is fenced because it hangs, and then it ignores a request to shut down. Use the forced power-off.",
+    unreached: "the kit does not know whether this request is forced; fence a hung machine once",
   },
   "logs-out": {
     law: "A function that logs out of the device must do so after an error too.",
     why: "Devices allow few sessions. Once failed calls have used them up, no fence can log in. Log out in a `finally`.",
+    unreached: "the kit has seen no HTTP request between a login and a logout",
   },
   "ends-in-time": {
     law: AGENT_RULES["ends-in-time"].law,
@@ -318,18 +331,22 @@ export const DEVICE_RULES = {
   "switches-off": {
     law: "After `setPower` off, also repeated, the machine must be off.",
     why: "The services of a lost node wait until it is off.",
+    faultless: true,
   },
   "switches-no-other": {
     law: "`setPower` must switch no other machine.",
     why: "A healthy node would die, with everything that runs there.",
+    faultless: true,
   },
   "switches-on": {
     law: "After `setPower` on, the machine must be on, or the call must fail with `unimplemented`.",
     why: "The cluster waits for the node to come back.",
+    faultless: true,
   },
   "check-works": {
     law: "`check` must succeed when the device responds, also while a machine is off, and fail otherwise.",
     why: "It warns before the device is needed.",
+    unreached: "the plugin has no `check`",
   },
   "unreached-is-not-off": {
     law: 'When the device cannot be reached, `power` must not return "off" and `setPower` must fail.',
@@ -338,10 +355,12 @@ export const DEVICE_RULES = {
   "tells-refusals": {
     law: "`setPower` must fail when the device refuses.",
     why: "Otherwise the cluster waits until the deadline, and the cause is lost. Check the HTTP status or the exit code.",
+    unreached: NO_ERROR_REPLIES,
   },
   "lists-what-it-reads": {
     law: "`power` must be able to read each machine that `list` names.",
     why: "Operators copy the names from there.",
+    unreached: "the plugin lists no target",
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
   "can-be-cut-off": AGENT_RULES["can-be-cut-off"],
@@ -353,14 +372,17 @@ export const SINK_RULES = {
   "takes-every-kind": {
     law: "`deliver` must accept alerts of every kind.",
     why: "The cluster sends all of them. A sink may ignore those that it does not need.",
+    faultless: true,
   },
   "takes-it-again": {
     law: "`deliver` must succeed when the same alert comes a second time.",
     why: "The cluster repeats a call when it does not know how the last one ended.",
+    unreached: "the sink has ignored every alert; give `alerts` that it sends in the setup",
   },
   "undelivered-is-no-success": {
     law: "`deliver` must fail when the recipient cannot be reached or refuses.",
     why: "The cluster would not retry, and the alert would be lost.",
+    unreached: "the sink has ignored every alert; give `alerts` that it sends in the setup",
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
 } as const satisfies Readonly<Record<string, KitRule>>;
@@ -370,21 +392,25 @@ export const ARBITER_RULES = {
   "created-once": {
     law: "An empty register must read as undefined, and be created only once.",
     why: "Both partitions of a new cluster would get the vote.",
+    faultless: true,
   },
   "keeps-the-text": {
     law: "A read must return exactly the text that was written.",
     why: "The cluster compares it with what it has written.",
+    faultless: true,
   },
   "one-replaces-it": {
     law: "Of two writers with the same tag, one must succeed and the other must get a conflict.",
     why: "Split brain: both partitions would run all services.",
+    faultless: true,
   },
   "never-the-same-tag": {
     law: "A tag must never be reused, even when an earlier text is written again.",
     why: "A partition that was paused would overwrite content that it has never read.",
+    faultless: true,
   },
   "unreached-is-no-answer": {
-    law: "When the server cannot be reached, nothing may be read as empty or count as replaced.",
+    law: "When the server fails or cannot be reached, nothing may count as empty, as replaced or as a conflict.",
     why: "A partition without the vote would keep running.",
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
@@ -395,30 +421,37 @@ export const TRANSPORT_RULES = {
   "same-links": {
     law: "Every node must have the same number of links.",
     why: "The cluster sends over each of them, and would treat the missing one as down.",
+    faultless: true,
   },
   "arrives-whole": {
     law: "A datagram must arrive whole, once, at the node that it is for, on its link, with its sender.",
     why: "The cluster cannot read a part, and would attribute it to the wrong node.",
+    faultless: true,
   },
   "send-never-throws": {
     law: "`send` must return at once and never throw.",
     why: "The node's network thread calls it. An error there stops the node, and it is fenced.",
+    faultless: true,
   },
   "drops-strangers": {
     law: "Datagrams from unknown senders must be dropped.",
     why: "Any host in the network could impersonate a node.",
+    unreached: "no forged datagram has reached the transport",
   },
   "closes-twice": {
     law: "`close` can be called twice, nothing arrives after it, and the address is free again.",
     why: "A node that starts again needs its address at once.",
+    faultless: true,
   },
   "leaves-the-bytes": {
     law: "`send` must not change the bytes that it gets, at once or later.",
     why: "The node sends the same bytes over the other links and to the other nodes.",
+    faultless: true,
   },
   "errors-are-log-lines": {
     law: "After `open`, socket errors and malformed datagrams must be logged, never thrown.",
     why: "An exception stops the node's network thread, and the node is fenced.",
+    unreached: "no forged datagram has reached the transport",
   },
   "keeps-order": {
     law: "With `provides.ordered`, datagrams of one sender on one link must arrive in the order in which they were sent.",
@@ -427,10 +460,12 @@ export const TRANSPORT_RULES = {
   "names-a-used-address": {
     law: "`open` must say which address another program uses, and leave nothing open.",
     why: "It is the first thing that an operator sees when two nodes have the same settings.",
+    faultless: true,
   },
   "views-agree": {
     law: "All nodes must get the same views, in the same order.",
     why: "The nodes would disagree about the membership.",
+    faultless: true,
   },
   "is-in-its-views": {
     law: "Every view that a node gets must include that node.",
@@ -439,9 +474,11 @@ export const TRANSPORT_RULES = {
   "names-rings-once": {
     law: "A ring id must never be reused.",
     why: "The cluster would treat messages of the old ring as new.",
+    unreached: "no node has had two rings",
   },
   "one-quorum": {
     law: "Two views without a common member must never have a quorum at the same time.",
     why: "Split brain: both partitions would run all services, if only the backend counted votes.",
+    unreached: "the nodes were never in separate views",
   },
 } as const satisfies Readonly<Record<string, KitRule>>;

@@ -83,7 +83,9 @@ function testAll<Tools>(
           setPower: async (target, want, ctx) => void (await setPower(target, want, tools(ctx))),
           ...(check && { check: (ctx: Ctx) => check(tools(ctx)) }),
         });
-        expectReport(await conformFenceDevice(device, { world: () => hypervisor(one.isSimple) }), one);
+        // The bugs here fail in every edition, and the harmless variants pass in the latest.
+        const edition = one.broken === undefined ? 2 : 1;
+        expectReport(await conformFenceDevice(device, { edition, world: () => hypervisor(one.isSimple) }), one);
       });
   });
 }

@@ -18,6 +18,7 @@ import {
 } from "systole/testing";
 import dummy from "../../../plugins/agents/dummy.ts";
 import ipmi from "../../../plugins/fence/ipmi/mod.ts";
+import { loadAsNode } from "../../../sdk/testing/conformance/load.ts";
 import powerSwitch from "../../../templates/fence-device/example-device.ts";
 import { realUdp } from "../../real-udp.ts";
 
@@ -82,12 +83,12 @@ test("each fault behaves as named", () => {
   assert.deepEqual(after({ wrongOutlet: true }), [true, "on", "on", "off"]);
 });
 
-const parameters = { url: "http://pdu.example.net", password: "secret" };
+const parameters = { url: "http://127.0.0.1:8443", password: "secret" };
 
 function switchWorld(names: readonly string[], trouble: Trouble) {
   const device = new FakeHttpSwitch(names, "secret");
   device.outlets.trouble = trouble;
-  const urls = device.urls("http://pdu.example.net/plugs");
+  const urls = device.urls("http://127.0.0.1:8443/plugs");
   return { world: createFakeWorld({ urls }), power: (name: string) => device.outlets.truth(name) ?? "on" };
 }
 
@@ -103,7 +104,8 @@ test("the kit detects a device that misreports", async () => {
 
 test("a cluster whose switch refuses does not start the services of a lost node elsewhere", async () => {
   const world = () => switchWorld(["n1", "n2", "n3"], { refuses: true });
-  const fencing = { device: powerSwitch, parameters, world };
+  const { plugin: device } = await loadAsNode(powerSwitch, powerSwitch.spec.power);
+  const fencing = { device, parameters, world };
   const cluster = await testCluster({ resources: { web: { agent: dummy, prefers: "n1" } }, fencing });
   cluster.cut("n1");
   await cluster.pass(60_000);

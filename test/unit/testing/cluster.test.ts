@@ -7,6 +7,7 @@ import { createFakeWorld, type ScriptedFetch, type TruthfulWorld } from "systole
 import { type Service, testCluster } from "systole/testing";
 import dummy from "../../../plugins/agents/dummy.ts";
 import database from "../../../plugins/agents/stateful.ts";
+import { loadAsNode } from "../../../sdk/testing/conformance/load.ts";
 import powerSwitch from "../../../templates/fence-device/example-device.ts";
 
 const resources: Readonly<Record<string, Service>> = {
@@ -127,15 +128,14 @@ function outlets(): TruthfulWorld {
       if (method === "PUT") plugs.set(name, body);
       return { text: plugs.get(name) ?? "" };
     };
-  const urls = Object.fromEntries(
-    [...plugs.keys()].map((name) => [`http://pdu.example.net/plugs/${name}`, plug(name)]),
-  );
+  const urls = Object.fromEntries([...plugs.keys()].map((name) => [`http://127.0.0.1:8443/plugs/${name}`, plug(name)]));
   return { world: createFakeWorld({ urls }), power: (name) => (plugs.get(name) === "off" ? "off" : "on") };
 }
 
 test("the author's own fence device powers off a lost node", async () => {
-  const parameters = { url: "http://pdu.example.net", password: "secret" };
-  const fencing = { device: powerSwitch, parameters, world: outlets };
+  const parameters = { url: "http://127.0.0.1:8443", password: "secret" };
+  const { plugin: device } = await loadAsNode(powerSwitch, powerSwitch.spec.power);
+  const fencing = { device, parameters, world: outlets };
   const cluster = await testCluster({ resources, fencing });
   cluster.isolate("n1");
   await cluster.settle();

@@ -5,14 +5,19 @@ import { test } from "node:test";
 import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
 import { type ClusterSetup, testCluster } from "systole/testing";
 import dummy from "../../../plugins/agents/dummy.ts";
-import sink from "../../../templates/alert/example-alert.ts";
-import arbiter from "../../../templates/arbiter/example-arbiter.ts";
+import { loadAsNode } from "../../../sdk/testing/conformance/load.ts";
+import sinkSource from "../../../templates/alert/example-alert.ts";
+import arbiterSource from "../../../templates/arbiter/example-arbiter.ts";
 import compares, { setup } from "../../conformance/planted/arbiters/compares-by-itself.ts";
+
+// Only in their bundles does the standard `fetch` reach the fake world.
+const { plugin: sink } = await loadAsNode(sinkSource, sinkSource.spec.deliver);
+const { plugin: arbiter } = await loadAsNode(arbiterSource, arbiterSource.spec.read);
 
 const SEEDS = [1, 2, 3, 4, 5];
 const web = { agent: dummy, prefers: "n1" };
 
-const chat = { url: "https://chat.example.net/rooms/operators", token: "secret" };
+const chat = { url: "https://127.0.0.1:8443/rooms/operators", token: "secret" };
 
 /** A chat service that fails the first `failures` requests. */
 function chatWith(lines: string[], failures = 0): () => FakeWorld {
@@ -39,7 +44,7 @@ test("when a node dies, the alert is delivered once, even if the chat was down",
   }
 });
 
-const register = { url: "https://consul.example.net:8501/v1/kv/systole/shop", token: "secret" };
+const register = { url: "https://127.0.0.1:8501/v1/kv/systole/shop", token: "secret" };
 
 /** Consul with one key. `compares`: whether it checks the index that a write names. */
 function consul(compares = true): FakeWorld {

@@ -3,10 +3,13 @@
 import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
+import { recordEvidence } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
+import type { FaultInjector } from "../recorded-context.ts";
 import type { KitSetup } from "../report.ts";
 import type { DEVICE_RULES } from "../rules.ts";
+import { Conversation, type Injection } from "./conversation.ts";
 
 /** The setup of the conformance kit for a fence device. */
 export interface FenceDeviceSetup extends KitSetup {
@@ -24,7 +27,17 @@ export interface FenceDeviceSetup extends KitSetup {
 export interface TruthfulWorld {
   readonly world: FakeWorld;
   readonly power: (target: string) => "on" | "off";
+  /** The device's errors on a socket or in a dialogue. The kit cannot invent those of a binary protocol. */
+  readonly errorReplies?: DeviceReplies;
+  /** Likewise, its replies with a state that is neither on nor off. */
+  readonly stateReplies?: DeviceReplies;
 }
+
+/**
+ * Replies by name, which the kit sends in place of the device. Each function gets a write or a datagram of the driver,
+ * and returns the whole reply, or undefined to let the device answer.
+ */
+export type DeviceReplies = Readonly<Record<string, (request: Uint8Array) => Uint8Array | string | undefined>>;
 
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
@@ -41,13 +54,13 @@ export class DeviceHarness {
   readonly harness: Harness;
   readonly victim: string;
   readonly bystander: string;
-  readonly #actualPower: ((target: string) => "on" | "off") | undefined;
+  readonly truth: TruthfulWorld | undefined;
 
   constructor(spec: FenceDeviceSpec, setup: FenceDeviceSetup, params: ParameterValues, state?: Map<string, string>) {
     const fake = setup.world();
     this.spec = spec;
     this.setup = setup;
-    this.#actualPower = "world" in fake ? fake.power : undefined;
+    this.truth = "world" in fake ? fake : undefined;
     this.harness = new Harness(spec, "world" in fake ? fake.world : fake, params, state);
     [this.victim, this.bystander] = setup.targets ?? ["victim", "bystander"];
   }
@@ -61,7 +74,24 @@ export class DeviceHarness {
         `\`power\` returned ${JSON.stringify(answer) ?? "nothing"}`,
         this.spec.power,
       );
+    if (error === undefined) recordEvidence("power-answers");
     return result;
+  }
+
+  /** Calls a function for the victim, `setPower` with off, and records the device's messages. */
+  async converse(name: "power" | "setPower" | "check", injection?: Injection, fault?: FaultInjector) {
+    const { spec, harness, victim } = this;
+    const conversation = new Conversation(harness.world, injection);
+    const options = { world: conversation.world, isTrial: true, ...(fault && { fault }) };
+    const calls = {
+      power: () => this.callPower(victim, options),
+      setPower: () => this.callSetPower(victim, "off", options),
+      check: () => harness.call(name, spec.check ?? spec.power, (ctx) => spec.check?.(ctx), options),
+    };
+
+    const result = await calls[name]();
+    conversation.react(result.call.signal.aborted ? "waited" : "acted");
+    return { ...result, messages: conversation.messages };
   }
 
   /** As in a cluster, an error counts as "unknown". */
@@ -74,10 +104,10 @@ export class DeviceHarness {
     return { power: "unknown", message: error === undefined ? 'returned "unknown"' : `failed: ${messageOf(error)}` };
   }
 
-  /** Reads the victim until it has that state, and returns the last reading. */
-  async pollPower(want: "on" | "off", options?: CallOptions) {
+  /** Reads the target until it has that state, and returns the last reading. */
+  async pollPower(want: "on" | "off", options?: CallOptions, target = this.victim) {
     for (let reads = 1; ; reads += 1) {
-      const seen = await this.readPower(this.victim, options);
+      const seen = await this.readPower(target, options);
       if (seen.power === want || reads === MAXIMUM_READS) return seen;
     }
   }
@@ -108,16 +138,17 @@ export class DeviceHarness {
         `after \`setPower\` ${want}${when}, \`power\` ${seen.message}`,
         this.spec.setPower,
       );
-    if (this.#actualPower !== undefined && this.#actualPower(this.victim) !== want)
+    if (this.truth !== undefined) recordEvidence("off-is-true");
+    if (this.truth !== undefined && this.truth.power(this.victim) !== want)
       throw new Violation(
         "off-is-true",
-        `\`power\` returned "${want}", and the machine is ${this.#actualPower(this.victim)}`,
+        `\`power\` returned "${want}", and the machine is ${this.truth.power(this.victim)}`,
         this.spec.power,
       );
   }
 
   /** The actual power if the fake world exposes it, or else the device's reading. */
   async actualPower(target: string): Promise<Power> {
-    return this.#actualPower?.(target) ?? (await this.readPower(target)).power;
+    return this.truth?.power(target) ?? (await this.readPower(target)).power;
   }
 }

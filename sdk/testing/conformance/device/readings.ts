@@ -2,7 +2,6 @@
 // The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting
 // that reply.
 
-import { AgentError } from "../../../errors.ts";
 import type { CallResult } from "../caller.ts";
 import {
   type CapabilityCall,
@@ -12,10 +11,13 @@ import {
   type Reply,
   serializeRequest,
 } from "../capability-call.ts";
+import { recordEvidence, withoutEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { longerNames, mentions, renamed, renaming, shorterNames, unrelatedNames } from "../names.ts";
-import type { Fault, FaultInjector } from "../recorded-context.ts";
+import type { FaultInjector } from "../recorded-context.ts";
+import { type DescribedFault, timeoutFault } from "../request-faults.ts";
 import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
+import { inState, OTHER_STATES } from "./invented-replies.ts";
 
 /** Records the calls of `power`, with their replies. */
 async function reading(enter: DeviceFactory, power: "on" | "off"): Promise<readonly CapabilityCall[]> {
@@ -50,53 +52,21 @@ const COMMAND_ERRORS: readonly Reply[] = [
 ];
 
 /** The faults to inject into a call, with descriptions. `offCodes`: the codes with which this device reports "off". */
-function faultsOf(request: CapabilityCall, offCodes: readonly (number | undefined)[]): [string, Fault][] {
+function faultsOf(request: CapabilityCall, offCodes: readonly (number | undefined)[]): DescribedFault[] {
   const isHttp = channelOf(request) === "http";
   const replies = (isHttp ? HTTP_ERRORS : hasReplyCode(request) ? COMMAND_ERRORS : []).filter(
     ({ code }) => !offCodes.includes(code),
   );
-  const timeout = new AgentError("generic", "The request timed out.", { systemCode: "ETIMEDOUT" });
   return [
-    ...replies.map((reply): [string, Fault] => [
-      isHttp ? `answered with status ${reply.code}` : `ended with exit code ${reply.code} and "${reply.stderr}"`,
-      { reply },
-    ]),
-    ["timed out", { error: timeout }],
+    ...replies.map(
+      (reply): DescribedFault => [
+        isHttp ? `answered with status ${reply.code}` : `ended with exit code ${reply.code} and "${reply.stderr}"`,
+        { reply },
+      ],
+    ),
+    timeoutFault(),
   ];
 }
-
-/** Words and numbers, except JSON member names and the keys of `key=value` pairs. */
-const VALUES = /(?<![\w-])[A-Za-z0-9][\w-]*(?![\w-]|"\s*:|=)/g;
-/** Boolean values have no third state to substitute. */
-const BINARY = /^(true|false|null|0|1|yes|no)$/i;
-
-/** Formats a state in the style of the value that it replaces. */
-function formatLike(word: string, state: string): string {
-  if (/^\d+$/.test(word)) return "99";
-  if (word === word.toUpperCase()) return state.toUpperCase();
-  return /^[A-Z]/.test(word) ? `${state.charAt(0).toUpperCase()}${state.slice(1)}` : state;
-}
-
-/** Takes the reply for "on" and substitutes another state wherever it differs from the reply for "off". */
-function inState(on: string, off: string, state: string, names: readonly string[]): string {
-  const before = [...on.matchAll(VALUES)];
-  const after = [...off.matchAll(VALUES)].map(([word]) => word);
-  const first = before.findIndex(([word], at) => word !== after[at]);
-  const last = before.findLastIndex(([word], at) => word !== after[at + after.length - before.length]);
-  const differing = first < 0 ? [] : before.slice(first, Math.max(first, last) + 1);
-  const kept = after.slice(first, last + 1 + after.length - before.length);
-  return differing.reduceRight((text, { 0: word, index }) => {
-    if (
-      BINARY.test(word) ||
-      kept.includes(word) ||
-      names.some((name) => (name.includes(word) && word.length > 2) || name === word)
-    )
-      return text;
-    return `${text.slice(0, index)}${formatLike(word, state)}${text.slice(index + word.length)}`;
-  }, on);
-}
-
-const OTHER_STATES = ["paused", "suspended", "stopping", "migrating", "unknown", "shutting-down", "PoweringOff"];
 
 /** Whether the fake world itself gave the reply for "off" to a request about the unknown target. */
 function fakeReportsOff(
@@ -120,7 +90,7 @@ function fakeReportsOff(
   });
 }
 
-function unknownTargets({ victim, bystander }: DeviceHarness): string[] {
+export function unknownTargets({ victim, bystander }: DeviceHarness): string[] {
   // Outlet numbers near the victim's may exist and be off.
   const names = /^\d+$/.test(victim)
     ? ["9871"]
@@ -145,7 +115,9 @@ async function checkLookalike(enter: DeviceFactory, target: string, other: strin
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);
   const device = enter();
   await device.set("off", { isTrial: true }, other);
-  if ((await device.readPower(target, { fault: renaming(other, unrelated), isTrial: true })).power !== "on") return;
+  const control = () => device.readPower(target, { fault: renaming(other, unrelated), isTrial: true });
+  if ((await withoutEvidence(control)).power !== "on") return;
+
   for (const name of longerNames(target).filter((longer) => longer !== other)) {
     if (await readsOff(device, target, renaming(other, name)))
       throw new Violation(
@@ -241,6 +213,7 @@ export const READING_SCENARIOS = {
       const fresh = enter();
       if (await readsOff(fresh, name)) continue;
       await fresh.expectSwitch("switches-off", "off");
+      recordEvidence();
       const [unknownTarget = ""] = unknownTargets(fresh);
       if ((await readsOff(fresh, name)) && !(await readsOff(fresh, unknownTarget)))
         throw new Violation(

@@ -9,6 +9,7 @@ import {
   methodOf,
   serializeRequest,
 } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import type { CallOptions } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
@@ -18,6 +19,9 @@ import type { DeviceHarness, Scenarios } from "./harness.ts";
 /** Known graceful shutdown requests of Redfish, libvirt, Proxmox, IPMI, VirtualBox and vSphere. */
 const GRACEFUL =
   /GracefulShutdown|PushPowerButton|^\S*(virsh|qm|pct) (.* )?shutdown( |$)|\/status\/shutdown|power soft|acpipowerbutton|ShutdownGuest|guest\/power\?action=shutdown/;
+/** Their forced counterparts, which no operating system can ignore. */
+const HARD_OFF =
+  /ForceOff|^\S*(virsh (.* )?destroy|(qm|pct) (.* )?stop)( |$)|\/status\/stop|power off|controlvm .* poweroff|power\?action=stop/;
 const FORCED = /force/i;
 
 function isLogout(request: CapabilityCall): boolean {
@@ -43,7 +47,9 @@ export const REQUEST_SCENARIOS = {
     const graceful = usual.find(
       (request) => GRACEFUL.test(serializeRequest(request)) && !FORCED.test(serializeRequest(request)),
     );
+    if (usual.some((request) => HARD_OFF.test(serializeRequest(request)))) recordEvidence();
     if (graceful?.reply === undefined) return;
+
     const { reply } = graceful;
     const device = enter();
     // The body of a streamed request is unknown before it is sent, so the position is matched too.

@@ -3,12 +3,18 @@
 import { isAgentError } from "../../../errors.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
+import { sinceEdition2 } from "../edition.ts";
+import { recordEvidence, withoutEvidence } from "../evidence.ts";
 import { Advice, Violation } from "../finding.ts";
 import { injectIntoEachCall, type KitContext, messageOf } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
+import type { Check } from "../report.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import type { DeviceFactory, Scenarios } from "./harness.ts";
+import { GARBAGE_REPLIES } from "./invented-replies.ts";
+import { OUTLET_SCENARIOS } from "./outlets.ts";
 import { READING_SCENARIOS } from "./readings.ts";
+import { REPLY_FAULT_SCENARIOS } from "./reply-faults.ts";
 import { REQUEST_SCENARIOS } from "./requests.ts";
 
 const SWITCHING = {
@@ -78,9 +84,6 @@ const SWITCHING = {
   },
 } satisfies Scenarios;
 
-/** Replies of busy or broken devices. None means that a machine is off. */
-const GARBAGE_REPLIES = ["", "<html><body>The service is offline. Try again later.</body></html>", "{}", "ERROR 17"];
-
 function garbageReply(text: string): (at: number, request: CapabilityCall) => Fault {
   return (_at, request) =>
     hasReplyCode(request) ? { reply: { code: channelOf(request) === "http" ? 200 : 0, text } } : undefined;
@@ -112,7 +115,8 @@ const FAULTS = {
         `\`power\` ${message} although the device could not be reached`,
         device.spec.power,
       );
-    const { outcome } = await device.set("off", nowhere);
+    const { outcome, call } = await device.set("off", nowhere);
+    if (call.requests.some(({ error }) => error !== undefined)) recordEvidence();
     if (!("error" in outcome))
       throw new Violation(
         "unreached-is-not-off",
@@ -186,7 +190,9 @@ const OPTIONAL_FEATURES = {
     if (!("error" in outcome))
       throw new Violation("check-works", "`check` reported success although the device could not be reached", check);
 
-    // Only advice: the device has responded.
+    recordEvidence();
+
+    // Only advice in edition 1: the device has responded.
     const fault = (_at: number, request: CapabilityCall): Fault =>
       channelOf(request) === "http" ? { reply: { code: 401, text: "Unauthorized" } } : undefined;
     const refused = await device.harness.call("check", check, invoke, { fault, isTrial: true });
@@ -207,6 +213,7 @@ const OPTIONAL_FEATURES = {
     for (const entry of Array.isArray(answer) ? answer : []) {
       const target = String(Reflect.get(Object(entry), "target"));
       const { power, message } = await device.readPower(target);
+      recordEvidence();
       if (power === "unknown")
         throw new Violation("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${message} of it`, list);
     }
@@ -238,7 +245,7 @@ const REPLY_SCENARIOS = {
 } satisfies Scenarios;
 
 /** In the order in which an author should fix failures. */
-export const DEVICE_SCENARIOS: Scenarios = {
+const FIRST_EDITION: Scenarios = {
   ...SWITCHING,
   ...FAULTS,
   ...READING_SCENARIOS,
@@ -246,3 +253,15 @@ export const DEVICE_SCENARIOS: Scenarios = {
   ...REPLY_SCENARIOS,
   ...OPTIONAL_FEATURES,
 };
+
+/** The first edition's faults for these rules may end at a login or a connect, so only later ones are evidence. */
+const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off", "tells-refusals"];
+
+export function deviceChecks(enter: DeviceFactory): Check[] {
+  const checksOf = (scenarios: Scenarios): Check[] =>
+    Object.entries(scenarios).map(([rule, scenario]) => [rule, () => scenario(enter)]);
+  const first = checksOf(FIRST_EDITION).map(
+    ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
+  );
+  return [...first, ...checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS }).map(sinceEdition2)];
+}

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { TransportConnection, TransportPeer, TransportView } from "../../../transport.ts";
 import type { FakeCorosync } from "../../fake-corosync.ts";
 import type { FakeNetwork } from "../../fake-network.ts";
+import { recordEvidence } from "../evidence.ts";
 import { NotChecked, type Rule } from "../finding.ts";
 import type { TransportObserver } from "./observer.ts";
 import type { FakeStreams } from "./streams.ts";
@@ -74,6 +75,7 @@ export const ORDER_CHECKS: Readonly<Record<string, TransportCheck>> = {
           connection(0).send(to, link, new Uint8Array(count % 2 === 0 ? 500 : 1).fill(count));
         await settle();
         const received = arrivals.map(({ bytes }) => bytes[0] ?? 0);
+        if (disorder && received.length > 1) recordEvidence();
         const late = received.findIndex((count, index) => count < (received[index - 1] ?? 0));
         const where = disorder ? "a network that changes the order" : "a network that keeps the order";
         assert.ok(late < 0, `over ${where}, datagram ${received[late]} arrived after datagram ${received[late - 1]}`);
@@ -120,6 +122,7 @@ async function reaches(
 /** Another rule requires that the first datagram arrives. */
 async function connect(harness: TransportHarness, to: string): Promise<void> {
   if (!(await reaches(harness, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
+  recordEvidence();
 }
 
 export const STREAM_CHECKS: Readonly<Record<keyof typeof STREAM_RULES, TransportCheck>> = {

@@ -1,7 +1,9 @@
 // Observes a transport during every check, and reports violated invariants with their source location.
 
 import type { Udp } from "../../../context.ts";
+import type { Corosync } from "../../../mod.ts";
 import type { TransportConnection, TransportView, TransportViewSink } from "../../../transport.ts";
+import { recordEvidence } from "../evidence.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 
@@ -15,6 +17,8 @@ export class TransportObserver {
   readonly #rings = new Map<string, string[]>();
   /** Makes the network reorder datagrams. */
   reorders = false;
+  /** The last datagram that a check has forged. Its arrival is the evidence of that check. */
+  forged: Uint8Array | undefined;
 
   /** `open`: the default source location. */
   constructor(open: PluginFunction) {
@@ -104,17 +108,33 @@ export class TransportObserver {
   #view(self: string, view: TransportView): void {
     const { ring, members, quorate } = view;
     const shown = `the view ${JSON.stringify(view)}`;
+    recordEvidence("is-in-its-views");
     if (!members.includes(self)) this.#report("is-in-its-views", `${self} got ${shown}`);
     const rings = this.#rings.get(self) ?? [];
+    if (rings.length > 1) recordEvidence("names-rings-once");
     if (rings.includes(ring) && rings.at(-1) !== ring)
       this.#report("names-rings-once", `${self} got ${shown}, after another ring had come in between`);
     if (rings.at(-1) !== ring) this.#rings.set(self, [...rings, ring]);
     this.#views.set(self, view);
     for (const [node, other] of this.#views) {
       const isApart = other.ring !== ring && !other.members.some((member) => members.includes(member));
+      if (isApart) recordEvidence("one-quorum");
       if (quorate && other.quorate && isApart)
         this.#report("one-quorum", `${self} got ${shown}, while ${node} was in ${JSON.stringify(other)}`);
     }
+  }
+
+  #arrive(bytes: Uint8Array): void {
+    if (this.forged !== undefined && Buffer.compare(bytes, this.forged) === 0) recordEvidence();
+  }
+
+  corosync(daemon: Corosync): Corosync {
+    const join: Corosync["join"] = (group, receive) =>
+      daemon.join(group, (event) => {
+        if (event.type === "message") this.#arrive(event.bytes);
+        receive(event);
+      });
+    return { ...daemon, join };
   }
 
   /** Wraps a network to catch errors of the receiver and to reorder datagrams on request. */
@@ -122,6 +142,7 @@ export class TransportObserver {
     return {
       bind: async (local, receive) => {
         const socket = await udp.bind(local, (bytes, address, port) => {
+          this.#arrive(bytes);
           try {
             receive(bytes, address, port);
           } catch (error) {

@@ -7,6 +7,7 @@ import { allowedBy, describeRequest, type GrantRequest } from "../../../grants/r
 import type { Permissions } from "../../../permissions.ts";
 import type { Connection, Endpoint, Listener, TcpClient, TcpServer } from "../../../streams.ts";
 import { systemFailure } from "../../fake-pipe.ts";
+import { recordEvidence } from "../evidence.ts";
 
 /** Read sizes, used in rotation. */
 const CHUNK_BYTES = [1, 2, 7, 1_500, 65_536];
@@ -72,6 +73,7 @@ export class FakeStreams {
   /** Opens a connection, sends these bytes and ends it, if there is a listener. */
   forge(bytes: Uint8Array, from: Endpoint, to: Endpoint): void {
     const connection = this.#listeners.get(nameOf(to))?.(from, async () => undefined);
+    if (connection !== undefined) recordEvidence();
     connection?.write(bytes).then(connection.end, () => undefined);
   }
 

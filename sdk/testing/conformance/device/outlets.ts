@@ -1,0 +1,53 @@
+// Scenarios for a driver that reads or switches the wrong outlet.
+
+import { Violation } from "../finding.ts";
+import { mentions } from "../names.ts";
+import type { Scenarios } from "./harness.ts";
+import { unknownTargets } from "./readings.ts";
+
+export const OUTLET_SCENARIOS = {
+  async "off-is-true"(enter) {
+    const { victim, bystander, truth } = enter();
+    // A machine with two power supplies runs on either.
+    const supplies = truth !== undefined && victim.includes(",") ? victim.split(",") : [];
+    const pairs = [[bystander, victim] as const, ...[bystander, ...supplies].map((other) => [victim, other] as const)];
+
+    for (const [target, other] of pairs) {
+      const device = enter();
+      await device.callSetPower(other, "off", { isTrial: true });
+      await device.pollPower("off", { isTrial: true }, other);
+      if ((await device.readPower(target)).power !== "off" || device.truth?.power(target) === "off") continue;
+      const seen = `\`power\` returned "off" for "${target}" when only "${other}" had been switched off`;
+      throw new Violation("off-is-true", seen, device.spec.power);
+    }
+  },
+
+  async "switches-no-other"(enter) {
+    const model = enter();
+    for (const target of [model.bystander, ...unknownTargets(model)]) {
+      const device = enter();
+      await device.set("off", { isTrial: true }, target);
+      for (const other of [device.victim, device.bystander].filter((name) => name !== target)) {
+        if ((await device.actualPower(other)) !== "off") continue;
+        const seen = `after \`setPower\` off of ${target}, ${other} is off`;
+        throw new Violation("switches-no-other", seen, device.spec.setPower);
+      }
+    }
+  },
+
+  async "unknown-target-is-not-off"(enter) {
+    const device = enter();
+    await device.set("off", { isTrial: true }, device.bystander);
+    await device.expectSwitch("switches-off", "off");
+
+    for (const target of unknownTargets(device)) {
+      // The first scenario of this rule has judged that.
+      if ((await enter().readPower(target, { isTrial: true })).power === "off") continue;
+
+      const { outcome, call } = await device.callPower(target, { isTrial: true });
+      if (outcome.answer !== "off" || call.requests.some((request) => mentions(request, target))) continue;
+      const seen = `\`power\` returned "off" for "${target}", which the device does not have, when other machines were off`;
+      throw new Violation("unknown-target-is-not-off", seen, device.spec.power);
+    }
+  },
+} satisfies Scenarios;

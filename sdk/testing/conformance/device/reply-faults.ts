@@ -1,0 +1,217 @@
+// Scenarios that disturb each step of a conversation with the device in turn, over any channel.
+
+import { isDeepStrictEqual } from "node:util";
+import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
+import { recordEvidence, withoutEvidence } from "../evidence.ts";
+import { Violation } from "../finding.ts";
+import type { FaultInjector } from "../recorded-context.ts";
+import { requestFaults } from "../request-faults.ts";
+import { type Injection, type Message, wasParsed } from "./conversation.ts";
+import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
+import { errorLines, formatReply, type Inventor, otherStates, unreadableReplies } from "./invented-replies.ts";
+
+interface Trial {
+  /** Completes "when the device ...". */
+  readonly did: string;
+  readonly injection: (device: DeviceHarness) => Injection;
+}
+
+type ReplyKind = "errorReplies" | "stateReplies";
+
+const isAnswer = (message: Message): message is Message & { requestAt: number } =>
+  message.framing !== "whole" && message.requestAt !== undefined;
+
+/** The author's replies in place of a message. A driver may retry, so each comes once, and then from there on. */
+function givenTrials(device: DeviceHarness, kind: ReplyKind, message: Message): Trial[] {
+  if (!isAnswer(message)) return [];
+  const trial = (name: string, lastAt: number): Trial => ({
+    did: `answered with "${name}"`,
+    injection: ({ truth }) => ({
+      answer(request, at) {
+        const reply = at >= message.requestAt && at <= lastAt ? truth?.[kind]?.[name]?.(request) : undefined;
+        return typeof reply === "string" ? Buffer.from(reply) : reply;
+      },
+    }),
+  });
+  const names = Object.keys(device.truth?.[kind] ?? {});
+  return names.flatMap((name) => [trial(name, message.requestAt), trial(name, Number.POSITIVE_INFINITY)]);
+}
+
+function silenceFrom(requestAt: number): Injection {
+  return { answer: (_request, at) => (at >= requestAt ? new Uint8Array() : undefined) };
+}
+
+/** The messages of `power` in both states, and those that carry the state. */
+async function learnReadings(device: DeviceHarness) {
+  const { messages: on, call } = await device.converse("power");
+  await device.expectSwitch("switches-off", "off");
+  // A driver may remember a session or an id, which a new world lacks.
+  device.harness.state.clear();
+  const { messages } = await device.converse("power");
+
+  const off = on.map((message) => {
+    const isRelated = ({ subject }: Message): boolean => subject === message.subject;
+    const related = messages.filter(isRelated);
+    return related[on.filter(isRelated).indexOf(message)] ?? related.at(-1);
+  });
+  const differing = on.filter(({ bytes }, at) => !isDeepStrictEqual(bytes, off[at]?.bytes ?? bytes));
+  return { on, off, deciding: differing.length === 0 ? on : differing, requests: call.requests };
+}
+
+/** Replaces each message of `power`. Only one that carries the state is evidence: a failed login hides the rest. */
+async function checkReadings(enter: DeviceFactory, rule: string, invent: Inventor, kind: ReplyKind) {
+  const model = enter();
+  const readings = await learnReadings(model);
+
+  for (const [position, usual] of readings.on.entries()) {
+    const off = readings.off[position];
+    const isKnown = (reply: Uint8Array) =>
+      [usual, off].some((known) => known && Buffer.compare(known.bytes, reply) === 0);
+    const isSame = (bytes: Uint8Array, at: number) =>
+      at === position || (at > position && Buffer.compare(bytes, usual.bytes) === 0);
+    const invented = invent(usual, off, [model.victim, model.bystander])
+      .filter((reply) => !isKnown(reply))
+      .map(
+        (reply): Trial => ({
+          did: `had said ${formatReply(reply)}`,
+          injection: () => ({ replace: (bytes, at) => (isSame(bytes, at) ? reply : undefined) }),
+        }),
+      );
+
+    for (const { did, injection } of [...givenTrials(model, kind, usual), ...invented]) {
+      const device = enter();
+      const { outcome, messages } = await device.converse("power", injection(device));
+      if (outcome.answer === "off")
+        throw new Violation(rule, `\`power\` returned "off" when the device ${did}`, device.spec.power);
+      if (readings.deciding.includes(usual) && wasParsed(messages, usual)) recordEvidence();
+    }
+  }
+  return readings;
+}
+
+/** `isHidden`: `setPower` reported success, and the machine stayed on. */
+async function switchOff(device: DeviceHarness, injection: Injection) {
+  const { outcome, messages } = await device.converse("setPower", injection);
+  const hasSucceeded = !("error" in outcome);
+  if (hasSucceeded) await device.pollPower("off", { isTrial: true });
+
+  const isOff = (await device.actualPower(device.victim)) === "off";
+  return { messages, isOff, isHidden: hasSucceeded && !isOff };
+}
+
+function hiddenRefusal(device: DeviceHarness, seen: string): Violation {
+  return new Violation("tells-refusals", `\`setPower\` reported success although ${seen}`, device.spec.setPower);
+}
+
+/** Answers one request of `setPower` with errors. Returns whether the driver has parsed any. */
+async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt: number }): Promise<boolean> {
+  const model = enter();
+  const given = givenTrials(model, "errorReplies", usual);
+  let isParsed = false;
+  for (const { did, injection } of given) {
+    const device = enter();
+    const { messages, isHidden } = await switchOff(device, injection(device));
+    if (isHidden) throw hiddenRefusal(device, `the device ${did}`);
+    isParsed ||= wasParsed(messages, usual);
+  }
+  if (given.length > 0) return isParsed;
+
+  // A driver need only know the errors of its own protocol, so one noticed line suffices.
+  let hidden: Uint8Array | undefined;
+  for (const line of errorLines(usual)) {
+    const answer = (_request: Uint8Array, at: number) => (at >= usual.requestAt ? line : undefined);
+    const { messages, isHidden } = await switchOff(enter(), { answer });
+    if (isHidden) hidden ??= line;
+    else if (wasParsed(messages, usual)) return true;
+  }
+  if (hidden === undefined) return false;
+  const hint = "If its errors look different, return them as `errorReplies` beside the world";
+  throw hiddenRefusal(model, `the device had said ${formatReply(hidden)}. ${hint}`);
+}
+
+/** Fails each HTTP request and each command of `setPower`. */
+async function failRequests(enter: DeviceFactory, want: "on" | "off"): Promise<void> {
+  const prepare = async (): Promise<DeviceHarness> => {
+    const device = enter();
+    if (want === "on") await device.expectSwitch("switches-off", "off");
+    return device;
+  };
+  const model = await prepare();
+  const { requests } = (await model.set(want)).call;
+
+  for (const [position, request] of requests.entries()) {
+    const faults = hasReplyCode(request) ? requestFaults(request) : [];
+    // Both directions usually share their error handling.
+    for (const [did, injected] of want === "off" ? faults : faults.slice(0, 1)) {
+      const device = await prepare();
+      const fault: FaultInjector = (at) => (at === position ? injected : undefined);
+      if ("error" in (await device.callSetPower(device.victim, want, { fault, isTrial: true })).outcome) continue;
+
+      await device.pollPower(want, { isTrial: true });
+      if ((await device.actualPower(device.victim)) !== want)
+        throw hiddenRefusal(device, `\`${formatCall(request)}\` ${did}`);
+    }
+  }
+}
+
+export const REPLY_FAULT_SCENARIOS = {
+  async "error-is-not-off"(enter) {
+    const { deciding, requests } = await checkReadings(enter, "error-is-not-off", errorLines, "errorReplies");
+    // The first scenario of this rule has injected the errors of HTTP, programs and files.
+    if (deciding.every(({ framing }) => framing === "whole") && requests.some(channelOf)) recordEvidence();
+  },
+
+  async "paused-is-not-off"(enter) {
+    await checkReadings(enter, "paused-is-not-off", otherStates, "stateReplies");
+  },
+
+  async "never-guesses-off"(enter) {
+    await checkReadings(enter, "never-guesses-off", unreadableReplies, "errorReplies");
+  },
+
+  async "unreached-is-not-off"(enter) {
+    for (const { requestAt } of (await enter().converse("power")).messages.filter(isAnswer)) {
+      const device = enter();
+      if ((await device.converse("power", silenceFrom(requestAt))).outcome.answer !== "off") continue;
+      const seen = `\`power\` returned "off" when the device did not answer request ${requestAt + 1}`;
+      throw new Violation("unreached-is-not-off", seen, device.spec.power);
+    }
+  },
+
+  async "tells-refusals"(enter) {
+    const model = enter();
+    await withoutEvidence(async () => {
+      await failRequests(enter, "off");
+      if (model.setup.switchesOn !== false) await failRequests(enter, "on");
+    });
+
+    const { messages, call } = await model.converse("setPower");
+    // A node always reads after switching.
+    await model.readPower();
+
+    let isParsed = !call.requests.some((request) => channelOf(request) === "connection" || request.name === "udp.bind");
+    // The evidence is that of the request that switches: the last one without which the machine stays on.
+    for (const usual of messages.filter(isAnswer)) {
+      const { isOff, isHidden } = await switchOff(enter(), silenceFrom(usual.requestAt));
+      if (isOff) break;
+      if (isHidden) throw hiddenRefusal(model, `the device did not answer request ${usual.requestAt + 1}`);
+      isParsed = await refuseRequest(enter, usual);
+    }
+    if (isParsed && call.requests.length > 0) recordEvidence();
+  },
+
+  async "check-works"(enter) {
+    const device = enter();
+    const { messages, call } = await enter().converse("check");
+    const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
+      if ("error" in (await device.converse("check", injection, fault)).outcome) return;
+      throw new Violation("check-works", `\`check\` reported success although ${seen}`, device.spec.check);
+    };
+
+    if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
+    if (call.requests.some(hasReplyCode))
+      await expectFailure("every request was refused", {}, (_at, request) =>
+        hasReplyCode(request) ? "refuse" : undefined,
+      );
+  },
+} satisfies Scenarios;
