@@ -91,6 +91,11 @@ export function serializeRequest(request: CapabilityCall): string {
   return `${request.name} ${JSON.stringify(request.args)} ${payload}`.trim();
 }
 
+/** Serializes what these calls got, for comparison. */
+export function serializeReplies(requests: readonly CapabilityCall[]): string {
+  return JSON.stringify(requests.map(({ reply, error }) => [reply, String(error)]));
+}
+
 export function formatCall(request: CapabilityCall): string {
   const words = argvOf(request);
   const subject =

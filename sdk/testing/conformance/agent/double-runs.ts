@@ -1,7 +1,8 @@
 // Scenarios in which an overlooked process or role would run twice: a foreign copy, the remains of a crash, and checks
 // that get no answer.
 
-import { formatCall } from "../capability-call.ts";
+import type { CallResult } from "../caller.ts";
+import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
 import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
@@ -9,9 +10,21 @@ import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
-import { inEachRole, prepareFor, type Scenarios, TRIAL } from "./setup.ts";
+import { inEachRole, prepareFor, type ScenarioContext, type Scenarios, TRIAL } from "./setup.ts";
 
 const WORKER_PID = 4_711;
+
+/** An agent may search by a pid file or `pgrep`, in which a simple world does not show its daemon. */
+async function requireVisible({ enter }: ScenarioContext, { call: { requests } }: CallResult): Promise<void> {
+  const search = requests.findLast(
+    (request) => channelOf(request) !== undefined || /^(fs|processes)\./.test(request.name),
+  );
+  if (search === undefined || requests.some(({ name }) => name === "daemon.findCopies")) return;
+
+  const vacant = await (await enter()).call("monitor");
+  if (serializeReplies(requests) === serializeReplies(vacant.call.requests))
+    throw new NotChecked(`In this world, \`${formatCall(search)}\` does not show the running service.`);
+}
 
 export const DOUBLE_RUN_SCENARIOS: Scenarios = {
   async "sees-a-foreign-copy"(context) {
@@ -26,9 +39,11 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
 
     if (hasDaemon) world.disownDaemon();
     state.clear();
-    if ((await agent.monitor()) === "stopped") {
+    const probe = await agent.call("monitor");
+    if (agent.stateOf(probe) === "stopped") {
       if (declarationsOf(agent.spec)?.ignoresCopies === true)
         throw new NotChecked('With `ignoresCopies`, a copy that was started by hand reads as "stopped".');
+      await requireVisible(context, probe);
       if (!isService || agent.spec.traits?.passive === true) return;
       const seen = '`monitor` returned "stopped" beside a copy that was started by hand';
       throw new Violation(rule, seen, agent.sourceOf("monitor"));

@@ -2,7 +2,15 @@
 //
 // Only the author knows how a service refuses a client or saves its data, so those need a hook of the fake world.
 
-import { argvOf, type CapabilityCall, channelOf, formatCall, optionOf, serverOf } from "../capability-call.ts";
+import {
+  argvOf,
+  type CapabilityCall,
+  channelOf,
+  formatCall,
+  optionOf,
+  serializeReplies,
+  serverOf,
+} from "../capability-call.ts";
 import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
@@ -76,7 +84,7 @@ async function expectRole(
 async function isRefused(context: ScenarioContext, how: "login" | "connections"): Promise<boolean> {
   const repliesOf = async (agent: AgentHarness): Promise<string> => {
     const { call } = await agent.call("monitor", { timeoutMs: monitorTimeoutMs(agent), isTrial: true });
-    return JSON.stringify(call.requests.map(({ reply, error }) => [reply, String(error)]));
+    return serializeReplies(call.requests);
   };
 
   const usual = await repliesOf(await prepareFor(context, "stop"));
