@@ -22,7 +22,8 @@ async function replaceByCopy(bench: Bench, pid: number, [program, args, options]
   const owner = options?.user === undefined ? {} : ownerOf(pid);
   await bench.ensureStopped();
 
-  spawnSync("setsid", ["--fork", program, ...(args ?? [])], {
+  // The limit on file locks is the mark of a node's processes, which the copy must not inherit.
+  spawnSync("prlimit", ["--locks=1024", "setsid", "--fork", program, ...(args ?? [])], {
     ...owner,
     cwd: options?.directory ?? "/",
     env: { ...process.env, ...options?.env },
