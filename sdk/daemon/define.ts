@@ -13,9 +13,9 @@ type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
   : never;
 
 /** Makes a misspelled placeholder a type error that names it. */
-type KnownPlaceholders<Schema extends TObject, Text> = {
+type KnownPlaceholders<Schema extends TObject, Used extends string> = {
   readonly [Name in Exclude<
-    Placeholders<Text>,
+    Used,
     keyof Schema["properties"] | "node" | "resource"
   > as `a parameter for {${Name}}`]: never;
 };
@@ -34,9 +34,12 @@ function withoutDeclarations(spec: AnyDaemonSpec): object {
 export function defineDaemon<
   Schema extends TObject,
   const P extends Permissions = Record<never, never>,
-  Text extends string = string,
+  Command extends string = string,
+  Address extends string = string,
+  Url extends string = string,
 >(
-  spec: DaemonSpec<Schema, P, Text> & NoInfer<KnownPlaceholders<Schema, Text>>,
+  spec: DaemonSpec<Schema, P, Command, Address, Url> &
+    NoInfer<KnownPlaceholders<Schema, Placeholders<Command> | Placeholders<Address> | Placeholders<Url>>>,
 ): Plugin<"resource-agent", ResourceAgentSpec<Schema, DaemonPermissions<P>, ResourceState | ResourceReport>>;
 export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   const problem = definitionProblem(spec);
@@ -50,6 +53,8 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   const paths = (ctx: DaemonContext) => ({ configuration: fill(ctx, configuration), data: fill(ctx, data) });
 
   return brand("resource-agent", {
+    // The conformance kit derives a fake world from it.
+    [Symbol.for("systole.daemon")]: spec,
     strict: true,
     ...((configuration ?? data) !== undefined && { paths }),
     ...withoutDeclarations(spec),

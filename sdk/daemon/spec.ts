@@ -40,13 +40,15 @@ export interface StandardVerbs {
 export type DaemonPermissions<P> = P & { readonly daemon: readonly string[] };
 
 /**
- * The definition of a daemon. In each `Text`, `{name}` stands for a parameter, `{node}` for the node and `{resource}` for
+ * The definition of a daemon. In its texts, `{name}` stands for a parameter, `{node}` for the node and `{resource}` for
  * the resource. A list gives one text per value, and an unset parameter gives none.
  */
 export interface DaemonSpec<
   Schema extends TObject = TObject,
   P extends Permissions = Permissions,
-  Text extends string = string,
+  Command extends string = string,
+  Address extends string = string,
+  Url extends string = string,
   Ctx = Context<Static<Schema>, DaemonPermissions<P>>,
 > extends Omit<ResourceAgentSpec<Schema, DaemonPermissions<P>>, keyof StandardVerbs | "reload" | "permissions"> {
   /** What your own functions need. The permissions for the declarations are added. */
@@ -55,26 +57,26 @@ export interface DaemonSpec<
    * The program and its arguments, separated by spaces or as a list. It must stay in the foreground. No shell is
    * involved, and a value is never split. A function needs `permissions.daemon`.
    */
-  readonly command: Text | readonly Text[] | ((ctx: Ctx) => DaemonCommand);
+  readonly command: Command | readonly Command[] | ((ctx: Ctx) => DaemonCommand);
   /** The user to run as. Default: the node's. */
-  readonly user?: Text;
+  readonly user?: string;
   /** Environment variables. Secrets belong here: `command` refuses them. */
-  readonly env?: Readonly<Record<string, Text>>;
+  readonly env?: Readonly<Record<string, string>>;
   /** The working directory. Default `/`. */
-  readonly directory?: Text;
+  readonly directory?: string;
   /**
    * Where it listens: `HOST:PORT/tcp`, `HOST:PORT/udp` or the path of a Unix socket. Default: that of a `health` URL
    * with a loopback host and a port.
    */
-  readonly address?: Text | readonly Text[];
+  readonly address?: Address | readonly Address[];
   /** A URL that responds with a status below 400, an exchange, or a function. A rejection or a timeout is a failure. */
-  readonly health?: Text | DaemonExchange | ((ctx: Ctx) => Promise<DaemonHealth>);
+  readonly health?: Url | DaemonExchange | ((ctx: Ctx) => Promise<DaemonHealth>);
   /** Whether a health check without a response means that it is out of connections. Default: if it was dropped. */
   isFull?(ctx: Ctx, symptom: Symptom): Promise<boolean>;
   /** Its configuration files. They must exist before a start. */
-  readonly configuration?: Text | readonly Text[];
+  readonly configuration?: string | readonly string[];
   /** The files and directories with its data. */
-  readonly data?: Text | readonly Text[];
+  readonly data?: string | readonly string[];
   /** Rejects if a start would fail. The standard start, reload and preflight call it, so it changes nothing. */
   validate?(ctx: Ctx): Promise<unknown>;
   /** The signal that makes it read its files again, or a function that does the whole reload. */
@@ -85,7 +87,7 @@ export interface DaemonSpec<
    * The systemd unit of its package, which is stopped if a copy runs in it. Default: `PROGRAM.service`, if it has an
    * address and a fixed program.
    */
-  readonly unit?: Text;
+  readonly unit?: string;
   /** Never searches for other processes with its command or address, and so neither reports nor stops them. */
   readonly ignoresCopies?: boolean;
   monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport>;
@@ -96,4 +98,4 @@ export interface DaemonSpec<
 
 /** Inside the SDK, `ctx` has every capability. The node denies those that no declaration has granted. */
 export type DaemonContext = Context<Readonly<Record<string, unknown>>, Required<Permissions>>;
-export type AnyDaemonSpec = DaemonSpec<TObject, Permissions, string, DaemonContext>;
+export type AnyDaemonSpec = DaemonSpec<TObject, Permissions, string, string, string, DaemonContext>;

@@ -37,7 +37,8 @@ function machine(options: FakeWorldOptions = {}): TruthfulService {
     primary = host === "NO" ? world.daemon() : undefined;
     return { stdout: "OK\n" };
   };
-  const world = createFakeWorld({ node: "node1", commands: { "redis-cli": redisCli }, ...options });
+  const files = { [`${parameters.directory}/node1.rdb`]: "" };
+  const world = createFakeWorld({ node: "node1", files, commands: { "redis-cli": redisCli }, ...options });
   const hang = () => {
     hung = world.daemon();
   };
