@@ -3,20 +3,10 @@
 //
 // nginx runs in the foreground, so a monitor costs one read below /proc, and one request if there is a URL.
 
-import {
-  AgentError,
-  checkAll,
-  checkDaemon,
-  checkFile,
-  defineResourceAgent,
-  type PreflightResult,
-  type Run,
-  Type,
-} from "systole/sdk";
+import { AgentError, checkAll, defineDaemon, type PreflightResult, type Run, Type } from "systole/sdk";
 import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import {
-  monitorServer,
   refusal,
   refusedConfiguration,
   reloadServer,
@@ -24,6 +14,7 @@ import {
   startServer,
   stopServer,
   untilServing,
+  WEB_SERVER,
 } from "./shared/web-server.ts";
 import { WORKER_PERMISSIONS } from "./shared/workers.ts";
 
@@ -91,10 +82,10 @@ async function testConfiguration(run: Run, params: Parameters): Promise<Prefligh
   };
 }
 
-export default defineResourceAgent({
+export default defineDaemon({
   name: "nginx",
   summary: "The web server nginx",
-  traits: { stateless: true, supplies: "service" },
+  ...WEB_SERVER,
   parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [
@@ -104,32 +95,23 @@ export default defineResourceAgent({
       WORKER_PERMISSIONS.run,
       CLIENTS_COMMAND,
     ],
-    read: ["{configuration}", WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: [WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
-    net: ["{url}"],
   },
-  timeouts: { monitor: "20s", start: "40s", stop: "60s" },
-  monitor: (ctx) => monitorServer(ctx),
-  preflight(ctx) {
-    const { params, run } = ctx;
-    return checkAll(
-      () => checkDaemon(ctx, params.program, ["-c", params.configuration]),
-      () => checkFile(ctx, params.configuration),
-      () => testConfiguration(run, params),
-    );
-  },
-  async start(ctx) {
+  command: ({ params }) => ({ program: params.program, args: ["-c", params.configuration] }),
+  preflight: ({ params, run }, standard) => checkAll(standard.preflight, () => testConfiguration(run, params)),
+  async start(ctx, standard) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined)
       await startServer(ctx, await checkConfiguration(run, params, "start"));
-    await untilServing(ctx);
+    await untilServing(ctx, standard);
   },
   stop: (ctx) => stopServer(ctx, "SIGQUIT"),
-  async reload(ctx) {
+  async reload(ctx, standard) {
     const { params, run } = ctx;
     const args = await checkConfiguration(run, params, "reload");
     const dump = await dumpConfiguration(run, params);
-    await reloadServer(ctx, {
+    await reloadServer(ctx, standard, {
       words: args,
       binds: dump === undefined ? undefined : nginxBinds(dump),
       signals: { reload: "SIGHUP", stop: "SIGQUIT" },

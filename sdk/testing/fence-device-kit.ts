@@ -4,7 +4,7 @@ import type { FenceDeviceSpec } from "../fence-device.ts";
 import type { Plugin } from "../plugin.ts";
 import { checkDefinition } from "./conformance/definition.ts";
 import { type DeviceFactory, DeviceHarness, type FenceDeviceSetup } from "./conformance/device/harness.ts";
-import { DEVICE_SCENARIOS } from "./conformance/device/scenarios.ts";
+import { deviceChecks } from "./conformance/device/scenarios.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, runChecks } from "./conformance/report.ts";
@@ -21,14 +21,21 @@ export async function conformFenceDevice(
   const { power, setPower } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const enter: DeviceFactory = (state) => new DeviceHarness(spec, setup, params, state);
-  return await runChecks(`fence device ${spec.name}`, DEVICE_RULES, [
-    ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
-    ...loaded.checks,
-    ...Object.entries(DEVICE_SCENARIOS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter)] as const),
-  ]);
+  return await runChecks(
+    `fence device ${spec.name}`,
+    DEVICE_RULES,
+    [
+      ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
+      ...loaded.checks,
+      ...deviceChecks(enter),
+    ],
+    setup,
+  );
 }
 
 /** Registers one test per conformance rule of a fence device. */
 export function testFenceDevice(device: Plugin<"fence-device", FenceDeviceSpec>, setup: FenceDeviceSetup): void {
-  registerReport(`fence device ${device.spec.name}`, DEVICE_RULES, () => conformFenceDevice(device, setup));
+  registerReport(`fence device ${device.spec.name}`, DEVICE_RULES, (overrides) =>
+    conformFenceDevice(device, { ...setup, ...overrides }),
+  );
 }

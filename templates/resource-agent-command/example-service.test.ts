@@ -32,7 +32,7 @@ function machine(): TruthfulService {
   };
 }
 
-testResourceAgent(agent, { parameters, world: machine });
+testResourceAgent(agent, { edition: 2, parameters, world: machine });
 
 test("a server that lives and cannot be reached is a failure, not a stopped service", async () => {
   const world = createFakeWorld({
@@ -50,7 +50,8 @@ for (const stderr of ["Error: Connection reset by peer\n", "Error: Broken pipe\n
     await world.context(parameters).daemon.start("redis-server");
     assert.deepEqual(await agent.spec.monitor(world.context(parameters)), {
       state: "running",
-      degraded: "It has too many clients.",
+      detail: "busy",
+      degraded: "It has too many clients, so its health is unknown.",
     });
   });
 }

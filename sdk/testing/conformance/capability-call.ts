@@ -21,7 +21,10 @@ export interface CapabilityCall {
   sent?: string;
   /** The part that the plugin has read. */
   reply?: Reply;
+  result?: unknown;
   error?: unknown;
+  /** An injected fault has changed what the plugin got. */
+  isFaulted?: true;
 }
 
 const CHANNELS: Readonly<Record<string, Channel>> = {
@@ -86,6 +89,11 @@ export function serializeRequest(request: CapabilityCall): string {
   if (words.length > 0) return [...words, JSON.stringify(optionOf(request, "env")) ?? "", payload].join(" ").trim();
   if (channelOf(request) === "http") return `${methodOf(request)} ${request.args[0]} ${payload}`.trim();
   return `${request.name} ${JSON.stringify(request.args)} ${payload}`.trim();
+}
+
+/** Serializes what these calls got, for comparison. */
+export function serializeReplies(requests: readonly CapabilityCall[]): string {
+  return JSON.stringify(requests.map(({ reply, error }) => [reply, String(error)]));
 }
 
 export function formatCall(request: CapabilityCall): string {

@@ -149,8 +149,12 @@ export class CallRecorder {
     }
 
     const fault = this.#options.fault?.(at, request, this.clock.remainingMs);
+    // Tampering may change nothing, so the exchange records it.
+    const applied = fault === "refuse" ? refusalOf(request) : fault;
+    if (applied !== undefined && !isTampering(applied)) request.isFaulted = true;
     try {
-      return await this.#applyFault(fault === "refuse" ? refusalOf(request) : fault, request, send);
+      request.result = await this.#applyFault(applied, request, send);
+      return request.result;
     } catch (error) {
       request.error = error;
       throw error;

@@ -2,7 +2,7 @@
 // behave the same with them.
 
 import { type CapabilityCall, channelOf, formatCall, programOf } from "./capability-call.ts";
-import { type PluginFunction, Violation } from "./finding.ts";
+import { NotChecked, type PluginFunction, Violation } from "./finding.ts";
 import type { Fault, FaultInjector } from "./recorded-context.ts";
 
 /** They print no warnings, so their merged output is safe to read. */
@@ -16,7 +16,7 @@ const WARNING = "Warning: this option is deprecated, and will be removed in a fu
 /** They resolve with the whole reply. */
 const BUFFERED = new Set(["run", "fetch", "fs.readText", "fs.readBytes"]);
 
-function warning(request: CapabilityCall): Fault {
+export function warning(request: CapabilityCall): Fault {
   if (channelOf(request) !== "command" || QUIET_PROGRAMS.has(programOf(request))) return undefined;
   // What the program says on stderr itself may be its answer.
   return { rewrite: (reply) => (reply.code === 0 && !reply.stderr ? { ...reply, stderr: WARNING } : reply) };
@@ -49,7 +49,7 @@ export async function checkVariation(rule: keyof typeof VARIATIONS, lifeCycle: L
   if (failure === undefined || last === undefined) return;
 
   // Another rule reports a failure that needs no variation.
-  if ((await lifeCycle(() => undefined)) !== undefined) return;
+  if ((await lifeCycle(() => undefined)) !== undefined) throw new NotChecked(`Even without a fault, ${failure.seen}`);
   const seen = `when \`${formatCall(last)}\` ${did}, ${failure.seen}`;
   throw new Violation(rule, seen, last.trace, failure.work);
 }

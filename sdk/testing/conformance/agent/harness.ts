@@ -4,8 +4,11 @@ import { parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
+import { recordEvidence } from "../evidence.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
 import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
+import type { KitSetup } from "../report.ts";
+import { daemonWorld } from "./daemon-world.ts";
 
 /** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
 export interface TruthfulService {
@@ -31,10 +34,13 @@ export interface TruthfulService {
 }
 
 /** The setup of the conformance kit for a resource agent. */
-export interface ResourceAgentSetup {
+export interface ResourceAgentSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
-  /** Creates a fake world in which the service is installed and stopped. Called for each rule. */
+  /**
+   * Creates a fake world in which the service is installed and stopped. Called for each rule. The default has only what
+   * `defineDaemon` declares.
+   */
   readonly world?: () => FakeWorld | TruthfulService;
   /**
    * Parameter overrides for a second instance in the same world. Default: derived by the kit. False: a machine can run
@@ -44,11 +50,11 @@ export interface ResourceAgentSetup {
 }
 
 /** Agent functions whose only argument is the context. */
-export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload";
+export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload" | "preflight";
 
 function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
   if (verb === "promote" || verb === "demote") return spec.promotion?.[verb];
-  return verb === "reload" ? spec.reload?.bind(spec) : spec[verb];
+  return verb === "reload" || verb === "preflight" ? spec[verb]?.bind(spec) : spec[verb];
 }
 
 export function formatState(state: ResourceState): string {
@@ -73,7 +79,7 @@ export class AgentHarness {
   readonly #original: AnyResourceAgentSpec;
 
   constructor({ spec, original, setup, params, state }: AgentHarnessOptions) {
-    const fake = setup.world?.() ?? createFakeWorld();
+    const fake = setup.world?.() ?? daemonWorld(spec, params) ?? createFakeWorld();
     this.spec = spec;
     this.setup = setup;
     this.#original = original;
@@ -83,8 +89,8 @@ export class AgentHarness {
 
   /** The original function, for source locations. */
   sourceOf(verb: Verb): PluginFunction {
-    const { promotion, reload, monitor, start, stop } = this.#original;
-    const works = { monitor, start, stop, reload, promote: promotion?.promote, demote: promotion?.demote };
+    const { promotion, reload, preflight, monitor, start, stop } = this.#original;
+    const works = { monitor, start, stop, reload, preflight, promote: promotion?.promote, demote: promotion?.demote };
     return works[verb] ?? start;
   }
 
@@ -101,8 +107,13 @@ export class AgentHarness {
 
   /** Returns the state from `monitor`, without its report. A rejection counts as failed. */
   async monitor(options?: CallOptions): Promise<ResourceState> {
-    const { outcome } = await this.call("monitor", options);
+    return this.stateOf(await this.call("monitor", options));
+  }
+
+  stateOf({ outcome }: CallResult): ResourceState {
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
+
+    recordEvidence("monitor-answers");
     const message = `\`monitor\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`;
     const read = parseMonitorResult(outcome.answer);
     if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
