@@ -7,7 +7,7 @@ import type { TransportConnection, TransportPeer, TransportSpec, TransportView }
 import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
-import { CALL_RULES, TRANSPORT_RULES } from "./conformance/rules.ts";
+import { CALL_RULES } from "./conformance/rules.ts";
 import {
   type Arrival,
   COMMON_CHECKS,
@@ -19,6 +19,7 @@ import {
   type TransportHarness,
 } from "./conformance/transport/checks.ts";
 import { TransportObserver } from "./conformance/transport/observer.ts";
+import { TRANSPORT_RULES } from "./conformance/transport/rules.ts";
 import { FakeStreams, withGrants } from "./conformance/transport/streams.ts";
 import { createFakeCorosync, type FakeCorosync } from "./fake-corosync.ts";
 import { createFakeNetwork, type FakeNetwork, splitAddress } from "./fake-network.ts";

@@ -15,8 +15,8 @@ import {
   DEFINITION_RULES,
   DEVICE_RULES,
   SINK_RULES,
-  TRANSPORT_RULES,
 } from "../../sdk/testing/conformance/rules.ts";
+import { TRANSPORT_RULES } from "../../sdk/testing/conformance/transport/rules.ts";
 import { ROOT } from "./pages.ts";
 import { type Exported, exportsOf } from "./sdk-declarations.ts";
 
