@@ -61,11 +61,11 @@ test("only model/ and the scheduler interpret attribute sets", () => {
   assert.deepEqual(obsolete, [], "these need no exception any more");
 });
 
-/** Its `sleep` is no deadline, and the only other timer of Deno costs memory. */
-const GUEST_CONTEXT = "runtime/plugin-host/sandbox/guest/context.ts";
+/** They run in the sandbox, where the only other timer of Deno costs memory. Both pass whole milliseconds. */
+const GUEST_TIMERS = ["runtime/plugin-host/sandbox/guest/context.ts", "sdk/daemon/health.ts"];
 
 test("deadlines are set only with withDeadline", () => {
-  const checked = sources.filter(({ path }) => path !== GUEST_CONTEXT);
+  const checked = sources.filter(({ path }) => !GUEST_TIMERS.includes(path));
   const wrong = checked.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(
       ([, name]) => `${path} uses AbortSignal.${name}: runtime/os/deadline.ts says what is wrong with it`,

@@ -24,6 +24,7 @@ const SERVER = ["busy-is-not-failed", "frozen-is-failed", "stops-a-hung-service"
 const HTTP = ["errors-are-not-stopped", "sees-http-errors"];
 const FILES = ["probes-without-software", "stop-needs-no-file"];
 const COPIES = "sees-a-foreign-copy";
+const IGNORES_COPIES = { [COPIES]: "the agent declares ignoresCopies" };
 const PROMOTION = ["promote-works", "demote-works", "restarts-unpromoted"];
 
 function template(path: string): string {
@@ -41,7 +42,7 @@ http { access_log off; server { listen 127.0.0.1:$port; return 200; } }`);
 function webServer(setup: string): RealAgent {
   const instance = (port: number) => ({ configuration: `/tmp/${port}.conf`, url: `http://127.0.0.1:${port}/` });
   const keeps = [...SERVER, ...HTTP, ...FILES, "sees-what-is-left", "reload-keeps-it-running"];
-  return { setup, parameters: instance(7001), sibling: instance(7002), keeps };
+  return { setup, parameters: instance(7001), sibling: instance(7002), keeps, skip: IGNORES_COPIES };
 }
 
 function daemon(name: string, debianPackage = name): RealAgent {
@@ -81,6 +82,7 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
     setup: "mkdir /tmp/site; echo hello >/tmp/site/index.html",
     parameters: { program: "busybox", ...httpd(7001) },
     sibling: httpd(7002),
+    skip: IGNORES_COPIES,
     keeps: [...SERVER, ...HTTP, ...FILES],
   },
   "http-check": {
@@ -115,6 +117,7 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   },
   "systemd-unit": { requires: [{ systemctl: "systemd" }], parameters: { unit: "cron.service" }, needs: "systemd" },
   redis: {
+    skip: { [COPIES]: "a server counts as a copy only on a node that has replicated" },
     requires: [REDIS],
     setup: `${configurations("dir /tmp/$port\nbind 127.0.0.1")}chown redis /tmp/7001 /tmp/7002`,
     parameters: { configuration: "/tmp/7001.conf", port: 7001 },
