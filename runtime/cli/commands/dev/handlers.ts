@@ -1,7 +1,7 @@
 // `systole dev`: rebundles a plugin on each file change and updates it in the cluster. The new plugin process takes
 // over from the old one, so resources keep running. A version with an error is reported and changes nothing.
 
-import { existsSync, readFileSync, statSync, watch } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { checkOlderNodes } from "../../../client/older-nodes.ts";
@@ -21,9 +21,8 @@ import { applyOptions } from "../../run-change.ts";
 import type { ChangeOptions } from "../../session.ts";
 import { withApproval } from "../plugin/install.ts";
 import { showCalls } from "./calls.ts";
+import { ProjectWatcher } from "./watch.ts";
 
-/** Editors write a file in several steps; writes within this time count as one change. */
-const DEBOUNCE_MS = 30;
 /** After this, the command stops waiting; the result is still printed when it arrives. */
 const TAKEOVER_WAIT_MS = 5_000;
 
@@ -47,7 +46,7 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
     // A missing path cannot be watched; bundling reports it properly.
     if (!existsSync(directory)) await bundlePlugin(spec);
     // Watch before the first read, so that no change is missed.
-    const changes = watchDirectory(directory, stop);
+    const changes = new ProjectWatcher(directory, stop);
     try {
       const { kind, name } = await (options.fullTrust
         ? reload(io, session, spec)
@@ -235,35 +234,4 @@ class VersionEvents {
     this.#io.out(`${text} (${Math.round(performance.now() - this.#startMs)} ms)\n`);
     this.#onPrinted();
   }
-}
-
-/** Debounced changes below a directory. `next` resolves to false after `stop`. */
-function watchDirectory(directory: string, stop: AbortSignal): { next(): Promise<boolean>; close(): void } {
-  let changed = false;
-  let wake: () => void = () => {};
-
-  const watcher = watch(directory, { recursive: true, signal: stop });
-  watcher.on("change", (_type, file) => {
-    if (/(^|\/)(node_modules|\.git)(\/|$)|~$|\.sw.$/.test(String(file))) return;
-    changed = true;
-    wake();
-  });
-  watcher.on("error", () => wake());
-  stop.addEventListener("abort", () => wake(), { once: true });
-
-  return {
-    async next() {
-      while (!changed && !stop.aborted) {
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-        });
-      }
-      if (stop.aborted) return false;
-
-      await sleep(DEBOUNCE_MS);
-      changed = false;
-      return true;
-    },
-    close: () => watcher.close(),
-  };
 }
