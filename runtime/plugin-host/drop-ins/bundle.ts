@@ -24,7 +24,7 @@ const MAX_FILE_BYTES = 64 * 1024 * 1024;
 const MAX_SIGNATURE_FILE_BYTES = 4_096;
 const MAX_SIGNATURES = 16;
 /** Files that can go into a bundle. */
-const INPUT = /\.([cm]?[jt]s|json|tgz|tar\.gz)$/;
+const INPUT = /\.([cm]?[jt]s|json|tgz|tar\.gz)$|^deno\.jsonc$/;
 
 /** A drop-in as `plugin add` would have prepared it. */
 export interface DropInBundle {

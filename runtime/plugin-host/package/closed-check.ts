@@ -16,7 +16,9 @@ const LARGE_BYTES = 128 * 1024;
 export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
   if (isKnownClosed(bytes)) return;
   // Other threads check before they begin their work: the network thread its transport, a module hook its plugin.
-  if (bytes.length < LARGE_BYTES || !isMainThread) return (await import("./closed.ts")).refuseOpenBundle(bytes, shown);
+  // Deno runs only tests.
+  if (bytes.length < LARGE_BYTES || !isMainThread || "deno" in process.versions)
+    return (await import("./closed.ts")).refuseOpenBundle(bytes, shown);
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });
   const [refusal]: Refusal[] = await once(worker, "message").catch((error: unknown) => {
     throw new PluginError("plugin-import", `${shown} could not be checked: ${errorText(error)}.`, {

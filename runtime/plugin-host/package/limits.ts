@@ -2,5 +2,8 @@
 
 export const MAX_BUNDLE_BYTES = 4 * 1024 * 1024;
 
+/** Of a package.json or deno.json. */
+export const MAX_SETTINGS_BYTES = 1024 * 1024;
+
 /** Maximum time for which a new version may shadow the current one. */
 export const MAX_SHADOW_MS = 3_600_000;

@@ -6,6 +6,7 @@ import type { PluginErrorCode } from "../../../sdk/errors.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ALLOWED_MODULES } from "./allowed-modules.ts";
 import { denoUse, jsrEquivalent } from "./deno-equivalents.ts";
+import { ImportMaps } from "./import-map.ts";
 import { fitsRange, installedVersion, parseNpmSpecifier, versionIn } from "./npm-specifier.ts";
 import { readOwnFile } from "./own-file.ts";
 import { loadProvided, PROVIDED, provided, providedRelative, zxDirectory } from "./provided.ts";
@@ -34,6 +35,7 @@ export class Resolver {
   /** The package imports a module that needs the standard APIs. */
   usesStandardModule = false;
   readonly #source: PackageSource;
+  readonly #importMaps: ImportMaps;
   readonly #providedAreExternal: boolean;
   readonly #addsLegacyCiphers: boolean;
 
@@ -43,6 +45,7 @@ export class Resolver {
    */
   constructor(source: PackageSource, providedAreExternal: boolean, addsLegacyCiphers = false) {
     this.#source = source;
+    this.#importMaps = new ImportMaps(source.directory);
     this.#providedAreExternal = providedAreExternal;
     this.#addsLegacyCiphers = addsLegacyCiphers;
   }
@@ -53,7 +56,7 @@ export class Resolver {
       setup: (build) => {
         build.onResolve({ filter: /.*/ }, async (args) => {
           if (args.pluginData === DEFAULT_LOOKUP) return undefined;
-          const found = await this.#resolve(args, build);
+          const found = await this.#resolveMapped(args, build);
           if (found?.namespace !== PROVIDED || !this.#providedAreExternal) return found;
           return { path: `${PROVIDED}:${found.path}`, external: true };
         });
@@ -68,12 +71,28 @@ export class Resolver {
     return { errors: [{ text: clause }] };
   }
 
+  /** The target of an import map is checked like any other import. */
+  async #resolveMapped(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    try {
+      const path = isImportOfSystole(args) ? args.path : this.#importMaps.apply(args.path, args.importer);
+      const result = await this.#resolve({ ...args, path }, build);
+      if (result !== undefined || path === args.path) return result;
+
+      const found = await defaultLookup(path, args, build);
+      if (found.errors.length === 0) return { path: found.path, sideEffects: found.sideEffects };
+      const loads = `${this.#shown(args.importer)} loads ${args.path}`;
+      return this.#refuse("plugin-syntax", `${loads}, which the import map resolves to ${path}. That does not exist.`);
+    } catch (error) {
+      if (error instanceof PluginError) return this.#refuse(error.code, error.message);
+      throw error;
+    }
+  }
+
   async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     const { path, importer, namespace } = args;
-    const isOurs = namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
     if (path === "systole/sdk") return provided("sdk");
     // A package can have a file with the entry's name.
-    if (isOurs && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
+    if (isImportOfSystole(args) && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
       return provided(path.slice(PROVIDED.length + 1));
     const builtin = builtinName(path);
     if (builtin !== undefined) return this.#resolveBuiltin(builtin, args);
@@ -164,6 +183,10 @@ export class Resolver {
 }
 
 export const ENTRY_FILE = "systole:entry.js";
+
+function isImportOfSystole({ namespace, importer }: OnResolveArgs): boolean {
+  return namespace !== "file" || importer === "" || importer.endsWith(ENTRY_FILE);
+}
 
 function defaultLookup(path: string, { kind, importer, resolveDir }: OnResolveArgs, build: PluginBuild) {
   return build.resolve(path, { kind, importer, resolveDir, pluginData: DEFAULT_LOOKUP });

@@ -11,6 +11,8 @@ import { isRecord } from "../../kernel/objects.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
+import { denoSettingsFile, readDenoSettings } from "./import-map.ts";
+import { MAX_SETTINGS_BYTES } from "./limits.ts";
 import { CODE_FILE, hasOnlyBundle, PACKED_FILES } from "./packed.ts";
 import { unpackTarball } from "./tarball.ts";
 
@@ -41,7 +43,6 @@ const NPM_TIMEOUT_MS = 120_000;
 /** Lines of npm's error output to quote. */
 const NPM_LINES = 3;
 const NPM_OUTPUT_BYTES = 4 * 1024 * 1024;
-const MAXIMUM_SETTINGS_BYTES = 1024 * 1024;
 const TARBALL = /\.(tgz|tar\.gz)$/;
 
 /**
@@ -62,6 +63,11 @@ export async function openPackage(spec: string, base: string, shown = spec): Pro
     const tarball = await npmPack(spec, scratch);
     return { ...(await unpacked(tarball, spec, scratch)), npmName: spec.replace(/(?<=.)@.*$/, "") };
   });
+}
+
+/** As `openPackage`, for the content of a tarball. */
+export function openTarball(bytes: Uint8Array, shown: string): Promise<PackageSource> {
+  return inScratch((scratch) => unpacked(shown, shown, scratch, bytes));
 }
 
 function openPath(spec: string, path: string): PackageSource | Promise<PackageSource> {
@@ -125,9 +131,9 @@ async function npmPack(name: string, scratch: string): Promise<string> {
   return join(scratch, tarball);
 }
 
-async function unpacked(tarball: string, spec: string, scratch: string): Promise<PackageSource> {
+async function unpacked(tarball: string, spec: string, scratch: string, bytes?: Uint8Array): Promise<PackageSource> {
   const directory = join(scratch, "unpacked");
-  await unpackTarball(tarball, directory);
+  await unpackTarball(tarball, directory, bytes);
   // npm puts everything below one directory, usually "package".
   const [only, ...more] = existsSync(directory) ? readdirSync(directory) : [];
   const top =
@@ -157,18 +163,27 @@ function directorySource(path: string, spec: string, dispose: () => void): Packa
 function packageSettings(directory: string, spec: string): Record<string, unknown> {
   const file = join(directory, "package.json");
   const facts = statSync(file, { throwIfNoEntry: false });
-  if (facts === undefined) return {};
-  if (!facts.isFile() || facts.size > MAXIMUM_SETTINGS_BYTES) {
-    const text = `The package.json of plugin ${spec} is not a regular file of up to ${MAXIMUM_SETTINGS_BYTES} bytes.`;
+  if (facts === undefined) return denoPackageSettings(directory);
+  if (!facts.isFile() || facts.size > MAX_SETTINGS_BYTES) {
+    const text = `The package.json of plugin ${spec} is not a regular file of up to ${MAX_SETTINGS_BYTES} bytes.`;
     throw new PluginError("plugin-package", text);
   }
   try {
-    const settings = readJson(readFileSync(file), MAXIMUM_SETTINGS_BYTES);
+    const settings = readJson(readFileSync(file), MAX_SETTINGS_BYTES);
     if (isRecord(settings)) return settings;
   } catch (error) {
     throw new PluginError("plugin-package", `The package.json of plugin ${spec} cannot be read: ${errorText(error)}.`);
   }
   throw new PluginError("plugin-package", `The package.json of plugin ${spec} is not an object.`);
+}
+
+/** The members of a deno.json that stand in for a missing package.json. */
+function denoPackageSettings(directory: string): Record<string, unknown> {
+  const file = denoSettingsFile(directory);
+  if (file === undefined) return {};
+
+  const { name, version, exports } = readDenoSettings(file, directory);
+  return { name, version, exports };
 }
 
 /** Maximum nesting of export conditions. */

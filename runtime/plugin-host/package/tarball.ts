@@ -24,10 +24,10 @@ interface Entry {
 
 /**
  * Unpacks into an empty directory. Throws PluginError `plugin-package`, and has then written nothing unless the disk
- * failed.
+ * failed. With `content`, `file` is only a name for messages.
  */
-export async function unpackTarball(file: string, directory: string): Promise<void> {
-  const entries = await readTar(unzipped(file), file);
+export async function unpackTarball(file: string, directory: string, content?: Uint8Array): Promise<void> {
+  const entries = await readTar(unzipped(file, content), file);
   try {
     for (const { path, bytes } of entries) {
       const target = join(directory, path);
@@ -43,9 +43,9 @@ function refusal(file: string, why: string): PluginError {
   return new PluginError("plugin-package", `The tarball ${file} is refused, nothing of it was used: ${why}.`);
 }
 
-function unzipped(file: string): Buffer {
+function unzipped(file: string, content: Uint8Array | undefined): Buffer {
   try {
-    return gunzipSync(readFileBounded(file, TARBALL_LIMITS.packedBytes), {
+    return gunzipSync(content ?? readFileBounded(file, TARBALL_LIMITS.packedBytes), {
       maxOutputLength: TARBALL_LIMITS.unpackedBytes,
     });
   } catch (error) {

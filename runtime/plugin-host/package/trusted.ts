@@ -9,7 +9,9 @@ import { pathToFileURL } from "node:url";
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { errorText } from "../../os/errors.ts";
 import { PluginError } from "../plugin-error.ts";
+import { ImportMaps } from "./import-map.ts";
 import { fullTrustSource, type PluginSource, writeModule } from "./module-file.ts";
+import { parseNpmSpecifier } from "./npm-specifier.ts";
 import { buildProblem } from "./own-file.ts";
 import { ownershipProblem } from "./ownership.ts";
 import { sdkModule } from "./release-module.ts";
@@ -20,7 +22,7 @@ const OWN_LOOKUP = "systole-trusted";
 
 interface Compiled {
   readonly bytes: Uint8Array;
-  /** The plugin's own files, and the entry files of the packages that they import. */
+  /** The plugin's own files with its import maps, and the entry files of the packages that they import. */
   readonly files: ReadonlySet<string>;
 }
 
@@ -90,12 +92,18 @@ async function compile(source: PackageSource): Promise<Compiled> {
 }
 
 function ownFilesOnly(directory: string, sdk: string, files: Set<string>): Plugin {
+  const importMaps = new ImportMaps(directory);
   return {
     name: OWN_LOOKUP,
     setup(build) {
-      build.onResolve({ filter: /^systole\/sdk$/ }, ({ path }) => ({ path, namespace: "systole" }));
       build.onLoad({ filter: /.*/, namespace: "systole" }, () => ({ contents: sdk, loader: "js" }));
-      build.onResolve({ filter: /.*/ }, (args) => resolved(build, args, directory, files));
+      build.onResolve({ filter: /.*/ }, (args) => {
+        if (args.pluginData === OWN_LOOKUP) return undefined;
+        const isOwnImport = args.namespace === "file" && args.importer !== "";
+        const path = isOwnImport ? importMaps.apply(args.path, args.importer) : args.path;
+        for (const file of importMaps.files) files.add(file);
+        return resolved(build, { ...args, path }, directory, files);
+      });
       build.onLoad({ filter: /\.[cm]?[jt]s$/, namespace: "file" }, ({ path }) => loadWithOwnLocation(build, path));
     },
   };
@@ -104,12 +112,14 @@ function ownFilesOnly(directory: string, sdk: string, files: Set<string>): Plugi
 /** External modules get absolute paths, since the output is written elsewhere. */
 async function resolved(
   build: PluginBuild,
-  { path, kind, resolveDir, pluginData }: OnResolveArgs,
+  { path, kind, resolveDir }: OnResolveArgs,
   directory: string,
   files: Set<string>,
 ): Promise<OnResolveResult | undefined> {
-  if (pluginData === OWN_LOOKUP || isBuiltin(path)) return undefined;
-  const found = await build.resolve(path.replace(/^npm:((?:@[^/]+\/)?[^@/]+)(?:@[^/]+)?/, "$1"), {
+  if (path === "systole/sdk") return { path, namespace: "systole" };
+  if (isBuiltin(path)) return { path, external: true };
+
+  const found = await build.resolve(parseNpmSpecifier(path)?.bare ?? path, {
     kind,
     resolveDir,
     pluginData: OWN_LOOKUP,

@@ -11,14 +11,18 @@ export function withWorkspace(source: PackageSource): PackageSource {
   const { directory, entry, isUnpacked, isPacked, asksFullTrust } = source;
   if (isUnpacked || isPacked || asksFullTrust) return source;
 
-  const name = settingsIn(directory)["name"];
-  if (typeof name !== "string") return source;
+  const root = workspaceOf(directory);
+  return root === directory ? source : { ...source, directory: root, entry: relative(root, join(directory, entry)) };
+}
 
-  for (let root = dirname(directory); root !== dirname(root); root = dirname(root)) {
-    if (isWorkspaceOf(root, directory, name))
-      return { ...source, directory: root, entry: relative(root, join(directory, entry)) };
-  }
-  return source;
+/** The directory itself, if it is in no workspace. */
+export function workspaceOf(directory: string): string {
+  const name = settingsIn(directory)["name"];
+  if (typeof name !== "string") return directory;
+
+  for (let root = dirname(directory); root !== dirname(root); root = dirname(root))
+    if (isWorkspaceOf(root, directory, name)) return root;
+  return directory;
 }
 
 /**

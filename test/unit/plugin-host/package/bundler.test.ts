@@ -10,6 +10,7 @@ import { after, test } from "node:test";
 import { ALLOWED_MODULES } from "../../../../runtime/plugin-host/package/allowed-modules.ts";
 import { type Bundle, bundlePackage } from "../../../../runtime/plugin-host/package/bundler.ts";
 import { openPackage } from "../../../../runtime/plugin-host/package/source.ts";
+import { trustedSource } from "../../../../runtime/plugin-host/package/trusted.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "systole-bundler-"));
 after(() => rmSync(scratch, { recursive: true, force: true }));
@@ -276,4 +277,50 @@ test("npm: resolves to the package in the plugin's directory, if its version mat
     await refusal('export { default } from "npm:library@3";', LIBRARY),
     /^plugin-outside: .*library 2\.3\.4/,
   );
+});
+
+test("the import map of a deno.jsonc applies to the package's own files, also with full trust", async () => {
+  const files = {
+    "deno.jsonc": `{ // The entry is named here, because there is no package.json.
+      "exports": "./src/main.ts",
+      "imports": { "@/": "./src/", "@/deep/": "./other/", "name": "./src/a.ts", "alias": "npm:lib@1", "std": "jsr:@std/x@1" },
+      "scopes": { "./other/": { "name": "./other/scoped.ts" } },
+    }`,
+    "src/main.ts": `import a from "name"; import b from "@/deep/b.ts"; import c from "alias/c.js"; import d from "std";
+      export default [a, b, c, d];`,
+    "src/a.ts": 'export default "exact";',
+    "other/b.ts": 'export { default } from "name";',
+    "other/scoped.ts": 'export default "scoped";',
+    "node_modules/lib/package.json": '{ "version": "1.2.0" }',
+    "node_modules/lib/c.js": 'module.exports = require("name");',
+    "node_modules/name/index.js": 'module.exports = "unmapped";',
+    "node_modules/@std/x/package.json": '{ "version": "1.0.0" }',
+    "node_modules/@std/x/index.js": 'module.exports = "jsr";',
+  };
+  const bundled = await bundle(makeDirectory(files));
+  assert.equal((await bundle(makeDirectory(files))).sha512, bundled.sha512);
+
+  const trusted = await trustedSource(await openPackage(makeDirectory(files), "/"), scratch, { checksOwners: false });
+  for (const url of [`data:text/javascript,${encodeURIComponent(textOf(bundled))}`, trusted.module])
+    assert.deepEqual((await import(url)).default, ["exact", "scoped", "unmapped", "jsr"]);
+});
+
+test("an import map allows nothing that an import may not name", async () => {
+  const outside = makeDirectory({ "a.ts": "export default 1;", "map.json": "{}" });
+  const cases = [
+    [{ imports: { name: `${outside}/a.ts` } }, "plugin-outside"],
+    [{ imports: { name: "npm:absent@1" } }, "plugin-outside"],
+    [{ imports: { name: "https://example.org/a.ts" } }, "plugin-closed"],
+    [{ imports: { name: "jsr:@std/path" } }, "plugin-closed"],
+    [{ imports: { name: "systole:standard/call.ts" } }, "plugin-closed"],
+    [{ imports: { name: "./absent.ts" } }, "plugin-syntax"],
+    [{ imports: { name: null } }, "plugin-package"],
+    [{ importMap: `${outside}/map.json` }, "plugin-package"],
+    [[], "plugin-package"],
+  ] as const;
+
+  for (const [settings, code] of cases) {
+    const text = await refusal('export { default } from "name";', { "deno.json": JSON.stringify(settings) });
+    assert.ok(text.startsWith(code), text);
+  }
 });
