@@ -123,8 +123,8 @@ export interface Pin {
   /** The digest of its bundle, as `systole plugin pack` prints it. */
   readonly sha512: string;
   /**
-   * Where to get it if the cluster lacks it: an npm package such as `my-agent@1.2.0`, or a path from this file's
-   * directory.
+   * Where to get it if the cluster lacks it: an npm package such as `my-agent@1.2.0`, the HTTPS URL of a tarball,
+   * or a path from this file's directory.
    */
   readonly from?: string;
   /** Permissions to withhold, as for `systole plugin approve --without`. If absent, those that are withheld stay so. */

@@ -1,5 +1,6 @@
 // Opening, bundling, checking and storing of plugin packages.
 
+export { TrustStore } from "./capabilities/network/trust-store.ts";
 export { type Bundle, bundlePackage } from "./package/bundler.ts";
 export { moduleProblem, refuseOpenBundle } from "./package/closed.ts";
 export { codeFrame } from "./package/code-frame.ts";
@@ -7,10 +8,10 @@ export { digestOf } from "./package/digest.ts";
 export { buildProblem, readOwnFile } from "./package/own-file.ts";
 export { PACKED_DIRECTORY, PACKED_FILES } from "./package/packed.ts";
 export { releaseModule } from "./package/release-module.ts";
-export { openPackage, type PackageSource } from "./package/source.ts";
+export { openPackage, openTarball, type PackageSource } from "./package/source.ts";
 export { standaloneScript } from "./package/standalone.ts";
 export { INJECTED_GLOBALS, STANDARD_DIRECTORY, standardModule } from "./package/standard-modules.ts";
-export { readTar } from "./package/tarball.ts";
+export { readTar, TARBALL_LIMITS } from "./package/tarball.ts";
 export { trustedSource } from "./package/trusted.ts";
 export { withWorkspace } from "./package/workspace.ts";
 export { isSandboxGlobal } from "./sandbox/guest/lockdown.ts";

@@ -31,6 +31,8 @@ export interface Pins {
 
 const isPath = (source: string): boolean => isAbsolute(source) || /^\.\.?(\/|$)/.test(source);
 const NPM_VERSION = /^(@[^/]+\/)?[^@/]+@\d[\w.+-]*$/;
+const isUrl = (source: string): boolean => source.startsWith("https://");
+const isSource = (source: string): boolean => isPath(source) || isUrl(source) || NPM_VERSION.test(source);
 
 /** A digest that the cluster has is not fetched again. Changes nothing. */
 export async function resolvePins(
@@ -118,7 +120,7 @@ async function changeOfCode(session: Session, pin: Pin, cib: Element, file: stri
   const offer = await offerBundle(session, signed);
   const { plugin } = offer;
   if (plugin.name !== pin.name)
-    throw new ConfigFileError(`${pin.from} has the plugin "${plugin.name}". Use that name.`);
+    throw new ConfigFileError(`${signed.bundle.source} has the plugin "${plugin.name}". Use that name.`);
 
   const isInstalled = readPluginLock(cib).plugins.some(
     ({ kind, name }) => kind === plugin.kind && name === plugin.name,
@@ -133,16 +135,18 @@ async function changeOfCode(session: Session, pin: Pin, cib: Element, file: stri
 async function fetchPinned({ from, sha512, signatures = [] }: Pin, file: string): Promise<SignedBundle> {
   if (from === undefined)
     throw new ConfigFileError('The cluster does not have this digest. Give its source in "from".');
-  if (!isPath(from) && !NPM_VERSION.test(from))
+  if (!isSource(from))
     throw new ConfigFileError(
-      `"from" must be a path such as ./my-agent, or an npm package with an exact version such as my-agent@1.2.0.`,
+      `"from" must be a path such as ./my-agent, an HTTPS URL, or an npm package with an exact version such as my-agent@1.2.0.`,
     );
 
   const { bundlePlugin } = await import("../plugins/bundle.ts");
   const bundle = await bundlePlugin(isPath(from) ? resolve(dirname(file), from) : from);
-  if (bundle.sha512 === sha512) return { bundle: { ...bundle, source: from }, signatures };
+  // The source of a download is its URL without credentials.
+  const source = isUrl(from) ? bundle.source : from;
+  if (bundle.sha512 === sha512) return { bundle: { ...bundle, source }, signatures };
 
-  const text = `${from} does not have the pinned digest. Nothing was changed. If it is the version that you want, write: sha512: "${bundle.sha512}"`;
+  const text = `${source} does not have the pinned digest. Nothing was changed. If it is the version that you want, write: sha512: "${bundle.sha512}"`;
   throw refused("plugin-other-bytes", text);
 }
 
@@ -155,7 +159,7 @@ export function exportedPins(cib: Element): Pin[] {
       const without = withheldOf(permissions, grants);
       // `plugin add` records only the name of a file or directory, which must not be taken for a package in the
       // registry.
-      const from = isPath(source) || NPM_VERSION.test(source) ? source : `./${source.replace(/ \(drop-in \w+\)$/, "")}`;
+      const from = isSource(source) ? source : `./${source.replace(/ \(drop-in \w+\)$/, "")}`;
       const options = {
         without: without.length === 0 ? undefined : [...new Set(without)],
         signatures: signatures && [...signatures],

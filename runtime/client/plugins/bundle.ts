@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { given } from "../../kernel/objects.ts";
+import { MAX_SOURCE_LENGTH } from "../../model/records/plugin-lock.ts";
 import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../os/bounded-read.ts";
 import { errorText, invalidData, refused } from "../../os/errors.ts";
 import {
@@ -10,6 +11,7 @@ import {
   bundlePackage,
   digestOf,
   openPackage,
+  openTarball,
   PACKED_FILES,
   type PackageSource,
   refuseOpenBundle,
@@ -36,14 +38,23 @@ export interface BundleOptions {
   readonly forDebugger?: boolean;
   /** False: nothing is taken from the npm workspace around the package. */
   readonly workspace?: boolean;
+  /** Refuse a bundle with another digest. */
+  readonly sha512?: string;
 }
 
-/** `spec` is a file, a directory, a tarball or the name of an npm package. */
-export function bundlePlugin(
+const URL_SCHEME = /^[a-z][a-z0-9+.-]*:\/\//i;
+
+/** `spec` is a file, a directory, a tarball, its HTTPS URL, or the name of an npm package. None of its code runs. */
+export async function bundlePlugin(
   spec: string,
-  { bundled, forDebugger = false, workspace = true }: BundleOptions = {},
+  { bundled, forDebugger = false, workspace = true, sha512 }: BundleOptions = {},
 ): Promise<PluginBundle> {
-  return orPluginFailure(bundled ? readBundle(spec) : buildBundle(spec, forDebugger, workspace));
+  const isBundle = bundled && !URL_SCHEME.test(spec);
+  const bundle = await orPluginFailure(isBundle ? readBundle(spec) : buildBundle(spec, forDebugger, workspace));
+  if (sha512 === undefined || bundle.sha512 === sha512) return bundle;
+
+  const text = `${bundle.source} has the digest ${bundle.sha512}, not ${sha512}. Nothing was changed. Check the digest and the source with its author.`;
+  throw refused("plugin-other-bytes", text);
 }
 
 /** Converts a PluginError to a SystoleError with the same code. */
@@ -56,16 +67,24 @@ export async function orPluginFailure<Result>(work: Promise<Result>): Promise<Re
 }
 
 async function buildBundle(spec: string, forDebugger: boolean, workspace: boolean): Promise<PluginBundle> {
-  const source = await openPackage(spec, process.cwd());
+  const isUrl = URL_SCHEME.test(spec);
+  const source = await (isUrl ? openUrl(spec) : openPackage(spec, process.cwd()));
   try {
-    if (source.asksFullTrust === true) throw fullTrustRefusal(spec);
+    if (source.asksFullTrust === true) throw fullTrustRefusal(source.shown);
     const bundle = await bundlePackage(workspace ? withWorkspace(source) : source, forDebugger);
     const { npmName, version } = source;
-    const origin = npmName === undefined || version === undefined ? basename(resolve(spec)) : `${npmName}@${version}`;
+    const location = isUrl ? source.shown.slice(0, MAX_SOURCE_LENGTH) : basename(resolve(spec));
+    const origin = npmName === undefined || version === undefined ? location : `${npmName}@${version}`;
     return { ...bundle, source: origin, ...given({ version, signatures: packedSignatures(source) }) };
   } finally {
     source.dispose();
   }
+}
+
+async function openUrl(url: string): Promise<PackageSource> {
+  const { download } = await import("./download.ts");
+  const { bytes, shown } = await download(url);
+  return await openTarball(bytes, shown);
 }
 
 function packedSignatures({ directory, isPacked }: PackageSource): string[] | undefined {

@@ -14,7 +14,6 @@ const INSTALLED = /^(ocf:(?!systole:)[^:]+:[^:]+|(stonith:)?fence_[\w-]+)$/;
 
 export type Plugin = ApiResult<"plugin-list">["plugins"][number];
 
-/** A plugin that failed to load has no name or kind, so it is matched by its file name. */
 export async function findPlugin(connection: Connection, name: string, kind?: string): Promise<Plugin> {
   if (INSTALLED.test(name)) {
     const [agent] = (await connection.call("plugin-describe", { name }, { timeoutMs: DESCRIBE_TIMEOUT_MS })).plugins;
@@ -24,7 +23,24 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
   }
 
   const { plugins } = await connection.call("plugin-list", {}, { timeoutMs: DESCRIBE_TIMEOUT_MS });
-  const bare = name.replace(/^(ocf|stonith):systole:|^systole:/, "");
+  const found = selectPlugin(plugins, name, kind);
+  if (found !== undefined) return found;
+
+  const dropIn = await findDropIn(connection, bareName(name), kind);
+  if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
+
+  const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
+  const of = kind === undefined ? "" : ` of kind "${kind}"`;
+  const next = hint === "" ? ' "systole plugin list" shows all plugins.' : hint;
+  throw refused("not-found", `There is no plugin "${name}"${of}.${next}`);
+}
+
+function bareName(name: string): string {
+  return name.replace(/^(ocf|stonith):systole:|^systole:/, "");
+}
+
+/** A plugin that failed to load has no name or kind, so it is matched by its file name. */
+export function selectPlugin(plugins: readonly Plugin[], name: string, kind?: string): Plugin | undefined {
   const usable = plugins.filter(
     (plugin) =>
       plugin.kind !== "unknown" &&
@@ -32,25 +48,16 @@ export async function findPlugin(connection: Connection, name: string, kind?: st
       (kind === undefined || plugin.kind === kind),
   );
   const unknown = plugins.filter(
-    (plugin) => plugin.kind === "unknown" && [name, bare].some((one) => isFileOf(plugin, one)),
+    (plugin) => plugin.kind === "unknown" && [name, bareName(name)].some((one) => isFileOf(plugin, one)),
   );
   const same = usable.length > 0 ? usable : unknown;
 
-  const [first] = same;
-  if (first === undefined) {
-    const dropIn = await findDropIn(connection, bare, kind);
-    if (dropIn !== undefined) throw refused("plugin-approval", dropIn.text);
-    const hint = didYouMean(name, [...new Set(plugins.map((plugin) => plugin.name))]);
-    const of = kind === undefined ? "" : ` of kind "${kind}"`;
-    const next = hint === "" ? ' "systole plugin list" shows all plugins.' : hint;
-    throw refused("not-found", `There is no plugin "${name}"${of}.${next}`);
-  }
   if (same.length > 1) {
     const kinds = same.map((plugin) => plugin.kind).join(" and ");
     throw refused("ambiguous", `There are several plugins "${name}": ${kinds}. Choose one with --kind.`);
   }
 
-  return first;
+  return same[0];
 }
 
 function isFileOf(plugin: Plugin, name: string): boolean {

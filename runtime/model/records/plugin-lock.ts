@@ -13,6 +13,8 @@ import { SANDBOXED_KINDS } from "../plugin-kinds.ts";
 import { closed, type Immutable } from "../values/schema.ts";
 import { tryParseJson } from "../values/text.ts";
 
+export const MAX_SOURCE_LENGTH = 512;
+
 export const LOCK_PREFIX = "systole-plugin-";
 
 /** The prefix of the record beside an entry that holds the plugin's traits (model/plugins/traits.ts). */
@@ -35,7 +37,7 @@ const versionSchema = closed({
   /** The package version, if declared. */
   version: Type.Optional(text(64)),
   /** Its origin, for display. */
-  source: text(512),
+  source: text(MAX_SOURCE_LENGTH),
   permissions: permissionsSchema,
   /** Granted permissions. Absent until approved; the plugin does not run before that. */
   grants: Type.Optional(permissionsSchema),

@@ -13,7 +13,7 @@ import { permissionsCommand } from "./permissions.ts";
 const install = () => import("./install.ts");
 const authoring = () => import("./authoring.ts");
 
-const PACKAGE = "a file, a directory, a tarball (.tgz) or the name of an npm package";
+const PACKAGE = "a file, a directory, a tarball (.tgz), its HTTPS URL, or the name of an npm package";
 const NAME = "as shown by plugin list";
 const KIND = `if several plugins have the name: ${PLUGIN_KINDS.join(", ")}`;
 const OLDER_NODES =
@@ -24,6 +24,7 @@ const withPackage = (command: Definition) =>
   command
     .argument("<package>", PACKAGE)
     .option("--yes", "approve all permissions that it asks for")
+    .option("--sha512 <digest>", "refuse it unless it has this digest, which plugin pack prints")
     .option("--signature <file>", "a detached signature (systole plugin sign); repeatable", collect)
     .option("--bundled", BUNDLED)
     .option("--allow-older-nodes", OLDER_NODES);
@@ -44,30 +45,18 @@ export const pluginCommand = commandGroup("plugin", "install, update and check p
     "systole plugin describe ./my-agent",
     "systole plugin describe ocf:heartbeat:IPaddr2",
   ])
-    .argument("<name>", "a name from plugin list or from the CIB; or a file or directory, which needs no node")
+    .argument(
+      "<name>",
+      "a name from plugin list or from the CIB, a file or a directory; only an added plugin needs a node",
+    )
     .option("--kind <kind>", KIND)
     .option("--full-trust", "load a file or directory that asks for full trust; its code runs with your rights")
-    .action(async (io, options: SessionOptions & { kind?: string; fullTrust?: true }, name) => {
-      const { findPlugin } = await import("../../../client/plugins/catalogue.ts");
-      const { descriptionLines } = await import("./format.ts");
-      const { describeFile, isPluginPath } = await import("./file.ts");
-
-      if (isPluginPath(name)) {
-        const described = await describeFile(name, options);
-        if (options.json) io.out(`${JSON.stringify({ ...described, origin: "file" })}\n`);
-        else io.out(`${descriptionLines(described, renderOptions(io), name).join("\n")}\n`);
-        return;
-      }
-
-      const { withClient } = await import("../../session.ts");
-      const found = await withClient(io, options, (client) => findPlugin(client, name, options.kind));
-      if (options.json) io.out(`${JSON.stringify(found)}\n`);
-      else io.out(`${descriptionLines(found, renderOptions(io)).join("\n")}\n`);
-    }),
+    .runs(() => import("./describe.ts"), "runDescribe"),
   withPackage(
     changeVerb("add", "add a plugin to the cluster; on further nodes: copy it there", [
       "systole plugin add ./my-agent",
       "systole plugin add my-agent-1.2.0.tgz --yes",
+      "systole plugin add https://example.org/my-agent-1.2.0.tgz",
     ]),
   )
     .option("--pending", "add it without approval; it runs once an operator has approved it")

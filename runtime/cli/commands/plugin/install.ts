@@ -26,6 +26,7 @@ import { reviewData, reviewLines, verificationLines } from "./format-review.ts";
 export interface PluginFlags extends ChangeOptions {
   readonly kind?: string;
   readonly bundled?: true;
+  readonly sha512?: string;
   readonly signature?: readonly string[];
   readonly without?: readonly string[];
   readonly allowOlderNodes?: true;
