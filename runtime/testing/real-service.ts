@@ -62,7 +62,9 @@ export async function conformRealService(
   setup: RealServiceSetup = {},
 ): Promise<RealServiceReport> {
   const args = [fileURLToPath(PROGRAM), "conform", pathOf(agent), "--real", "--json", ...flagsOf(setup)];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn("deno" in process.versions ? "node" : process.execPath, args, {
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   const [out, err] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
 
   const printed: { reports?: RealServiceReport[]; error?: { code: string; message: string } } = JSON.parse(out || "{}");

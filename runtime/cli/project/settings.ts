@@ -53,6 +53,7 @@ export const README_END = `
 ## This project
 
 - \`npm test\` needs no cluster. \`npm run types\` checks the types; run \`npm install\` first.
+- With Deno, run \`deno test -A\` and \`deno check\`.
 - \`vendor/\` holds a copy of Systole, which is in no registry. Commit it: \`npm install\` then works on any machine.
 - After an upgrade of Systole, run \`systole vendor\` and \`npm install\` here.
 - The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
@@ -103,7 +104,8 @@ export function linkPackages(project: string): void {
   const modules = join(project, "node_modules");
   for (const directory of ["@types", ".bin"]) mkdirSync(join(modules, directory), { recursive: true });
   symlinkSync(RELEASE_ROOT, join(modules, "systole"), "dir");
-  for (const tool of TOOLS) {
+  // Deno resolves the imports of a plugin before it is bundled.
+  for (const tool of [...TOOLS, "zx"]) {
     const found = releasePackage(tool);
     if (found !== undefined) symlinkSync(found, join(modules, tool), "dir");
   }

@@ -119,6 +119,13 @@ async function writeTools() {
   }
 }
 
+/** For the export condition "deno". They are not bundled, because that would change the order of their imports. */
+function writeDenoEntries() {
+  const imports = 'import "./kit-deno-permissions.mjs";\nimport "./kit-deno.mjs";\n';
+  for (const name of ["sdk-testing", "testing"])
+    writeFileSync(join(FRESH, `${name}-deno.mjs`), `${imports}export * from "./${name}.mjs";\n`);
+}
+
 /** Lets a node list and describe the bundled plugins without starting them. */
 async function writeSummaries() {
   const { writeSummary } = await tsImport("../../plugin-host/catalogue/bundled.ts", import.meta.url);
@@ -218,12 +225,17 @@ else {
       "sdk-testing": join(ROOT, "sdk/testing/mod.ts"),
       "sdk-testing-register": join(ROOT, "sdk/testing/register.ts"),
       "kit-hooks": join(ROOT, "runtime/plugin-host/kit/hooks.ts"),
+      "kit-deno": join(ROOT, "runtime/plugin-host/kit/deno.ts"),
+      "kit-deno-permissions": join(ROOT, "runtime/plugin-host/kit/deno-permissions.ts"),
       "kit-scope": join(ROOT, "runtime/plugin-host/kit/scope/mod.ts"),
       testing: join(ROOT, "runtime/testing/mod.ts"),
       conform: join(ROOT, "sdk/testing/conformance/program.ts"),
     };
+    // In Deno, zx would load its own files at run time, which a bundle does not have.
+    const define = { "globalThis.Deno": "undefined" };
     // Split, so that they share the test kits and their state.
-    await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false });
+    await build({ ...OPTIONS, entryPoints: testing, splitting: true, sourcemap: false, define });
+    writeDenoEntries();
     await writeLicences();
     writeTypes(compiler, ROOT, join(FRESH, "types"));
     makeCaches(ROOT, FRESH);

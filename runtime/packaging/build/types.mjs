@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 
 const OPTIONS = [
   ...[
@@ -117,6 +117,8 @@ export function writeTypes(compiler, root, folder) {
     if (!path.endsWith(".d.ts")) continue;
     const text = readFileSync(path, "utf8");
     writeFileSync(path, text.replace(RELATIVE_IMPORT, '$1$2.js"'));
+    // Deno finds the declarations of a .js file by itself only below node_modules, and a new project links to here.
+    writeFileSync(path.replace(/d\.ts$/, "js"), `// @ts-self-types="./${basename(path)}"\n`);
   }
   const sandbox = ["--import", "tsx", "runtime/packaging/build/sandbox-types.ts", join(folder, "sandbox")];
   execFileSync(process.execPath, sandbox, { cwd: root, stdio: ["ignore", "inherit", "inherit"] });

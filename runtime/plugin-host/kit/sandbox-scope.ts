@@ -21,9 +21,10 @@ function moduleUrl(source: string): string {
   return `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
 }
 
+/** Undefined if the test has the runtime of the sandbox already. */
 function mirrorCommand(): MirrorCommand | undefined {
   const program = findDeno();
-  if (program === undefined) return undefined;
+  if (program === undefined || "deno" in process.versions) return undefined;
   const args = [...DENO_OPTIONS, releaseFile("runtime/plugin-host/kit/mirror/main.ts", "kit-mirror.mjs")];
   // It may run as root, who could create the sandbox's cache directory.
   return { program, args, env: { ...DENO_ENVIRONMENT, DENO_DIR: "/dev/null" } };

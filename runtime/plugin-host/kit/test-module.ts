@@ -1,13 +1,14 @@
 // Builds the module that a test imports for a plugin file: the bundle of `systole plugin add`, after the same checks.
 
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { strayTimeout } from "../catalogue/manifest.ts";
 import { bundlePackage } from "../package/bundler.ts";
 import { openPackage, type PackageSource } from "../package/source.ts";
 import { withWorkspace } from "../package/workspace.ts";
 import { PluginError } from "../plugin-error.ts";
 import { describeInSandbox } from "../sandbox/describe.ts";
+import { projectOf } from "./project.ts";
 import { withSandboxGlobals } from "./sandbox-scope.ts";
 
 /** An export besides the default one, which a test may import. */
@@ -16,10 +17,7 @@ const NAMED_EXPORT = /\bexport\s*(?!\s|default\b|type\b|interface\b)[{*a-z]/;
 /** The package whose entry the file is; otherwise the file alone. */
 async function packageOf(file: string): Promise<PackageSource> {
   const shown = relative(process.cwd(), file).startsWith("..") ? file : relative(process.cwd(), file);
-  let directory = dirname(file);
-  while (!existsSync(join(directory, "package.json")) && dirname(directory) !== directory)
-    directory = dirname(directory);
-  const whole = await openPackage(directory, "/", shown).catch(() => undefined);
+  const whole = await openPackage(projectOf(file), "/", shown).catch(() => undefined);
   return whole !== undefined && join(whole.directory, whole.entry) === file
     ? whole
     : await openPackage(file, "/", shown);

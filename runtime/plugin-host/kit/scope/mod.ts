@@ -24,7 +24,7 @@ function refuseEvaluation(): never {
 }
 
 /**
- * `missing`: the globals that the sandbox lacks. Without `command`, the sandbox is this Node.js, and only the globals
+ * `missing`: the globals that the sandbox lacks. Without `command`, the sandbox has this runtime, and only the globals
  * differ.
  */
 export async function createScope(missing: readonly string[], command?: MirrorCommand): Promise<Scope> {
