@@ -33,11 +33,12 @@ function run(project: string, program: string, args: readonly string[], expected
 }
 
 const MAPPED = {
-  "deno.jsonc": '{ "imports": { "@/": "./lib/", "sdk": "systole/sdk", "word": "npm:words@1" }, /* note */ }',
+  "deno.jsonc": '{ "imports": { "@/": "./lib/", "word": "npm:words@1" }, /* note */ }',
   "node_modules/words/package.json": '{ "name": "words", "version": "1.0.0", "type": "module", "main": "index.js" }',
   "node_modules/words/index.js": 'export default "here";',
   "lib/path.ts": 'export const PATH = "/srv/mapped/marker";',
-  "mapped.ts": `import { defineResourceAgent, Type } from "sdk";
+  "lib/sdk.ts": 'import { defineResourceAgent, Type } from "systole/sdk"; export { defineResourceAgent, Type };',
+  "mapped.ts": `import { defineResourceAgent, Type } from "@/sdk.ts";
 import { readFile } from "node:fs/promises";
 import { sleep } from "zx";
 import { PATH } from "@/path.ts";

@@ -2,6 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { Agent, get } from "node:https";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { TARBALL_LIMITS, TrustStore } from "../../plugin-host/bundling.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
@@ -18,7 +19,7 @@ export interface Download {
 }
 
 /** Throws PluginError `plugin-unreadable`. */
-export async function download(address: string, signal = AbortSignal.timeout(DOWNLOAD_TIMEOUT_MS)): Promise<Download> {
+export async function download(address: string, timeoutMs = DOWNLOAD_TIMEOUT_MS): Promise<Download> {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url?.protocol !== "https:")
     throw new PluginError("plugin-unreadable", "The plugin was not downloaded: its address is not a valid HTTPS URL.");
@@ -26,9 +27,10 @@ export async function download(address: string, signal = AbortSignal.timeout(DOW
   const shown = `${url.origin}${url.pathname}`;
   const agent = new Agent({ secureContext: new TrustStore().contextFor({}) });
   try {
-    return { bytes: await readBody(await followRedirects(url, agent, signal)), shown };
+    const read = (signal: AbortSignal) => unlessAborted(followRedirects(url, agent, signal).then(readBody), signal);
+    return { bytes: await withDeadline(timeoutMs, read), shown };
   } catch (error) {
-    const cause = signal.aborted ? "the download timed out" : errorText(error);
+    const cause = errorText(error).replace(/\.$/, "");
     const text = `Plugin ${shown} cannot be downloaded: ${cause}. Check the URL, or download the tarball and name its file.`;
     throw new PluginError("plugin-unreadable", text);
   } finally {

@@ -85,7 +85,7 @@ test("a bad download is refused before a node is asked, and the error has no cre
 });
 
 test("a stalled download times out", async () => {
-  await assert.rejects(download(`https://${host}/stall`, AbortSignal.timeout(500)), { code: "plugin-unreadable" });
+  await assert.rejects(download(`https://${host}/stall`, 500), { code: "plugin-unreadable" });
 });
 
 test("without a node, bundled plugins and installed agents are described", async () => {
