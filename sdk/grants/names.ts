@@ -55,7 +55,7 @@ const MAX_ADDRESSES = 1_024;
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
 
 /**
- * The names that one call has resolved. Libraries then connect to an address, which `NAME:PORT/tcp` and `NAME:PORT/udp`
+ * The names that a plugin has resolved. Libraries then connect to an address, which `NAME:PORT/tcp` and `NAME:PORT/udp`
  * must allow as they allow the name.
  */
 export class ResolvedNames {
@@ -78,6 +78,6 @@ export class ResolvedNames {
   }
 }
 
-function endpointOf({ hostname, port, protocol }: URL): Endpoint & { readonly protocol: "tcp" } {
+export function endpointOf({ hostname, port, protocol }: URL): Endpoint & { readonly protocol: "tcp" } {
   return { address: hostname, port: port === "" ? (DEFAULT_PORTS[protocol] ?? 0) : Number(port), protocol: "tcp" };
 }

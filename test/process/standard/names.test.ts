@@ -23,6 +23,7 @@ const steps = {
   all: ({ params: { path } }) => Promise.all([dns.lookup(path), dns.resolveTxt(path), dns.resolve4(path)].map(code)),
   reverse: ({ params }) => code(dns.reverse(params.path)),
   server: ({ params }) => (dns.setServers([params.url]), code(dns.resolve4(params.path))),
+  cached: async () => [await get(), await get(81)],
   connect: async ({ params }) => [await get(), await code(dns.lookup(params.path, 4)), await get(), await get(81)],
   queried: async ({ params }) => (params.url && dns.setServers([params.url]), await dns.resolve4(params.path), get()),
   async datagram({ params }) {
@@ -86,14 +87,28 @@ inNamespaces("node:dns under permissions.net", { hosts: { [ADDRESS]: "own.exampl
   });
 
   test("a call may use an address that it has found, as far as it may use the name", async () => {
-    const connect = (path: string) => agent.result("connect", { path, key: "db.example" });
-    assert.deepEqual(await connect("db.example"), ["EACCES", "allowed", "allowed", "EACCES"]);
-    assert.deepEqual(await agent.result("datagram", { key: "db.example" }), ["EACCES", "allowed", "allowed"]);
+    // Each key is a name that no earlier call has resolved.
+    const connect = (path: string, key = "unused.example") => agent.result("connect", { path, key });
+    assert.deepEqual(await connect("web.example", "web.example"), ["EACCES", "allowed", "allowed", "EACCES"]);
+    assert.deepEqual(await agent.result("datagram", { key: "log.example" }), ["EACCES", "allowed", "allowed"]);
 
     // The first leads to this machine without the operator's choice, and the others grant no socket.
     for (const path of ["fixed.example", "url.example", "a.wild.example"])
       assert.deepEqual(await connect(path), ["EACCES", "allowed", "EACCES", "EACCES"], path);
-    assert.equal(await agent.result("queried", { url: "127.0.0.1", path: "db.example", key: "db.example" }), "EACCES");
+    assert.equal(
+      await agent.result("queried", { url: "127.0.0.1", path: "new.example", key: "new.example" }),
+      "EACCES",
+    );
+    assert.deepEqual(await agent.result("cached", { key: "new.example" }), ["EACCES", "EACCES"]);
+  });
+
+  test("so may a later call, also for another resource", async () => {
+    const key = "mail.example";
+    await agent.result("lookup", { path: key, key });
+
+    assert.deepEqual(await agent.result("cached", { key }), ["allowed", "EACCES"]);
+    assert.deepEqual(await agent.result("datagram", { key }), ["allowed", "allowed", "allowed"]);
+    assert.deepEqual(await agent.result("cached", { key: "unused.example" }), ["EACCES", "EACCES"]);
   });
 
   test("queries without an answer end with their call", async () => {

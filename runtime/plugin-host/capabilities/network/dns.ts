@@ -2,24 +2,15 @@
 
 import { lookup, Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
-import {
-  addressesIn,
-  type Dns,
-  dnsRequests,
-  type RecordType,
-  type ResolvedNames,
-} from "../../../../sdk/grants/names.ts";
+import { addressesIn, type Dns, dnsRequests, type RecordType } from "../../../../sdk/grants/names.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import { AgentError, type Endpoint } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { concurrencyLimit } from "../../../os/concurrency.ts";
 import { unlessAborted } from "../../../os/deadline.ts";
 import type { CallScope } from "../call-scope.ts";
-import type { Grants } from "../grants.ts";
-import { checkHostName, coveredAddresses, unresolved } from "./names.ts";
-
-/** Of one answer, for each of which a route is looked up. */
-const MAX_USABLE_ADDRESSES = 64;
+import type { CallGrants } from "./address-cache.ts";
+import { checkHostName, unresolved } from "./names.ts";
 
 /** The spelling that was checked. A final dot turns off the search domains. */
 function grantedName(name: string): string {
@@ -43,8 +34,7 @@ function query(resolver: Resolver, name: string, type: RecordType): Promise<unkn
   return resolver.resolve(grantedName(name), type);
 }
 
-/** `resolved` receives the addresses that the grant of their name covers. */
-export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedNames): Dns {
+export function grantedDns(grants: CallGrants, scope: CallScope): Dns {
   const { signal } = scope;
   const perform = async <Result>(name: string, work: () => Promise<Result>, cancel = (): void => undefined) => {
     const release = scope.add("queries", cancel);
@@ -56,10 +46,6 @@ export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedN
     } finally {
       release();
     }
-  };
-  const remember = async (name: string, addresses: readonly string[]): Promise<void> => {
-    for (const address of await coveredAddresses(name, addresses.slice(0, MAX_USABLE_ADDRESSES), grants))
-      resolved.add(name, address);
   };
 
   // getaddrinfo cannot be cancelled, and fence devices wait for the same few threads. So a call has one lookup at a
@@ -74,7 +60,7 @@ export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedN
 
       const found = await perform(name, () => inTurn(() => lookup(grantedName(name), { ...options, all: true })));
       const addresses = addressesIn(found);
-      await remember(name, addresses);
+      await grants.remember(grantedName(name), addresses);
       return addresses;
     },
     async resolve(name, type, options) {
@@ -88,7 +74,7 @@ export function grantedDns(grants: Grants, scope: CallScope, resolved: ResolvedN
         () => query(resolver, name, type),
         () => resolver.cancel(),
       );
-      if (type === "A" || type === "AAAA") await remember(name, addressesIn(records, options));
+      if (type === "A" || type === "AAAA") await grants.remember(grantedName(name), addressesIn(records, options));
       return records;
     },
   };

@@ -198,6 +198,9 @@ export async function requestHttp(
 ): Promise<HttpResponse> {
   // Over a Unix socket the URL names no peer: the socket's path is checked instead.
   if (options.socketPath === undefined)
-    for (const request of httpRequests(url, options.headers ?? [], options.tls)) grants.check(request);
+    for (const request of httpRequests(url, options.headers ?? [], options.tls)) {
+      await grants.recall?.(request);
+      grants.check(request);
+    }
   return await exchange(grants, scope, url, options);
 }

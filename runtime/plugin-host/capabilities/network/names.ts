@@ -21,7 +21,7 @@ export interface Resolver {
   isOwnAddress(address: string): Promise<boolean>;
 }
 
-const SYSTEM_RESOLVER: Resolver = {
+export const SYSTEM_RESOLVER: Resolver = {
   lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
   isOwnAddress,
 };
@@ -87,7 +87,7 @@ export function unresolved(name: string, cause: unknown): AgentError {
   });
 }
 
-async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
+export async function addressesOf(name: string, resolver: Resolver): Promise<readonly string[]> {
   checkHostName(name);
   try {
     return await resolver.lookup(name);

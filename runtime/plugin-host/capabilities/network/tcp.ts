@@ -84,7 +84,10 @@ export function grantedTcp(grants: Grants, scope: CallScope): TcpClient & TcpSer
   return {
     async connect(peer) {
       const { host, port, tls, timeoutMs } = peer;
-      grants.check({ kind: "net", address: host, port, protocol: "tcp" });
+      const request = { kind: "net", address: host, port, protocol: "tcp" } as const;
+      await grants.recall?.(request);
+      grants.check(request);
+
       const connection = new HostConnection(grants, scope, "connections", { name: `${host}:${port}`, host });
       return await connection.open((signal) => dialTcp(grants, peer, signal), tls, timeoutMs);
     },

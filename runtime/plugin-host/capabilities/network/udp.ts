@@ -52,7 +52,10 @@ export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: str
   return {
     async resolve(host, port) {
       signal.throwIfAborted();
-      grants.check({ kind: "net", address: host, port, protocol: "udp" });
+      const request = { kind: "net", address: host, port, protocol: "udp" } as const;
+      await grants.recall?.(request);
+      grants.check(request);
+
       const addresses = (await resolveGranted(host, port, grants, "udp")).map(({ address }) => address);
       signal.throwIfAborted();
       for (const address of addresses) if (resolved.size < MAX_CACHED_DESTINATIONS) resolved.add(`${address} ${port}`);

@@ -1,0 +1,71 @@
+// Lets a plugin connect to the addresses that it has found for granted names. Libraries cache them in the plugin's
+// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to them.
+
+import { endpointOf, ResolvedNames } from "../../../../sdk/grants/names.ts";
+import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
+import { concurrencyLimit } from "../../../os/concurrency.ts";
+import { setBounded } from "../../bounded-map.ts";
+import type { InstanceGrants } from "../grants.ts";
+import { addressesOf, coveredAddresses, SYSTEM_RESOLVER } from "./names.ts";
+
+/** Twice as long as nodemailer caches. Asking each time would fail for a name with rotating addresses. */
+const ANSWER_LIFETIME_MS = 10 * 60_000;
+const MAX_ANSWERS = 1_024;
+/** Of one answer, for each of which a route is looked up. */
+const MAX_USABLE_ADDRESSES = 64;
+
+interface Answer {
+  readonly name: string;
+  readonly address: string;
+  readonly expiresMs: number;
+}
+
+export interface CallGrants extends InstanceGrants {
+  /** Records what the node's own resolver has answered. */
+  remember(name: string, addresses: readonly string[]): Promise<void>;
+}
+
+const answersByPlugin = new Map<string, Map<string, Answer>>();
+
+/** The grants of one call. */
+export function withResolvedNames(grants: InstanceGrants, signal: AbortSignal, resolver = SYSTEM_RESOLVER): CallGrants {
+  const answers = answersByPlugin.get(grants.plugin) ?? new Map<string, Answer>();
+  answersByPlugin.set(grants.plugin, answers);
+  const resolved = new ResolvedNames();
+  const allows: CallGrants["allows"] = (request) => grants.allows(resolved.byName(request, grants.allows));
+  // A lookup cannot be cancelled, and fence devices wait for the same few threads.
+  const oneAtATime = concurrencyLimit(1);
+
+  const admit = async (name: string, addresses: readonly string[]): Promise<void> => {
+    for (const address of await coveredAddresses(name, addresses, grants, resolver)) resolved.add(name, address);
+  };
+  const remember: CallGrants["remember"] = async (name, found) => {
+    const addresses = found.slice(0, MAX_USABLE_ADDRESSES);
+    const expiresMs = performance.now() + ANSWER_LIFETIME_MS;
+    for (const address of addresses.map(normalizeHost))
+      setBounded(answers, `${name} ${address}`, { name, address, expiresMs }, MAX_ANSWERS);
+    await admit(name, addresses);
+  };
+  const reuse = async ({ name, address, expiresMs }: Answer): Promise<void> => {
+    signal.throwIfAborted();
+    if (performance.now() < expiresMs) await admit(name, [address]);
+    else await remember(name, await addressesOf(name, resolver));
+  };
+
+  return {
+    ...grants,
+    allows,
+    check: (request) => grants.check(resolved.byName(request, grants.allows)),
+    remember,
+    async recall(request) {
+      if (answers.size === 0 || request.kind !== "net" || "name" in request) return;
+
+      const endpoint = "url" in request ? endpointOf(new URL(request.url)) : request;
+      const address = normalizeHost(endpoint.address);
+      for (const answer of [...answers.values()]) {
+        if (answer.address !== address || !grants.allows({ ...endpoint, kind: "net", address: answer.name })) continue;
+        await oneAtATime(async () => (allows(request) ? undefined : reuse(answer)));
+      }
+    },
+  };
+}
