@@ -4,9 +4,11 @@ import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import { Readable, Writable } from "node:stream";
 import type { ByteReader, Log } from "../../mod.ts";
+import { findCall } from "../call.ts";
 import { unsupported } from "../errors.ts";
 import { SIGNALS } from "../linux-numbers.ts";
 import { reportUnsupported } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { isClosedInput, type Job, type JobStatus } from "./launch.ts";
 
 /** The exit code that a shell reports for a program that it cannot find. */
@@ -148,6 +150,9 @@ export class Child extends EventEmitter {
     this.stdout = this.#expose(this.#stdout, mode(1));
     this.stderr = this.#expose(this.#stderr, mode(2));
     this.stdio = [this.stdin, this.stdout, this.stderr];
+
+    const call = findCall();
+    for (const part of [this, this.#stdin, this.#stdout, this.#stderr]) restrictToOwner(part, () => call, ["write"]);
     void this.#supervise();
   }
 

@@ -126,7 +126,7 @@ class FileWriteStream extends Writable {
 
   close(callback?: () => void): void {
     if (callback !== undefined) void this.#closed.then(() => guarded(callback));
-    if (this.writable) this.end();
+    if (!this.destroyed) this.end(() => this.destroy());
   }
 
   /** An unhandled error event fails the call, not the plugin's process. */

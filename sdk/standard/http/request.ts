@@ -12,6 +12,7 @@ import { sessionMembers } from "../net/tls-session.ts";
 import { nextTick } from "../node/process.ts";
 import { setImmediate } from "../node/timers.ts";
 import { reportUnsupported } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { takeTurn } from "./agent.ts";
 import { endToEndHeaders, validateHeaderName, validateHeaderValue } from "./headers.ts";
 import { type HeaderValue, type RequestTarget, requestTarget, urlOf } from "./options.ts";
@@ -76,6 +77,7 @@ export class ClientRequest extends Writable {
 
   constructor(...args: unknown[]) {
     super({ autoDestroy: false });
+    restrictToOwner(this, () => this.#call, ["write", "end", "flushHeaders"]);
     const listener = args.at(-1);
     if (typeof listener === "function") this.once("response", (response) => listener.call(this, response));
 
@@ -149,7 +151,14 @@ export class ClientRequest extends Writable {
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: Done): void {
     this.touch();
     if (this.#stream !== undefined) {
-      this.#stream.write(chunk, () => done());
+      // A destroyed stream never confirms the write that it was holding back.
+      const stream = this.#stream;
+      const onClose = (): void => done(systemError("ECANCELED", "The request ended before its body was sent."));
+      stream.once("close", onClose).write(chunk, () => {
+        if (stream.destroyed) return;
+        stream.off("close", onClose);
+        done();
+      });
       return;
     }
     if (this.#chunks.push(chunk) === 1) this.flushHeaders();
@@ -209,6 +218,9 @@ export class ClientRequest extends Writable {
   }
 
   async #upgrade({ host }: URL, headers: HeaderPairs): Promise<UpgradeResponse> {
+    if (this.method === "CONNECT")
+      throw unsupported("A tunnel with CONNECT", "Send the request with node:net, or use undici.");
+
     const socket = this.#target.connect?.();
     if (!(socket instanceof Socket))
       throw unsupported("An upgrade without the option createConnection", "Connect with node:net or node:tls.");

@@ -5,6 +5,7 @@ import { Readable } from "node:stream";
 import type { HttpResponse } from "../../mod.ts";
 import type { Call } from "../call.ts";
 import { reportUnsupported } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { distinctHeaders, headerObject } from "./headers.ts";
 
 export interface Exchange {
@@ -35,6 +36,7 @@ export class IncomingMessage extends Readable {
   constructor(call: Call, response: HttpResponse, request: Exchange, joinsDuplicateHeaders = false) {
     super();
     this.#call = call;
+    restrictToOwner(this, () => call);
     this.#response = response;
     this.req = request;
     this.socket = request.socket;

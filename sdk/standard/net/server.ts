@@ -6,6 +6,7 @@ import type { Connection, Listener } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
 import { nextTick } from "../node/process.ts";
 import { checkOptions, reportUnsupported } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { familyOf } from "./addresses.ts";
 import { LISTEN, SERVER } from "./options.ts";
 import { connectArguments, Socket, type SocketOptions } from "./socket.ts";
@@ -17,11 +18,15 @@ export class Server extends EventEmitter {
   readonly #options: ServerOpts;
   readonly #sockets = new Set<Socket>();
   #listener: Listener | undefined;
+  /** From `listen` until `close`. */
+  #call: Call | undefined;
+  /** Until the event `close`. */
   #closing = false;
 
   constructor(first?: ServerOpts | OnConnection, second?: OnConnection) {
     super();
     checkOptions("net.Server", SERVER, first);
+    restrictToOwner(this, () => this.#call);
     this.#options = typeof first === "object" ? { ...first } : {};
     const onConnection = typeof first === "function" ? first : second;
     if (onConnection !== undefined) this.on("connection", onConnection);
@@ -39,21 +44,25 @@ export class Server extends EventEmitter {
     if (options.host === "::" && options.ipv6Only !== true)
       reportUnsupported("Listening on :: for IPv4 too", "Set ipv6Only, and listen on 0.0.0.0 with a second server.");
 
+    this.#call = call;
+    // Its connections end silently, and must not delay the `close` of a later use.
+    call.onEnd(() => this.#sockets.clear());
     if (listener !== undefined) this.once("listening", listener);
-    this.#closing = false;
     if (options.signal?.aborted === true) this.close();
     options.signal?.addEventListener("abort", () => call.run(() => this.close()), { once: true });
 
     const local = { address: options.host || "0.0.0.0", port: Number(options.port) || 0 };
     this.#serve(call, call.context.tcp.listen(local)).catch((error: unknown) => {
-      if (!call.ended) call.guard(() => this.emit("error", call.networkError(error, { syscall: "listen", ...local })));
+      if (call.ended) return;
+      if (!this.listening) this.#call = undefined;
+      call.guard(() => this.emit("error", call.networkError(error, { syscall: "listen", ...local })));
     });
     return this;
   }
 
   async #serve(call: Call, opening: Promise<Listener>): Promise<void> {
     const listener = await opening;
-    if (this.#closing) return await listener.close();
+    if (this.#call !== call) return await listener.close();
     this.#listener = listener;
     call.guard(() => this.emit("listening"));
     for (let connection = await listener.accept(); connection !== undefined; connection = await listener.accept())
@@ -90,6 +99,7 @@ export class Server extends EventEmitter {
 
   close(done?: () => void): this {
     if (done !== undefined) this.once("close", done);
+    this.#call = undefined;
     this.#closing = true;
     const closed = this.#listener?.close().catch(() => undefined) ?? Promise.resolve();
     this.#listener = undefined;
@@ -98,7 +108,9 @@ export class Server extends EventEmitter {
   }
 
   #closeWhenIdle(): void {
-    if (this.#closing && this.#sockets.size === 0) nextTick(() => this.emit("close"));
+    if (!this.#closing || this.#sockets.size > 0) return;
+    this.#closing = false;
+    nextTick(() => this.emit("close"));
   }
 
   address(): object | null {

@@ -4,11 +4,12 @@
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
 import type { Connection, TcpPeer } from "../../mod.ts";
-import { type Call, currentCall, findCall } from "../call.ts";
-import { abortError, sharedClientError, systemError } from "../errors.ts";
+import { type Call, currentCall } from "../call.ts";
+import { abortError, systemError, unsupported } from "../errors.ts";
 import { IdleTimer } from "../idle-timer.ts";
 import { setImmediate } from "../node/timers.ts";
 import { checkOptions, reportUnsupported } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { familyOf, isIP } from "./addresses.ts";
 import { CONNECT, type RouteOptions, routeOf, SOCKET } from "./options.ts";
 
@@ -62,12 +63,14 @@ export class Socket extends Duplex {
   #call: Call | undefined;
   #channel: Channel | undefined;
   /** Callbacks that wait for the connection. */
-  #waiting: ((channel: Channel) => void)[] = [];
+  readonly #waiting: { readonly work: (channel: Channel) => void; readonly fail: Done | undefined }[] = [];
   readonly #idle = new IdleTimer(() => this.emit("timeout"));
 
   constructor(options: SocketOptions = {}) {
     super({ allowHalfOpen: options.allowHalfOpen ?? false, highWaterMark: options.highWaterMark });
     checkOptions("net.Socket", SOCKET, options);
+    restrictToOwner(this, () => this.#call, ["connect", "write"]);
+
     const { signal } = options;
     if (signal === undefined) return;
     const abort = (): void => void this.destroy(abortError(signal));
@@ -77,6 +80,9 @@ export class Socket extends Duplex {
   }
 
   connect(...args: unknown[]): this {
+    if (this.#call !== undefined || this.destroyed)
+      throw unsupported("Connecting a used socket", "Create a socket for each attempt.");
+
     const { options, listener } = connectArguments(args);
     checkOptions("net.connect", CONNECT, options);
     if (listener !== undefined) this.once("connect", listener);
@@ -118,7 +124,7 @@ export class Socket extends Duplex {
     this.verify(channel);
     if (this.destroyed) return;
     this.#idle.touch();
-    for (const work of this.#waiting.splice(0)) work(channel);
+    for (const { work } of this.#waiting.splice(0)) work(channel);
     if (wasConnecting) this.announce();
     this.read(0);
   }
@@ -139,24 +145,14 @@ export class Socket extends Duplex {
     });
   }
 
-  #whenConnected(work: (channel: Channel) => void): void {
-    if (this.#channel === undefined) this.#waiting.push(work);
+  #whenConnected(work: (channel: Channel) => void, fail?: Done): void {
+    if (this.#channel === undefined) this.#waiting.push({ work, fail });
     else work(this.#channel);
   }
 
   override emit(event: string | symbol, ...args: unknown[]): boolean {
     const emit = (): boolean => super.emit(event, ...(event === "close" ? [this.errored !== null] : args));
     return this.#call === undefined ? emit() : this.#call.emit(emit);
-  }
-
-  override write(chunk: unknown, encoding?: BufferEncoding | Done, done?: Done): boolean {
-    const writer = findCall();
-    if (this.#call !== undefined && writer !== undefined && writer !== this.#call) {
-      // The socket stays as it is, so that its owner is not disturbed, and every later call gets the same error.
-      if (!writer.ended) writer.use().fail(sharedClientError());
-      return false;
-    }
-    return typeof encoding === "string" ? super.write(chunk, encoding, done) : super.write(chunk, encoding ?? done);
   }
 
   override _read(): void {
@@ -215,7 +211,7 @@ export class Socket extends Duplex {
         () => finish(),
         (error: unknown) => finish(call.networkError(error, { syscall: "write" })),
       );
-    });
+    }, done);
   }
 
   override _destroy(error: Error | null, done: Done): void {
@@ -223,6 +219,13 @@ export class Socket extends Duplex {
     this.#idle.set(0);
     this.#close();
     done(error);
+
+    for (const { fail } of this.#waiting.splice(0)) {
+      const failure =
+        error ?? systemError("ERR_SOCKET_CLOSED_BEFORE_CONNECTION", "The socket was closed before it was connected.");
+      // After the event `close`, whose argument must not report this as an error of the socket.
+      if (fail !== undefined && this.#call?.ended === false) setImmediate(fail, failure);
+    }
   }
 
   #close(): void {

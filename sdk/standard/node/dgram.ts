@@ -5,9 +5,10 @@ import type { BindOptions, SocketOptions } from "node:dgram";
 import { EventEmitter } from "node:events";
 import type { Endpoint, UdpSocket } from "../../mod.ts";
 import { type Call, currentCall } from "../call.ts";
-import { sharedClientError, systemError, unavailable, unsupported } from "../errors.ts";
+import { systemError, unavailable, unsupported } from "../errors.ts";
 import { familyOf, isIP } from "../net/addresses.ts";
 import { checkOptions, type OptionTable, refused } from "../options.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { nextTick } from "./process.ts";
 
 const FIXED_BUFFERS = "The node chooses the size of the buffers.";
@@ -68,6 +69,11 @@ function splitCallback(args: readonly unknown[]): { values: unknown[]; done: Don
   return { values, done: callback && ((...results) => callback(...results)) };
 }
 
+/** The failed bind was an `error` event already, so only a callback still waits. */
+function failUnbound(done: Done | undefined): void {
+  if (done !== undefined) throw systemError("EBADF", "The socket could not be bound.");
+}
+
 /** An IPv6 address has several spellings, and the system reports the shortest. */
 function shortest(address: string): string {
   const url = `http://[${address}]`;
@@ -92,6 +98,7 @@ export class Socket extends EventEmitter {
     if (!Object.hasOwn(FAMILIES, options.type))
       throw systemError("ERR_SOCKET_BAD_TYPE", "The type of a socket must be udp4 or udp6.");
     checkOptions("dgram.createSocket", SOCKET_OPTIONS, options);
+    restrictToOwner(this, () => this.#call, ["bind", "connect", "send"]);
     this.type = options.type;
     if (onMessage !== undefined) this.on("message", onMessage);
 
@@ -116,11 +123,7 @@ export class Socket extends EventEmitter {
     this.#checkOpen();
     const call = currentCall(`${api} of node:dgram`);
     this.#call ??= call;
-    if (this.#call === call) return call;
-
-    // A library would report an exception as a device that does not answer.
-    call.fail(sharedClientError());
-    throw sharedClientError();
+    return call;
   }
 
   /**
@@ -205,7 +208,7 @@ export class Socket extends EventEmitter {
     this.#remote = "connecting";
     this.#enqueue(call, { syscall: "connect", ...peer }, done, async () => {
       this.#remote = undefined;
-      if (this.#bound === undefined) return;
+      if (this.#bound === undefined) return failUnbound(done);
       this.#remote = await this.#resolve(call, peer);
       if (done !== undefined) this.once("connect", done);
       this.emit("connect");
@@ -231,8 +234,7 @@ export class Socket extends EventEmitter {
     if (!this.#isBinding) this.bind();
 
     this.#enqueue(call, { syscall: "send", ...peer }, done, async () => {
-      // The failed bind was reported.
-      if (this.#bound === undefined) return;
+      if (this.#bound === undefined) return failUnbound(done);
       if (bytes.length > FAMILIES[this.type].maxBytes) {
         const details = { syscall: "send", ...peer };
         throw systemError("EMSGSIZE", `${bytes.length} bytes do not fit into a datagram (EMSGSIZE).`, details);

@@ -22,9 +22,10 @@ function withCallback(
     if (typeof callback !== "function")
       throw Object.assign(new TypeError("The callback must be a function."), { code: "ERR_INVALID_ARG_TYPE" });
 
-    const call = findCall();
+    // A query that outlasts its call is answered, since a library may queue later ones behind it. A retry would never end.
+    const isAfterCall = findCall()?.ended === true;
     const answer = (...results: unknown[]): void => {
-      if (call?.ended !== true) nextTick(() => callback(...results));
+      if (!isAfterCall) nextTick(() => callback(...results));
     };
     const result: Promise<unknown> = Reflect.apply(query, undefined, args);
     result.then((found) => answer(null, ...spread(found)), answer);

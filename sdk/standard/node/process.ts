@@ -31,7 +31,14 @@ function logStream(fd: number, level: "log" | "error") {
     if (typeof callback === "function") queueMicrotask(() => callback());
     return true;
   };
-  return Object.assign(new EventEmitter(), { fd, isTTY: false, writable: true, write, end: () => undefined });
+
+  const stream = new EventEmitter();
+  const end = (...args: unknown[]): void => {
+    const [chunk] = args;
+    write(typeof chunk === "string" || chunk instanceof Uint8Array ? chunk : "", ...args);
+    queueMicrotask(() => stream.emit("finish"));
+  };
+  return Object.assign(stream, { fd, isTTY: false, writable: true, write, end });
 }
 
 /**

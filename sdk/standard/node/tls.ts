@@ -17,6 +17,7 @@ interface ConnectOptions extends SocketOptions, NodeTlsOptions {
 }
 
 const AS_CLIENT = "A plugin is a TLS client only.";
+const refuseCustomStream = unavailable("TLS over a custom stream", "Upgrade a socket of node:net.");
 const SERVER_OPTIONS = { isServer: ignored(AS_CLIENT, [false]), server: ignored(AS_CLIENT) };
 
 /** It also has the members of `sessionMembers`. */
@@ -34,6 +35,7 @@ export class TLSSocket extends Socket {
     if (!(plain instanceof Socket)) {
       // http2-wrapper, which got imports, reads this of a socket that it never uses.
       if (plain) Object.assign(this, { _handle: { _parentWrap: {} } });
+      if (plain) this.on("newListener", refuseCustomStream);
       return;
     }
 
@@ -64,6 +66,11 @@ export class TLSSocket extends Socket {
     return replacesCheck && isSupportedByNode(call, "The option checkServerIdentity")
       ? { ...tls, verifyName: false }
       : tls;
+  }
+
+  /** The inherited method would connect without TLS. */
+  override connect(): never {
+    throw unsupported("connect of a TLSSocket", "Use tls.connect.");
   }
 
   /** Connects with TLS from the first byte. */
@@ -102,8 +109,7 @@ export class TLSSocket extends Socket {
 
 export function connect(...args: unknown[]): TLSSocket {
   const { options, listener }: { options: ConnectOptions; listener?: () => void } = connectArguments(args);
-  if (options.socket && !(options.socket instanceof Socket))
-    throw unsupported("TLS over a custom stream", "Upgrade a socket of node:net.");
+  if (options.socket && !(options.socket instanceof Socket)) refuseCustomStream();
   const socket = new TLSSocket(options.socket, options);
   if (listener !== undefined) socket.once("secureConnect", listener);
   if (options.timeout !== undefined) socket.setTimeout(options.timeout);

@@ -4,9 +4,10 @@
 
 import { Buffer } from "node:buffer";
 import type { Connection, TlsOptions } from "../../mod.ts";
-import { currentCall, findCall } from "../call.ts";
-import { sharedClientError, unsupported } from "../errors.ts";
+import { currentCall } from "../call.ts";
+import { unsupported } from "../errors.ts";
 import { setImmediate } from "../node/timers.ts";
+import { refuseForeignWait, restrictToOwner } from "../ownership.ts";
 import {
   CLOSE_CODES,
   decodeClose,
@@ -61,10 +62,6 @@ export class WebSocket extends EventTarget {
   readyState: number = STATES.CONNECTING;
   bufferedAmount = 0;
   binaryType: "blob" | "arraybuffer" = "blob";
-  onopen: Handler = null;
-  onmessage: Handler = null;
-  onerror: Handler = null;
-  onclose: Handler = null;
   readonly #call = currentCall("WebSocket");
   readonly #guarded = new WeakMap<Listener, (event: Event) => void>();
   readonly #origin: string;
@@ -81,9 +78,19 @@ export class WebSocket extends EventTarget {
     this.url = url.href;
     this.#origin = url.origin;
 
-    for (const type of ["open", "message", "error", "close"] as const)
-      this.addEventListener(type, (event) => this[`on${type}`]?.(event));
+    restrictToOwner(this, () => this.#call, ["send"]);
+    for (const type of ["open", "message", "error", "close"]) this.#defineHandler(type);
     void this.#run({ url, protocols, headers: new Headers(headers) }, tls);
+  }
+
+  /** Defines a property such as `onopen`. */
+  #defineHandler(type: string): void {
+    let handler: Handler = null;
+    const set = (value: Handler): void => {
+      if (!value || type === "error" || !refuseForeignWait(this.#call)) handler = value;
+    };
+    Object.defineProperty(this, `on${type}`, { get: () => handler, set, enumerable: true, configurable: true });
+    this.addEventListener(type, (event) => handler?.call(this, event));
   }
 
   /** An exception in a listener fails the call. EventTarget would only report it. */
@@ -101,11 +108,6 @@ export class WebSocket extends EventTarget {
   }
 
   send(data: unknown): void {
-    const sender = findCall();
-    if (sender !== undefined && sender !== this.#call) {
-      if (!sender.ended) sender.use().fail(sharedClientError());
-      return;
-    }
     if (this.readyState === STATES.CONNECTING)
       throw new DOMException("The WebSocket is not open.", "InvalidStateError");
 

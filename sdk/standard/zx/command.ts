@@ -9,6 +9,7 @@ import { findCall } from "../call.ts";
 import { Child, NOT_FOUND_EXIT_CODE, type ShellFailure } from "../commands/child.ts";
 import { definedVariables, type Job, type Launcher, launch, type Plan, planCommand } from "../commands/launch.ts";
 import { type Fragment, invalidCommand } from "../commands/parse.ts";
+import { restrictToOwner } from "../ownership.ts";
 import { type Failure, failureOfError, failureOfExit, markFailure } from "./failure.ts";
 import type { Settings } from "./settings.ts";
 
@@ -104,6 +105,12 @@ class Execution {
     this.promise = zx(options)(Object.assign(pieces, { raw: pieces }), ...template.values);
     executions.set(this.promise, this);
     this.#adapt();
+
+    // A finished command is only a result, which any call may read.
+    const call = findCall();
+    restrictToOwner(this.promise, () => (call?.ended === true && this.promise.output === null ? call : undefined), [
+      "then",
+    ]);
   }
 
   /** Replaces the members that would use zx's global settings, real signals or real files. */
