@@ -1,4 +1,4 @@
-// Tests popular npm libraries in agents of a running cluster, against real servers, with the default memory limit. Runs
+// Tests popular npm libraries over several calls, and some in a running cluster, with the default memory limit. Runs
 // in an isolated network namespace, because one of them is a cloud SDK.
 
 import assert from "node:assert/strict";
@@ -12,8 +12,17 @@ import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
 import { requires } from "../lab/requires.ts";
-import { listen, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
-import { agentName, LIBRARY_AGENTS, writeLibraryAgent } from "./library-agents.ts";
+import { listen, sandboxed, scratchDirectory, selfSigned } from "../process/standard/sandboxed.ts";
+import { CLIENT_AGENTS, INSTALLED } from "./libraries/agents.ts";
+import { mockServices, type Service } from "./libraries/servers.ts";
+import {
+  agentName,
+  copyPackage,
+  LIBRARY_AGENTS,
+  type LibraryAgent,
+  ROOT,
+  writeLibraryAgent,
+} from "./library-agents.ts";
 
 const POSTGRESQL = "/usr/lib/postgresql";
 const skip = requires({
@@ -24,12 +33,6 @@ const skip = requires({
   openssl: "openssl",
   setpriv: "util-linux",
 });
-
-/** The service that an agent controls, observed without the agent. */
-interface Service {
-  readonly parameters: readonly string[];
-  isOn(): boolean;
-}
 
 const run = (program: string, ...args: string[]): string =>
   execFileSync(program, args, { encoding: "utf8", cwd: "/", stdio: ["ignore", "pipe", "pipe"] }).trim();
@@ -134,37 +137,77 @@ async function services(t: TestContext): Promise<Readonly<Record<string, Service
   };
 }
 
-inNamespaces("npm libraries in a cluster", { skip, hosts: {} }, () => {
-  test("each agent starts, monitors and stops its service, on another node than the one that added it", async (t) => {
-    const all = await services(t);
-    const cluster = await Cluster.create(t, {
-      nodes: 2,
-      config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } },
-    });
-    const [first, second] = [cluster.node("n1"), cluster.node("n2")];
-    const systole = async (...args: string[]) => {
-      const { code, out, err } = await cluster.systole(first, ...args);
-      assert.equal(code, 0, `${args.slice(0, 3).join(" ")}: ${out}${err}\n${cluster.log(first, 5)}`);
-    };
-    for (const node of cluster.nodes) cluster.start(node);
-    await cluster.together(...cluster.nodes);
-    await systole("property", "set", "stonith-enabled", "false", "--yes");
-    for (const [library, agent] of Object.entries(LIBRARY_AGENTS)) {
-      await t.test(library, async () => {
-        const [name, service] = [agentName(library), all[library]];
-        await systole("plugin", "add", writeLibraryAgent(library, agent, cluster.directory), "--yes");
-        const parameters = (service?.parameters ?? ["target=none"]).flatMap((pair) => ["--param", pair]);
-        await systole("resource", "create", name, name, "--on", second.name, ...parameters);
-        await cluster.runs(first, name, (on) => on === second.name);
-        assert.notEqual(service?.isOn(), false);
+type Services = Awaited<ReturnType<typeof services>>;
 
-        await systole("resource", "stop", name, "--yes", "--wait");
-        assert.notEqual(service?.isOn(), true);
-      });
-    }
-    const troubles = cluster.watch.events.filter(
-      ({ severity, code }) => severity === "error" || code === "permission-denied",
-    );
-    assert.deepEqual(troubles, []);
+async function runInCluster(t: TestContext, all: Services): Promise<void> {
+  const cluster = await Cluster.create(t, {
+    nodes: 2,
+    config: { mainSilenceMs: 60_000, sandbox: { requireSandbox: true } },
+  });
+  const [first, second] = [cluster.node("n1"), cluster.node("n2")];
+  const systole = async (...args: string[]) => {
+    const { code, out, err } = await cluster.systole(first, ...args);
+    assert.equal(code, 0, `${args.slice(0, 3).join(" ")}: ${out}${err}\n${cluster.log(first, 5)}`);
+  };
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  await systole("property", "set", "stonith-enabled", "false", "--yes");
+  for (const [library, agent] of Object.entries(LIBRARY_AGENTS)) {
+    await t.test(library, async () => {
+      const [name, service] = [agentName(library), all[library]];
+      await systole("plugin", "add", writeLibraryAgent(library, agent, cluster.directory), "--yes");
+      const parameters = (service?.parameters ?? ["target=none"]).flatMap((pair) => ["--param", pair]);
+      await systole("resource", "create", name, name, "--on", second.name, ...parameters);
+      await cluster.runs(first, name, (on) => on === second.name);
+      assert.notEqual(service?.isOn(), false);
+
+      await systole("resource", "stop", name, "--yes", "--wait");
+      assert.notEqual(service?.isOn(), true);
+    });
+  }
+  const troubles = cluster.watch.events.filter(
+    ({ severity, code }) => severity === "error" || code === "permission-denied",
+  );
+  assert.deepEqual(troubles, []);
+}
+
+/** All calls share one process, and so the library's caches, pools and timers. Each is for another resource. */
+async function runCalls(
+  library: string,
+  { permissions, source }: LibraryAgent,
+  root: string,
+  service?: Service,
+): Promise<void> {
+  const files = scratchDirectory();
+  if (library !== "zx") copyPackage(library, root, files);
+  const step = `let calls = 0;
+const steps = { async set(ctx) { await write(ctx, ctx.params.key === "true"); return [calls++, await read(ctx)]; } };`;
+  const agent = sandboxed(permissions, `${source}\n${step}`, { strict: true, files });
+  const parameters = Object.fromEntries(service?.parameters.map((pair) => pair.split(/=(.*)/s)) ?? []);
+
+  for (const [index, isOn] of [true, false, true, false].entries()) {
+    assert.deepEqual(await agent.result("set", { ...parameters, key: `${isOn}` }), [index, isOn]);
+    assert.notEqual(service?.isOn(), !isOn);
+  }
+  assert.deepEqual(
+    agent.log.filter((line) => /permission-denied|uncaught/i.test(line)),
+    [],
+  );
+}
+
+inNamespaces("npm libraries", { skip, hosts: {} }, () => {
+  test("each agent switches its service", async (t) => {
+    const all = await services(t);
+    for (const [library, agent] of Object.entries(LIBRARY_AGENTS))
+      await t.test(`${library} over several calls`, () => runCalls(library, agent, ROOT, all[library]));
+
+    const missing = !existsSync(INSTALLED) && "missing: the packages that test/interop/libraries/install installs";
+    const servers: Services = missing ? {} : { ...all, ...(await mockServices()) };
+    for (const [library, agent] of Object.entries(CLIENT_AGENTS))
+      await t.test(`${library} over several calls`, { skip: missing }, () =>
+        runCalls(library, agent, INSTALLED, servers[agent.service] ?? assert.fail(agent.service)),
+      );
+
+    await t.test("in a cluster, on another node than the one that added it", (inner) => runInCluster(inner, all));
   });
 });

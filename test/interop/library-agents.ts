@@ -4,9 +4,9 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node
 import { dirname, join } from "node:path";
 import type { Permissions } from "../../sdk/mod.ts";
 
-const ROOT = join(import.meta.dirname, "../..");
+export const ROOT = join(import.meta.dirname, "../..");
 
-interface LibraryAgent {
+export interface LibraryAgent {
   readonly permissions: Permissions;
   /** Defines `read(ctx)`, which resolves to whether the service is on, and `write(ctx, on)`. */
   readonly source: string;
@@ -116,16 +116,16 @@ export function agentName(library: string): string {
 }
 
 /** Copies an installed package and what it depends on. `from`: the directory of the package that needs it. */
-export function copyPackage(name: string, from: string, to: string): void {
+export function copyPackage(name: string, from: string, to: string, root = from): void {
   let base = from;
-  while (base !== ROOT && !existsSync(join(base, "node_modules", name))) base = dirname(base);
+  while (base !== root && !existsSync(join(base, "node_modules", name))) base = dirname(base);
   const source = join(base, "node_modules", name);
-  const target = join(to, source.slice(ROOT.length));
-  if (base === ROOT && existsSync(target)) return;
+  const target = join(to, source.slice(root.length));
+  if (base === root && existsSync(target)) return;
   // Types and maps are most of the AWS SDK, and no part of a bundle.
   cpSync(source, target, { recursive: true, filter: (path) => !/(\.d\.ts|\.map|\/dist-types)$/.test(path) });
   const { dependencies = {} } = JSON.parse(readFileSync(join(source, "package.json"), "utf8"));
-  for (const dependency of Object.keys(dependencies)) copyPackage(dependency, source, to);
+  for (const dependency of Object.keys(dependencies)) copyPackage(dependency, source, to, root);
 }
 
 /** Creates the agent's directory below `directory`, and returns its file. */

@@ -33,7 +33,7 @@ interface AgentOptions {
 }
 
 const RESULT = "result: ";
-const PARAMETERS = ["url", "port", "path", "ca", "cert", "key"];
+const PARAMETERS = ["url", "port", "path", "ca", "cert", "key", "target"];
 
 /** `source` defines `steps`, an object of functions of `ctx`. The parameters are those of PARAMETERS. */
 export function sandboxed(permissions: Permissions, source: string, options: AgentOptions = {}): Sandboxed {
