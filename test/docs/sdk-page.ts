@@ -30,9 +30,12 @@ const MODULES = [
   },
 ];
 
+/** The members of `ctx` that only docs/standard-apis.md presents. */
+export const OTHER_WAYS = ["run", "spawn", "shell", "fetch", "http"];
+
 export const EXAMPLES_DIRECTORY = join(ROOT, "test/docs/sdk-examples");
 
-/** The source of each example, by what it shows: `defineArbiter` or `ctx.run`. */
+/** The source of each example, by what it shows: `defineArbiter` or `ctx.fs`. */
 export const EXAMPLES: ReadonlyMap<string, string> = new Map(
   readdirSync(EXAMPLES_DIRECTORY)
     .filter((file) => file.endsWith(".ts"))
@@ -81,7 +84,7 @@ function globalsSection(): string {
 function capabilitiesSection(): string {
   const examples = [...EXAMPLES].filter(([name]) => name.startsWith("ctx."));
   const opening =
-    "An example for each member of [`ctx`](#context), with the `permissions` that the plugin declares for it.";
+    "An example for each member of [`ctx`](#context), with the `permissions` that the plugin declares for it. The [other ways](standard-apis.md) to run a command or make a request have their own page.";
   return ["## Using ctx", opening, ...examples.map(([name, source]) => `### ${name}\n\n${fenced(source)}`)].join(
     "\n\n",
   );

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import * as sdk from "../../sdk/mod.ts";
 import { createFakeWorld } from "../../sdk/testing/fakes.ts";
 import { ROOT } from "./pages.ts";
-import { EXAMPLES, EXAMPLES_DIRECTORY, sdkPage } from "./sdk-page.ts";
+import { EXAMPLES, EXAMPLES_DIRECTORY, OTHER_WAYS, sdkPage } from "./sdk-page.ts";
 
 const page = sdkPage();
 
@@ -30,7 +30,7 @@ test("each define function and each capability has an example that uses it", () 
   // The type of a fake context requires every capability, except the one of transports.
   const members = [...Object.keys(createFakeWorld().context({})), "corosync"];
   // The first three are plain values. `dns` is not in the type of `ctx`: it only serves node:dns.
-  const capabilities = members.filter((name) => !["params", "node", "resource", "dns"].includes(name));
+  const capabilities = members.filter((name) => !["params", "node", "resource", "dns", ...OTHER_WAYS].includes(name));
   const subjects = [...functions, ...capabilities.map((name) => `ctx.${name}`)];
   assert.deepEqual([...EXAMPLES.keys()], subjects.sort(), `there must be one file for each in ${EXAMPLES_DIRECTORY}`);
 
