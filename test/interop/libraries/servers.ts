@@ -71,7 +71,7 @@ function ldap(socket: Socket): void {
 function amqp(socket: Socket): void {
   const methods = load("./node_modules/amqplib/lib/defs.js");
   const send = (name: string, channel: number, fields = {}) =>
-    socket.write(methods.encode(methods[name], channel, fields));
+    socket.write(methods.encodeMethod(methods[name], channel, fields));
   const offer = { serverProperties: {}, mechanisms: Buffer.from("PLAIN"), locales: Buffer.from("en_US") };
 
   // A frame has a type, a channel, a length, the method with its fields, and an end mark.
