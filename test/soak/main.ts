@@ -102,6 +102,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
   mutations: { options: "[--messages N]", run: mutations },
   heartbeat: { options: "", run: heartbeat },
   conform: { options: "", run: conform },
+  kits: {
+    options: "[--list] [--seed N] [--mutants N] [--only ID,...] [--repeat] [--together N]",
+    run: async (options) => (await import("./kits/kits.ts")).kits(options),
+  },
   chaos: {
     options:
       "[--minutes N] [--nodes N] [--remotes N] [--seed N] [--loops N] [--round FIRST] [--faults NAME,...] [--lying-fence] [--keep]",
