@@ -20,7 +20,7 @@ function mutationPlugin(mutation: Mutation): Plugin {
 }
 
 /** With the settings of dist/sdk.mjs. Rejects on a syntax error, which is a bug in an operator. */
-export async function compile(entry: string, mutation?: Mutation): Promise<Compiled> {
+async function compile(entry: string, external: string[], mutation?: Mutation): Promise<Compiled> {
   const { outputFiles, metafile } = await build({
     entryPoints: [entry],
     absWorkingDir: ROOT,
@@ -28,7 +28,7 @@ export async function compile(entry: string, mutation?: Mutation): Promise<Compi
     format: "esm",
     platform: "neutral",
     target: "es2022",
-    external: ["node:*", "zx"],
+    external,
     legalComments: "none",
     logLevel: "silent",
     write: false,
@@ -41,4 +41,13 @@ export async function compile(entry: string, mutation?: Mutation): Promise<Compi
     code: outputFiles[0]?.text ?? "",
     files: inputs.filter(([, { bytesInOutput }]) => bytesInOutput > 0).map(([file]) => file),
   };
+}
+
+/** Without packages, which would take most of the time. */
+export function compilePlugin(file: string, mutation?: Mutation): Promise<Compiled> {
+  return compile(file, ["node:*", "typebox", "zx"], mutation);
+}
+
+export async function compileSdk(mutation?: Mutation): Promise<string> {
+  return (await compile("sdk/mod.ts", [], mutation)).code;
 }

@@ -6,10 +6,11 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, write
 import { join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { ROOT } from "../../runner/suites.ts";
-import { compile } from "./compile.ts";
+import { compileSdk } from "./compile.ts";
 import { type Mutation, mutatedSource } from "./mutations.ts";
 import { allSubjects, realServiceOf, type Subject } from "./subjects.ts";
 
+const SDK_FILE = "dist/sdk.mjs";
 const COPIED_PATHS = ["package.json", "dist", "templates", "plugins"];
 const UNUSED_PATHS = /^dist\/(maps|types|man)$|\.map$/;
 /** They differ between builds of the same sources. */
@@ -61,6 +62,8 @@ function digestOf(directory: string): string {
 export async function writeRelease(directory: string): Promise<string> {
   const filter = (path: string) => !UNUSED_PATHS.test(relative(ROOT, path));
   for (const path of COPIED_PATHS) cpSync(join(ROOT, path), join(directory, path), { recursive: true, filter });
+  // The unmutated plugins thus prove this way of building the SDK.
+  writeFileSync(join(directory, SDK_FILE), await compileSdk());
 
   const programs = ["quick-program.ts", "real-program.ts"].map((file) => join(import.meta.dirname, file));
   await build({ ...BUILD_OPTIONS, entryPoints: programs, outdir: directory });
@@ -77,13 +80,11 @@ export async function writeRelease(directory: string): Promise<string> {
 export async function copyRelease(original: string, copy: string, mutation?: Mutation): Promise<void> {
   execFileSync("cp", ["--archive", "--link", original, copy]);
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"));
+  if (mutation === undefined) return;
 
-  const replace = (file: string, text: string): void => {
-    // It is a hard link to the original.
-    rmSync(join(copy, file));
-    writeFileSync(join(copy, file), text);
-  };
-  // Also without a mutation, so that the baseline proves this way of building the SDK.
-  replace("dist/sdk.mjs", (await compile("sdk/mod.ts", mutation)).code);
-  if (mutation !== undefined && !mutation.file.startsWith("sdk/")) replace(mutation.file, mutatedSource(mutation));
+  const isInSdk = mutation.file.startsWith("sdk/");
+  const file = join(copy, isInSdk ? SDK_FILE : mutation.file);
+  // It is a hard link to the original.
+  rmSync(file);
+  writeFileSync(file, isInSdk ? await compileSdk(mutation) : mutatedSource(mutation));
 }

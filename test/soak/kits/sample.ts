@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../runner/suites.ts";
-import { compile } from "./compile.ts";
+import { compilePlugin } from "./compile.ts";
 import { type Mutation, mutationsOf } from "./mutations.ts";
 import { allSubjects, MUTABLE_FILES, type Subject } from "./subjects.ts";
 
@@ -27,7 +27,7 @@ function ranked<Item>(items: readonly Item[], keyOf: (item: Item) => string): It
 /** `population`: the number of mutations that were drawn from. */
 export async function drawSample(seed: string, size: number): Promise<{ mutants: Mutant[]; population: number }> {
   const originals = await Promise.all(
-    allSubjects().map(async (subject) => ({ subject, ...(await compile(subject.file)) })),
+    allSubjects().map(async (subject) => ({ subject, ...(await compilePlugin(subject.file)) })),
   );
   const mutations = [...new Set(originals.flatMap(({ files }) => files))]
     .filter((file) => MUTABLE_FILES.test(file))
@@ -39,7 +39,7 @@ export async function drawSample(seed: string, size: number): Promise<{ mutants:
     const users = originals.filter(({ files }) => files.includes(mutation.file));
 
     for (const { subject, code } of ranked(users, (user) => idIn(user.subject)))
-      if ((await compile(subject.file, mutation)).code !== code) return { id: idIn(subject), subject, mutation };
+      if ((await compilePlugin(subject.file, mutation)).code !== code) return { id: idIn(subject), subject, mutation };
     return undefined;
   }
 
