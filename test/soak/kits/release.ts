@@ -50,7 +50,9 @@ function subjectPlugin({ name, file }: Subject): Plugin {
 }
 
 function digestOf(directory: string): string {
-  const digest = createHash("sha256").update(JSON.stringify(allSubjects().map(realServiceOf)));
+  const setups = allSubjects().map((subject) => [subject, realServiceOf(subject)]);
+  const digest = createHash("sha256").update(JSON.stringify(setups));
+
   for (const path of readdirSync(directory, { recursive: true, encoding: "utf8" }).sort()) {
     const file = join(directory, path);
     if (!BUILD_STAMPS.test(path) && statSync(file).isFile()) digest.update(path).update(readFileSync(file));

@@ -11,10 +11,16 @@ export interface Subject {
   readonly file: string;
   /** The file that calls its kit, unless that is beside it. */
   readonly test?: string;
+  /** Rules that it violates by design. They catch none of its mutants. */
+  readonly ignoredRules?: readonly string[];
 }
 
 /** A daemon, a driver that makes requests, and one that runs commands. */
-const BUNDLED_PLUGINS = ["plugins/agents/process.ts", "plugins/fence/redfish.ts", "plugins/fence/libvirt.ts"];
+const BUNDLED_PLUGINS = [
+  { file: "plugins/agents/process.ts", ignoredRules: ["sees-a-foreign-copy"] },
+  { file: "plugins/fence/redfish.ts" },
+  { file: "plugins/fence/libvirt.ts" },
+];
 
 /** Of the files in a subject's bundle, these are mutated. */
 export const MUTABLE_FILES = /^(templates|plugins|sdk\/daemon)\//;
@@ -23,7 +29,7 @@ export function allSubjects(): Subject[] {
   const templates = readdirSync(join(ROOT, "templates"), { recursive: true, encoding: "utf8" })
     .filter((path) => /^(?!cluster\/)[^/]+\/[^/.]+\.test\.ts$/.test(path))
     .map((path) => ({ file: `templates/${path.replace(".test.ts", ".ts")}` }));
-  const bundled = BUNDLED_PLUGINS.map((file) => ({ file, test: "test/conformance/plugins.test.ts" }));
+  const bundled = BUNDLED_PLUGINS.map((plugin) => ({ ...plugin, test: "test/conformance/plugins.test.ts" }));
 
   return [...templates, ...bundled].map((subject) => ({ ...subject, name: basename(subject.file, ".ts") }));
 }
