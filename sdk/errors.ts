@@ -85,7 +85,7 @@ export const PLUGIN_ERRORS = {
   "plugin-import":
     "Loading a plugin must have no side effects: move the code that throws into a function that uses `ctx`.",
   "plugin-kind":
-    "Export by default what defineResourceAgent, defineFenceDevice, defineAlertSink, defineArbiter or defineTransport returned.",
+    "Export by default what defineDaemon, defineResourceAgent, defineFenceDevice, defineAlertSink, defineArbiter or defineTransport returned.",
   "plugin-api": "Use a release of the plugin for this release of Systole, or update Systole.",
   "plugin-duplicate": "Remove one of the two from `plugins` in the node's configuration, or rename it.",
   "plugin-missing":

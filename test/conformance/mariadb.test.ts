@@ -16,7 +16,7 @@ const PARAMETERS = {
   program: "mariadbd",
 };
 
-testResourceAgent(mariadb, { world: mariadbService });
+testResourceAgent(mariadb, { edition: 2, world: mariadbService });
 
 function worldWith(commands: Readonly<Record<string, ScriptedRun>>) {
   return createFakeWorld({

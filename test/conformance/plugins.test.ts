@@ -62,24 +62,27 @@ import { mountWorld } from "./mount-fake.ts";
 import { postgresService } from "./postgresql-fake.ts";
 import { redisService } from "./redis-fake.ts";
 
-testResourceAgent(dummyAgent, { parameters: { delay: 250 } });
+testResourceAgent(dummyAgent, { edition: 2, parameters: { delay: 250 } });
 
 for (const address of ["192.0.2.10", "2001:db8::00a"]) {
   testResourceAgent(ipAddress, {
+    edition: 2,
     parameters: { address, prefix: 24, device: "eth0" },
     world: () => createFakeWorld({ commands: fakeIp("eth0") }),
   });
 }
 
 testResourceAgent(filesystem, {
+  edition: 2,
   parameters: { device: "/dev/sdb1", directory: "/srv/data" },
   world: mountWorld,
 });
 
 const READY_URL = "http://127.0.0.1:8080/ready";
 
-testResourceAgent(processAgent, { parameters: { program: "/usr/bin/server" } });
+testResourceAgent(processAgent, { edition: 2, parameters: { program: "/usr/bin/server" } });
 testResourceAgent(processAgent, {
+  edition: 2,
   parameters: { program: "/usr/bin/server", readyUrl: READY_URL },
   world() {
     let questions = 0;
@@ -92,24 +95,28 @@ testResourceAgent(processAgent, {
   },
 });
 
-testResourceAgent(stateful);
+testResourceAgent(stateful, { edition: 2 });
 
 testResourceAgent(httpCheck, {
+  edition: 2,
   parameters: { url: READY_URL, text: "ready" },
   world: () => httpService(READY_URL),
 });
 
 testResourceAgent(ping, {
+  edition: 2,
   parameters: { hosts: ["192.0.2.1"] },
   world: () => createFakeWorld({ commands: reachable("192.0.2.1") }),
 });
 
 testResourceAgent(scriptCheck, {
+  edition: 2,
   parameters: { command: "pgrep haproxy", attribute: "proxy-up" },
   world: () => createFakeWorld({ commands: { sh: () => ({}) } }),
 });
 
 const webServer = (program: string) => ({
+  edition: 2,
   parameters: { url: READY_URL },
   world: () => httpService(READY_URL, { commands: { [program]: () => ({}) } }),
 });
@@ -119,11 +126,13 @@ testResourceAgent(haproxy, webServer("haproxy"));
 testResourceAgent(redis, { world: redisService });
 
 testResourceAgent(postgresql, {
+  edition: 2,
   parameters: { dataDirectory: "/data", binaries: "/bin" },
   world: postgresService,
 });
 
 testResourceAgent(systemdUnit, {
+  edition: 2,
   parameters: { unit: "postfix.service" },
   world: () => createFakeWorld({ commands: fakeSystemctl() }),
 });

@@ -113,7 +113,10 @@ test("a project with a cluster scenario conforms, installs elsewhere, and takes 
   await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
   const project = join(here, "my-agent");
   writeFileSync(join(project, "story.test.ts"), `${story}\n`);
-  assert.match(await done(project, "npx", "systole", "conform", "my-agent.ts"), /my-agent passes all \d+ rules\./);
+  assert.match(
+    await done(project, "npx", "systole", "conform", "my-agent.ts"),
+    /my-agent: \d+ passed, 0 failed, \d+ not checked\./,
+  );
 
   await done(project, "npm", "install", ...QUIET);
   assert.doesNotMatch(readFileSync(join(project, "package-lock.json"), "utf8"), /"link": true|"\.\.\//);

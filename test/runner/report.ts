@@ -54,7 +54,9 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
   const passed = records.filter(({ outcome }) => outcome === "passed");
   const failed = failureLines(records);
   const leftOut = records.filter(({ text }) => text === LEFT_TO_FULL_RUN);
-  const skipped = records.filter(({ outcome, text }) => outcome === "skipped" && text !== LEFT_TO_FULL_RUN);
+  const skips = records.filter(({ outcome, text }) => outcome === "skipped" && text !== LEFT_TO_FULL_RUN);
+  // No installation makes a conformance rule apply to a plugin.
+  const skipped = skips.filter(({ text }) => !text?.startsWith("not checked: "));
   const repeats = records.filter(({ outcome, text }) => outcome === "noted" && text?.startsWith("repeated: "));
   const refused = skipped.filter((record) => !isAllowedSkip(record, policy));
   const slowest = passed.toSorted((a, b) => (b.durationMs ?? 0) - (a.durationMs ?? 0)).slice(0, SLOWEST_SHOWN);
@@ -69,6 +71,7 @@ export function summarize(records: readonly TestRecord[], policy: SkipPolicy): {
   ];
   if (refused.length > 0)
     lines.push(`SYSTOLE_REQUIRE_ALL=1 forbids ${refused.length} of these skips. Install what is missing.`);
+  if (skips.length > skipped.length) lines.push(`${skips.length - skipped.length} conformance rules were not checked.`);
   if (leftOut.length > 0) lines.push(`${leftOut.length} tests of these files are ${LEFT_TO_FULL_RUN}.`);
   lines.push(`${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`);
 

@@ -15,6 +15,7 @@ export const REAL_TIME = ["real-time/"];
 /** The costliest tests within one process. The gate runs them, so that `npm test` stays within three minutes. */
 const COSTLY = [
   "conformance/container.test.ts",
+  "conformance/daemons.test.ts",
   "conformance/mariadb.test.ts",
   "conformance/plugins.test.ts",
   "conformance/tcp-transport.test.ts",

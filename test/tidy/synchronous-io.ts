@@ -81,6 +81,8 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "pacemaker-tools/corosync/original.ts",
     "pacemaker-tools/process-context.ts",
     "pacemaker-tools/programs/crm_shadow.ts",
+    "plugin-host/kit/deno.ts",
+    "plugin-host/kit/project.ts",
     "plugin-host/kit/test-module.ts",
     "plugin-host/standalone-agent.ts",
   ],

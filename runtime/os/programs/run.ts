@@ -1,6 +1,7 @@
 // Runs one command: without a shell, in its own process group, with bounded output, and killed at the call's deadline.
 
-import { AgentError, type RunOptions, type RunResult } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { RunOptions, RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { unlessAborted } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";

@@ -1,7 +1,7 @@
 // Performs the calls of resource agents. The dispatcher (services/start-records/) decides what to invoke; this file
 // resolves the secrets of each invocation, and hands it to a plugin or a script.
 
-import { AgentError, isAgentError } from "../../../sdk/mod.ts";
+import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { parseWatches, type Watch } from "../../../sdk/watch.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { linkWait } from "../../os/clock.ts";

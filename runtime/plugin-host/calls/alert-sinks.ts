@@ -3,7 +3,7 @@
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
-import { isAgentError } from "../../../sdk/mod.ts";
+import { isAgentError } from "../../../sdk/errors.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";

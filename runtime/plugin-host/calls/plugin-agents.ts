@@ -3,7 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { TObject } from "typebox";
 import { restartParameters } from "../../../sdk/agent-traits.ts";
-import { type AgentErrorCode, isAgentError, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { isAgentError, OCF_EXIT_CODES } from "../../../sdk/errors.ts";
+import type { AgentErrorCode } from "../../../sdk/mod.ts";
 import { renamesOf, withFormerNames } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";

@@ -3,7 +3,8 @@
 //
 // Both bypass the executor and the start records. So they leave no history, and no operation ever waits for them.
 
-import { AgentError, isAgentError, type PreflightResult } from "../../../sdk/mod.ts";
+import { AgentError, isAgentError } from "../../../sdk/errors.ts";
+import type { PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";

@@ -1,7 +1,8 @@
 // `ctx.attributes`: reads node attributes of any node, and sets those of this one. Attributes that control the cluster
 // are refused.
 
-import { AgentError, type Attributes } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { Attributes } from "../../../sdk/mod.ts";
 import { plainText } from "../../model/one-line.ts";
 import type { ClusterReader } from "../types.ts";
 import { type Guard, viewOrRefuse } from "./cluster.ts";

@@ -1,6 +1,7 @@
 // `ctx.cluster`: a read-only view of the nodes and of the clone's instances.
 
-import { AgentError, type Cluster } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { Cluster } from "../../../sdk/mod.ts";
 import type { ClusterReader } from "../types.ts";
 import type { InstanceLimits } from "./limits.ts";
 

@@ -2,8 +2,7 @@
 // the deadline. Sandboxed plugins reach it through sandbox/host-calls.ts, and transports get it directly.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { commandTimeout } from "../../../sdk/errors.ts";
-import { ResolvedNames } from "../../../sdk/grants/names.ts";
+import { AgentError, commandTimeout } from "../../../sdk/errors.ts";
 import {
   daemonRequests,
   httpRequests,
@@ -28,7 +27,7 @@ import type {
   SharedRecord,
   Udp,
 } from "../../../sdk/mod.ts";
-import { AgentError, isStoppableCopy } from "../../../sdk/mod.ts";
+import { isStoppableCopy } from "../../../sdk/processes/copies.ts";
 import { linkWait } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
@@ -40,9 +39,10 @@ import type { TraceCall } from "./call-trace.ts";
 import { type Guard, grantedCluster } from "./cluster.ts";
 import type { Daemons } from "./daemons.ts";
 import { checkPath } from "./files/paths.ts";
-import { type Grants, type InstanceGrants, withResolvedNames } from "./grants.ts";
+import type { Grants, InstanceGrants } from "./grants.ts";
 import { abortGuard, grantedIo, type HostIo } from "./io.ts";
 import type { InstanceLimits } from "./limits.ts";
+import { withResolvedNames } from "./network/address-cache.ts";
 import { hostCrypto } from "./network/ciphers.ts";
 import { fetchBuffered } from "./network/fetch.ts";
 import { grantedUdp } from "./network/udp.ts";
@@ -122,8 +122,7 @@ const MAX_SCORE = 1_000_000;
 const MIN_RECHECK_MS = 100;
 
 export function createContext(shared: ContextParts, call: CallParts): HostContext {
-  const resolved = new ResolvedNames();
-  const parts = { ...shared, grants: withResolvedNames(shared.grants, resolved), isRepeatable: call.isRepeatable };
+  const parts = { ...shared, grants: withResolvedNames(shared.grants, call.signal), isRepeatable: call.isRepeatable };
   const { permissions, grants, limits, node, resource, cluster: view } = parts;
   const { signal } = call;
   const endsMs = linkWait.postpone(call.endsMs ?? Number.POSITIVE_INFINITY);
@@ -144,7 +143,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     sleep: guard((ms: number) => wait(ms, undefined, { signal })),
     state: ownState(parts.state, limits, guard),
     crypto: hostCrypto,
-    io: () => (io ??= grantedIo(parts, signal, resolved)),
+    io: () => (io ??= grantedIo(parts, signal)),
   };
 
   if (permissions.run !== undefined || permissions.shell === true) context.run = guard(grantedRun(parts, signal));
@@ -199,7 +198,10 @@ function grantedRun(parts: ContextParts & Pick<CallParts, "isRepeatable">, callS
 
 function grantedFetch({ grants, limits }: ContextParts, signal: AbortSignal): Fetch {
   return async (url, options = {}) => {
-    for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) grants.check(request);
+    for (const request of httpRequests(url, Object.entries(options.headers ?? {}), options.tls)) {
+      await grants.recall?.(request);
+      grants.check(request);
+    }
     if (options.proxy !== undefined) grants.check(proxyRequest(options.proxy));
     return await limits.during("fetch", () => fetchBuffered(url, options, signal, grants));
   };

@@ -6,7 +6,7 @@
 // descriptors.
 
 import { constants, type FSWatcher } from "node:fs";
-import { AgentError } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
 import { KeyedQueues } from "../../os/concurrency.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";

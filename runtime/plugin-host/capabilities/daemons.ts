@@ -11,14 +11,8 @@ import { isMainThread } from "node:worker_threads";
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
-import {
-  AgentError,
-  type Daemon,
-  type DaemonOptions,
-  type DaemonState,
-  type DaemonStop,
-  type ProcessIdentity,
-} from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { Daemon, DaemonOptions, DaemonState, DaemonStop, ProcessIdentity } from "../../../sdk/mod.ts";
 import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import { backoff } from "../../kernel/backoff.ts";

@@ -2,7 +2,6 @@
 // is in sdk/grants/.
 
 import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";
-import type { ResolvedNames } from "../../../sdk/grants/names.ts";
 import { hasHiddenWildcard } from "../../../sdk/grants/normalize.ts";
 import {
   allowedBy,
@@ -26,6 +25,8 @@ export interface Grants {
   allows(request: GrantRequest): boolean;
   /** Whether the operator chose this host name, through a placeholder of `net`. */
   isParameterHost(name: string): boolean;
+  /** Before the check of a connection: admits its address if an earlier call has found it for a granted name. */
+  recall?(request: GrantRequest): Promise<void>;
 }
 
 export interface PathGrants extends Grants {
@@ -37,6 +38,7 @@ export interface PathGrants extends Grants {
 }
 
 export interface InstanceGrants extends PathGrants {
+  readonly plugin: string;
   /**
    * Throws if nothing of this kind is granted: `permission-withheld` if the manifest requests it, else
    * `permission-denied` with a line for `example`.
@@ -79,6 +81,7 @@ export function createGrants(
   const withheld = "and the operator who approved the plugin withheld it.";
 
   return {
+    plugin,
     checkKind(kind, example = "...") {
       if (permissions[kind] !== undefined) return;
       if (asked[kind] !== undefined)
@@ -109,15 +112,6 @@ export function createGrants(
         : `its permissions.${request.kind} has ${formatPatterns(permissions[request.kind] ?? [])}`;
       refuse("permission-denied", `${action}: ${has}. ${allowedBy(request)}`);
     },
-  };
-}
-
-/** The grants of one call: they also allow the addresses that it has found for granted names. */
-export function withResolvedNames(grants: InstanceGrants, resolved: ResolvedNames): InstanceGrants {
-  return {
-    ...grants,
-    allows: (request) => grants.allows(resolved.byName(request, grants.allows)),
-    check: (request) => grants.check(resolved.byName(request, grants.allows)),
   };
 }
 

@@ -1,12 +1,12 @@
 // Assembles the file, process and socket capabilities of one call.
 
-import type { Dns, ResolvedNames } from "../../../sdk/grants/names.ts";
+import type { Dns } from "../../../sdk/grants/names.ts";
 import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, UnixClient } from "../../../sdk/mod.ts";
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
 import type { InstanceLimits } from "./limits.ts";
-import { grantedDns } from "./network/dns.ts";
+import type { CallGrants } from "./network/address-cache.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
 import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
@@ -59,9 +59,8 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix, dns }: HostIo, gu
 }
 
 export function grantedIo(
-  parts: ProgramDeps & { readonly limits: InstanceLimits },
+  parts: ProgramDeps & { readonly limits: InstanceLimits; readonly grants: CallGrants },
   signal: AbortSignal,
-  resolved: ResolvedNames,
 ): HostIo {
   const { grants } = parts;
   const scope = new CallScope(signal, parts.limits);
@@ -73,6 +72,12 @@ export function grantedIo(
   };
   const tcp = grantedTcp(grants, scope);
   const unix = grantedUnix(grants, scope);
-  const dns = grantedDns(grants, scope, resolved);
+
+  let client: Promise<Dns> | undefined;
+  const loadDns = () => (client ??= import("./network/dns.ts").then(({ grantedDns }) => grantedDns(grants, scope)));
+  const dns: Dns = {
+    lookup: async (...args) => (await loadDns()).lookup(...args),
+    resolve: async (...args) => (await loadDns()).resolve(...args),
+  };
   return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, abortGuard(signal));
 }

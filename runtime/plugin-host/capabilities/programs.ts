@@ -1,15 +1,9 @@
 // `ctx.spawn` and `ctx.shell`: start child processes with streamed input and output, after a permission check.
 
 import { constants } from "node:os";
+import { AgentError } from "../../../sdk/errors.ts";
 import { isFreeDirectory, pipelineRequests, programRequests } from "../../../sdk/grants/requests.ts";
-import {
-  AgentError,
-  type ProgramOptions,
-  type Shell,
-  type ShellOptions,
-  type Spawn,
-  type Subprocess,
-} from "../../../sdk/mod.ts";
+import type { ProgramOptions, Shell, ShellOptions, Spawn, Subprocess } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
 import { type Child, killGroup } from "../../os/programs/child.ts";

@@ -1,7 +1,8 @@
 // `ctx.record`: a text that the instances of a resource share. Enforces its bounds, and converts the node's errors.
 
+import { AgentError } from "../../../sdk/errors.ts";
 import { checkRecordValue } from "../../../sdk/grants/record-value.ts";
-import { AgentError, type SharedRecord } from "../../../sdk/mod.ts";
+import type { SharedRecord } from "../../../sdk/mod.ts";
 import { errorText } from "../../os/errors.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { type Guard, viewOrRefuse } from "./cluster.ts";

@@ -1,7 +1,7 @@
 // Supported plugin API versions: the current and the previous one, so that plugins and cluster can be upgraded
 // separately. All checks use this list.
 
-import { API_VERSION } from "../../../sdk/mod.ts";
+import { API_VERSION } from "../../../sdk/plugin.ts";
 import { oneLine } from "../../model/one-line.ts";
 
 /** Newest first. */

@@ -1,7 +1,8 @@
 // Runs Pacemaker alert agents. They get the alert and their instance attributes as environment variables, no arguments,
 // and an unprivileged user. Source: Pacemaker Administration, "Alert Agents".
 
-import { type Alert, OCF_EXIT_CODES } from "../../../sdk/mod.ts";
+import { OCF_EXIT_CODES } from "../../../sdk/errors.ts";
+import type { Alert } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { findAccount } from "../../os/programs/user.ts";

@@ -5,7 +5,8 @@
 // cut off, yet all can write. So their "off" counts only if this node reads as "on".
 // Source: fence-agents, FenceAgentAPI.md; Pacemaker Explained, "Fencing".
 
-import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { RunResult } from "../../../sdk/mod.ts";
 import { agentRefusal, plugArgument } from "../../model/fence-agents.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { foreignAgent } from "../../model/plugins/foreign-agents.ts";

@@ -1,7 +1,8 @@
 // The agent class `ocf`: the action is the script's only argument, and everything else is in its environment.
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
-import { OCF_EXIT_CODES, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
+import { OCF_EXIT_CODES } from "../../../sdk/errors.ts";
+import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { type AgentMetadata, reloadAction, restartParameters } from "../../formats/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";

@@ -1,6 +1,7 @@
 // Runs resource agents through an `AgentClass`: one program per invocation, whose exit code is the result.
 
-import { AgentError, type PreflightResult, type RunResult } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import type { Watch } from "../../../sdk/watch.ts";
 import { assert } from "../../kernel/assert.ts";

@@ -2,7 +2,7 @@
 // in Pacemaker. Source: Linux Standard Base, "Init Script Actions".
 
 import { join } from "node:path";
-import { AgentError } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";

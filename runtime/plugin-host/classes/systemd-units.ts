@@ -3,7 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { AgentError, type RunResult } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { RunResult } from "../../../sdk/mod.ts";
 import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";

@@ -1,14 +1,8 @@
 // The host's table of a guest's open streams, by handles that the guest chooses. Each call has its own table, so calls
 // cannot share a handle.
 
-import {
-  AgentError,
-  type ByteReader,
-  type ByteWriter,
-  type Connection,
-  type Listener,
-  type Subprocess,
-} from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { ByteReader, ByteWriter, Connection, Listener, Subprocess } from "../../../sdk/mod.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { whenAborted } from "../../os/deadline.ts";
 

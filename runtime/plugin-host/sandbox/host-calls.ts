@@ -2,7 +2,7 @@
 // (capabilities/context.ts).
 
 import * as Type from "typebox";
-import { AgentError } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
 import { LIMIT_NAMES } from "../../../sdk/process-limits.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { HostContext } from "../capabilities/context.ts";

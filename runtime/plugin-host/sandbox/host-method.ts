@@ -3,7 +3,8 @@
 import type { Static, TObject } from "typebox";
 import * as Type from "typebox";
 import { Compile, type Validator } from "typebox/compile";
-import { AgentError, type UdpSocket } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { UdpSocket } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { closed } from "../../model/values/schema.ts";

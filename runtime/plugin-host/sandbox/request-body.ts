@@ -1,6 +1,7 @@
 // Queue that passes an HTTP request body from a guest to the host's client.
 
-import { AgentError, type ByteWriter } from "../../../sdk/mod.ts";
+import { AgentError } from "../../../sdk/errors.ts";
+import type { ByteWriter } from "../../../sdk/mod.ts";
 
 interface Piece {
   /** Undefined: the end. */

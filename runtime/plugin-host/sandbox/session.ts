@@ -4,7 +4,8 @@
 // Each call needs exactly one response, even if cancelled. Request ids must increase, and each request must belong to a
 // call of this host.
 
-import { isAgentError, type UdpSocket } from "../../../sdk/mod.ts";
+import { isAgentError } from "../../../sdk/errors.ts";
+import type { UdpSocket } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { linkWait } from "../../os/clock.ts";

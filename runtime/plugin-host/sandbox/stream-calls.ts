@@ -1,8 +1,9 @@
 // Host methods for files and streams. Bytes travel in Base64, and the trace shows only their count.
 
 import * as Type from "typebox";
+import { AgentError } from "../../../sdk/errors.ts";
 import { RECORD_TYPES } from "../../../sdk/grants/names.ts";
-import { AgentError, type Connection, type Listener, type Subprocess } from "../../../sdk/mod.ts";
+import type { Connection, Listener, Subprocess } from "../../../sdk/mod.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { closed } from "../../model/values/schema.ts";
 import { FILE_LIMIT_BYTES, tooLarge } from "../capabilities/files/files.ts";

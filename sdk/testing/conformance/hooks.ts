@@ -1,7 +1,7 @@
 // Registers the module hooks that load a plugin as a node does. They contain the real bundler, so they ship as a
 // separate program.
 
-import { register } from "node:module";
+import Module from "node:module";
 
 /** Selects the files that are replaced by their bundles, besides those imported with BUNDLE_QUERY. */
 export interface HookSettings {
@@ -22,10 +22,18 @@ const REGISTERED = Symbol.for("systole.conformance.hooks");
 
 const HOOKS = import.meta.url.endsWith(".ts") ? "../../../runtime/plugin-host/kit/hooks.ts" : "./kit-hooks.mjs";
 
+/** In Deno, these replace the hooks. Each loads a fresh instance of a plugin's bundle. */
+export const bundleLoaders = new WeakMap<object, () => Promise<unknown>>();
+
+export function extendStackTraces(): void {
+  Error.stackTraceLimit = Math.max(Error.stackTraceLimit, STACK_FRAMES);
+}
+
 export function registerHooks(settings: HookSettings): void {
   process.setSourceMapsEnabled(true);
-  Error.stackTraceLimit = Math.max(Error.stackTraceLimit, STACK_FRAMES);
-  register(HOOKS, import.meta.url, { data: settings });
+  extendStackTraces();
+  // Deno lacks this function, so a named import would fail there.
+  Module.register(HOOKS, import.meta.url, { data: settings });
   Reflect.set(globalThis, REGISTERED, true);
 }
 

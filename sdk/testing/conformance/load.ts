@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import type { Plugin } from "../../plugin.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 import { type AnySpec, messageOf } from "./harness.ts";
-import { BUNDLE_QUERY, requireHooks } from "./hooks.ts";
+import { BUNDLE_QUERY, bundleLoaders, requireHooks } from "./hooks.ts";
 import { isPluginFile, testBeside } from "./plugin-file.ts";
 import type { Check } from "./report.ts";
 import { loadedModules, scriptOf } from "./source-location.ts";
@@ -72,6 +72,12 @@ export async function loadAsNode<Given extends AnyPlugin>(
   plugin: Given,
   work: PluginFunction | undefined,
 ): Promise<Loaded<Given>> {
+  const loadBundle = bundleLoaders.get(plugin);
+  if (loadBundle !== undefined) {
+    const reload = () => loadBundle().then((loaded) => (isSame(loaded, plugin) ? loaded : plugin));
+    return { plugin: await reload(), checks: [], reload };
+  }
+
   const definedIn = typeof work === "function" ? scriptOf(work)?.url : undefined;
   const url = await moduleOf(plugin, definedIn);
   if (url === undefined) return unbundled(plugin, definedIn);

@@ -10,21 +10,26 @@ const SDK_IMPORT = /^import\s[^"']*["']systole\/sdk["']/m;
 const TRANSPORT_DEFINITION = /\bdefineTransport\b/;
 const CONFIGURATION_IMPORT = /\bfrom\s*["']systole\/config["']/;
 const TEST_IMPORT = /\bfrom\s*["'](systole\/(sdk\/)?testing|node:test)["']/;
-const RELATIVE_IMPORT = /\bfrom\s*["'](\.{1,2}\/[^"']+)["']/g;
+const IMPORT = /(?<=\bfrom\s*["'])[^"'\n]+(?=["'])/g;
+const PATH_IMPORT = /\bfrom\s*["'](\.{0,2}\/[^"']+)["']/g;
 const TEST_FILE = /\.test\.\w+$/;
 
-function textOf(file: string): string {
-  return statSync(file, { throwIfNoEntry: false })?.isFile() === true ? readFileSync(file, "utf8") : "";
+/** Applies the import map of a project. */
+type ImportMapper = (specifier: string, importer: string) => string;
+
+function textOf(file: string, mapImport?: ImportMapper): string {
+  const text = statSync(file, { throwIfNoEntry: false })?.isFile() === true ? readFileSync(file, "utf8") : "";
+  return mapImport === undefined ? text : text.replace(IMPORT, (specifier) => mapImport(specifier, file));
 }
 
-/** The sources of a file and of its transitive relative imports, by path. */
-function textsFrom(file: string): Map<string, string> {
-  const texts = new Map([[file, textOf(file)]]);
+/** The sources of a file and of its transitive imports of files, by path. */
+function textsFrom(file: string, mapImport?: ImportMapper): Map<string, string> {
+  const texts = new Map([[file, textOf(file, mapImport)]]);
   for (const [importer, text] of texts) {
-    for (const [, specifier = ""] of text.matchAll(RELATIVE_IMPORT)) {
+    for (const [, specifier = ""] of text.matchAll(PATH_IMPORT)) {
       const path = resolve(dirname(importer), specifier);
       const found = [path, path.replace(/js$/, "ts"), `${path}.ts`].find(existsSync);
-      if (found !== undefined && !texts.has(found)) texts.set(found, textOf(found));
+      if (found !== undefined && !texts.has(found)) texts.set(found, textOf(found, mapImport));
     }
   }
   return texts;
@@ -49,13 +54,18 @@ export function defaultExportOf(file: string): "nothing" | "transport" | "other"
 }
 
 /** Whether a file exports a sandboxed plugin. One that imports test code is a fixture, unless it has its own test. */
-export function isPluginFile(file: string): boolean {
+export function isPluginFile(file: string, mapImport?: ImportMapper): boolean {
   if (!/\.m?[jt]s$/.test(file) || TEST_FILE.test(file) || file.includes("/node_modules/")) return false;
-  const text = textOf(file);
+  const text = textOf(file, mapImport);
   if (!DEFAULT_EXPORT.test(text) || CONFIGURATION_IMPORT.test(text)) return false;
-  const texts = [...textsFrom(file).values()];
+  const texts = [...textsFrom(file, mapImport).values()];
   if (testBeside(file) !== undefined) return texts.some(definesPlugin);
   // A mock may import the plugin, and have a default export of its own.
   const isOwn = (one: string): boolean => one === text || FORWARDED_DEFAULT.test(text) || !DEFAULT_EXPORT.test(one);
   return texts.filter(isOwn).some(definesPlugin) && !texts.some((one) => TEST_IMPORT.test(one));
+}
+
+/** The plugin files among the transitive static imports of a test. */
+export function importedPluginFiles(test: string, mapImport: ImportMapper): string[] {
+  return [...textsFrom(test, mapImport).keys()].filter((file) => file !== test && isPluginFile(file, mapImport));
 }

@@ -62,6 +62,9 @@ const RECENT_CALLS = 16;
 const FREE_CALLS = 1_000;
 const BUSY_LOOP_CALL_MS = 50;
 
+/** A library caches addresses across calls and scenarios. */
+const resolvedByPlugin = new WeakMap<Permissions, ResolvedNames>();
+
 export class CallRecorder {
   readonly requests: CapabilityCall[] = [];
   /** Violations found during the call, regardless of its result. */
@@ -74,13 +77,15 @@ export class CallRecorder {
   readonly unawaited: CapabilityCall[] = [];
   readonly #options: RecorderOptions;
   readonly #controller = new AbortController();
-  readonly #resolved = new ResolvedNames();
+  readonly #resolved: ResolvedNames;
   #hasReturned = false;
   #afterSignal = 0;
   #sinceSleep = 0;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    this.#resolved = resolvedByPlugin.get(options.permissions) ?? new ResolvedNames();
+    resolvedByPlugin.set(options.permissions, this.#resolved);
     this.clock = new CallClock(options.limitMs, options.advanceTime);
     if (options.aborted === true) this.abort("The call was aborted.");
   }

@@ -49,6 +49,9 @@ export function locationOfFunction(work: PluginFunction): SourceLocation | undef
 export function scriptOf(
   work: PluginFunction,
 ): { readonly url: string; readonly line: number; readonly column: number } | undefined {
+  // Deno's inspector responds only asynchronously.
+  if ("deno" in process.versions) return undefined;
+
   const session = new Session();
   session.connect();
   try {

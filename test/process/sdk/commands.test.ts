@@ -191,7 +191,10 @@ test("the agent of docs/zx.md manages a pool", () => {
   }
 });
 
-test("the agent of docs/zx.md passes every rule of the kit, without advice", () => {
+test("the agent of docs/zx.md fails no rule of the kit, without advice", () => {
   writeFileSync(join(scratch, "zpool.test.ts"), ZPOOL_TEST);
-  assert.match(withZpoolAgent("conform", "zpool.ts"), /^resource agent zpool passes all \d+ rules\.\n$/);
+  assert.match(
+    withZpoolAgent("conform", "zpool.ts"),
+    /^(?![\s\S]*(Advice:|Return `|Let the world))[\s\S]*resource agent zpool: \d+ passed, 0 failed, \d+ not checked\.\n$/,
+  );
 });

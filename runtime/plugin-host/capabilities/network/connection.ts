@@ -1,7 +1,8 @@
 // A plugin's TCP or Unix socket connection, with optional TLS.
 
 import type { Socket } from "node:net";
-import { AgentError, type Connection, type Endpoint, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
+import { AgentError } from "../../../../sdk/errors.ts";
+import type { Connection, Endpoint, TlsOptions, TlsSession } from "../../../../sdk/mod.ts";
 import type { CallScope } from "../call-scope.ts";
 import type { Grants } from "../grants.ts";
 import { StreamReader } from "../stream-reader.ts";

@@ -4,9 +4,10 @@
 import { type LookupFunction, Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { AgentError } from "../../../../sdk/errors.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
 import { proxyRequest, proxyUrl } from "../../../../sdk/grants/requests.ts";
-import { AgentError, type FetchOptions, type FetchResult, type TlsOptions } from "../../../../sdk/mod.ts";
+import type { FetchOptions, FetchResult, TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { unlessAborted, withDeadline } from "../../../os/deadline.ts";
 import { PluginError } from "../../plugin-error.ts";

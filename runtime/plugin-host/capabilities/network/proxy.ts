@@ -5,7 +5,8 @@
 import { Socket } from "node:net";
 import { unescape as percentDecode } from "node:querystring";
 import type { Dispatcher } from "undici";
-import { AgentError, basicAuthorization } from "../../../../sdk/mod.ts";
+import { AgentError } from "../../../../sdk/errors.ts";
+import { basicAuthorization } from "../../../../sdk/http-client.ts";
 import { assert } from "../../../kernel/assert.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";

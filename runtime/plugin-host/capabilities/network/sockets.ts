@@ -3,7 +3,8 @@
 import { once } from "node:events";
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
-import { AgentError, type TcpPeer, type TlsOptions } from "../../../../sdk/mod.ts";
+import { AgentError } from "../../../../sdk/errors.ts";
+import type { TcpPeer, TlsOptions } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { connectForeign, isForeignSocket } from "../../../os/files/unix-socket.ts";
 import { holdPath, noDirectory, withHeldPath, withPinnedFile } from "../files/paths.ts";

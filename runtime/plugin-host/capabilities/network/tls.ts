@@ -9,8 +9,9 @@ import {
   type DetailedPeerCertificate,
   type TLSSocket,
 } from "node:tls";
+import { AgentError } from "../../../../sdk/errors.ts";
 import { allowedBy, tlsRequests } from "../../../../sdk/grants/requests.ts";
-import { AgentError, type TlsHandshake, type TlsOptions, type TlsSession } from "../../../../sdk/mod.ts";
+import type { TlsHandshake, TlsOptions, TlsSession } from "../../../../sdk/mod.ts";
 import { given } from "../../../kernel/objects.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";

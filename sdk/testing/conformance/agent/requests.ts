@@ -80,7 +80,7 @@ export const WATCH_SCENARIOS: Scenarios = {
 
 /** The capabilities that a node refuses in a preflight. */
 const CHANGES =
-  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.kill|schedule\.recheck|promotionScore)/;
+  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.(kill|signal)|schedule\.recheck|promotionScore)/;
 
 export const PREFLIGHT_SCENARIOS: Scenarios = {
   async "preflight-changes-nothing"({ enter }) {
