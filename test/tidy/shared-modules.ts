@@ -65,7 +65,8 @@ test("only model/ and the scheduler interpret attribute sets", () => {
 const GUEST_TIMERS = ["runtime/plugin-host/sandbox/guest/context.ts", "sdk/daemon/health.ts"];
 
 test("deadlines are set only with withDeadline", () => {
-  const checked = sources.filter(({ path }) => !GUEST_TIMERS.includes(path));
+  // The kit defines AbortSignal.timeout in Deno, and does not call it.
+  const checked = sources.filter(({ path }) => ![...GUEST_TIMERS, "runtime/plugin-host/kit/deno.ts"].includes(path));
   const wrong = checked.flatMap(({ path, text }) =>
     [...text.matchAll(/^(?!\s*(?:\/\/|\*|\/\*)).*\bAbortSignal\s*\.\s*(timeout|any)\b/gm)].map(
       ([, name]) => `${path} uses AbortSignal.${name}: runtime/os/deadline.ts says what is wrong with it`,

@@ -37,7 +37,12 @@ export function registerReport(plugin: string, rules: Readonly<Record<string, Ru
 
         const verdict = report.verdicts.find((candidate) => candidate.rule === rule);
         if (verdict?.is === "broken") throw new NotConforming(verdict.finding);
-        if (verdict?.is !== "kept") t.skip(`not checked: ${formatReason(verdict?.because ?? "no call has shown it")}`);
+        if (verdict?.is === "kept") return;
+
+        const reason = `not checked: ${formatReason(verdict?.because ?? "no call has shown it")}`;
+        t.skip(reason);
+        // Deno shows a test that skips itself as passed, without the reason.
+        if ("deno" in process.versions) t.diagnostic(reason);
       });
     }
   });

@@ -42,7 +42,7 @@ export function withResolvedNames(grants: InstanceGrants, signal: AbortSignal, r
   const remember: CallGrants["remember"] = async (name, found) => {
     const addresses = found.slice(0, MAX_USABLE_ADDRESSES);
     const expiresMs = performance.now() + ANSWER_LIFETIME_MS;
-    for (const address of addresses.map(normalizeHost))
+    for (const address of addresses.map((written) => normalizeHost(written)))
       setBounded(answers, `${name} ${address}`, { name, address, expiresMs }, MAX_ANSWERS);
     await admit(name, addresses);
   };
