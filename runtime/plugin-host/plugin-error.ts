@@ -3,6 +3,12 @@
 import { AgentError, type AgentErrorCode, PLUGIN_ERRORS, type PluginErrorCode } from "../../sdk/errors.ts";
 import { oneLine } from "../model/one-line.ts";
 
+interface PluginErrorOptions extends ErrorOptions {
+  readonly isTransient?: boolean;
+  /** Replaces the usual remedy of the code. */
+  readonly remedy?: string;
+}
+
 /** Its message is one line, and ends with the remedy from sdk/errors.ts. */
 export class PluginError extends Error {
   override readonly name = "PluginError";
@@ -13,8 +19,8 @@ export class PluginError extends Error {
   readonly isTransient: boolean;
 
   /** `what`: a sentence that names the file or the resource; the table's remedy is added. */
-  constructor(code: PluginErrorCode, what: string, options: ErrorOptions & { readonly isTransient?: boolean } = {}) {
-    super(`${oneLine(what)} ${PLUGIN_ERRORS[code]}`, options);
+  constructor(code: PluginErrorCode, what: string, options: PluginErrorOptions = {}) {
+    super(`${oneLine(what)} ${options.remedy ?? PLUGIN_ERRORS[code]}`, options);
     this.code = code;
     this.problem = oneLine(what);
     this.isTransient = options.isTransient ?? false;

@@ -43,7 +43,8 @@ export function defineDaemon<
 ): Plugin<"resource-agent", ResourceAgentSpec<Schema, DaemonPermissions<P>, ResourceState | ResourceReport>>;
 export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   const problem = definitionProblem(spec);
-  if (problem !== undefined) throw new Error(`The daemon ${spec.name} is invalid: ${problem}.`);
+  if (problem !== undefined)
+    throw Object.assign(new Error(`The daemon ${spec.name} is invalid: ${problem}`), { code: "plugin-manifest" });
 
   const { reload, configuration, data } = spec;
   const starting = new Set<string>();

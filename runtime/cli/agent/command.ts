@@ -23,7 +23,7 @@ export const agentCommand = commandGroup("agent", "run a resource agent or fence
     .argument("<agent>", "a file or directory, or the name of a bundled agent or fence device")
     .option(
       "--params <name=value...>",
-      "its parameters; a running service is monitored and stopped with those of its start",
+      "its parameters; a running service keeps those of its last start or reload, and a monitor with others fails",
     )
     .option("--resource <id>", "the resource id; by default the name of the agent")
     .option("--node <name>", "the simulated node; each has its own state", "n1")

@@ -53,7 +53,7 @@ export async function bundlePlugin(
   const bundle = await orPluginFailure(isBundle ? readBundle(spec) : buildBundle(spec, forDebugger, workspace));
   if (sha512 === undefined || bundle.sha512 === sha512) return bundle;
 
-  const text = `${bundle.source} has the digest ${bundle.sha512}, not ${sha512}. Nothing was changed. Check the digest and the source with its author.`;
+  const text = `${bundle.source} has the digest ${bundle.sha512}, not ${sha512}. Nothing was changed. The digest is not the hash of the file: use the one that "systole plugin pack" prints. If you did, check the source with its author.`;
   throw refused("plugin-other-bytes", text);
 }
 

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from "node:http";
 import { Agent, get } from "node:https";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
-import { errorText } from "../../os/errors.ts";
+import { errorText, systemCode } from "../../os/errors.ts";
 import { TARBALL_LIMITS, TrustStore } from "../../plugin-host/bundling.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
 
@@ -11,6 +11,10 @@ import { PluginError } from "../../plugin-host/plugin-error.ts";
 const DOWNLOAD_TIMEOUT_MS = 120_000;
 const MAX_REDIRECTS = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
+const UNKNOWN_AUTHORITY = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
+const URL_REMEDY = "Check the URL, or download the tarball and name its file.";
+const AUTHORITY_REMEDY =
+  "If you trust the server, set NODE_EXTRA_CA_CERTS to a file with the certificate of its authority.";
 
 export interface Download {
   readonly bytes: Uint8Array;
@@ -22,7 +26,9 @@ export interface Download {
 export async function download(address: string, timeoutMs = DOWNLOAD_TIMEOUT_MS): Promise<Download> {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url?.protocol !== "https:")
-    throw new PluginError("plugin-unreadable", "The plugin was not downloaded: its address is not a valid HTTPS URL.");
+    throw new PluginError("plugin-unreadable", "The plugin was not downloaded: its address is not a valid HTTPS URL.", {
+      remedy: URL_REMEDY,
+    });
 
   const shown = `${url.origin}${url.pathname}`;
   const agent = new Agent({ secureContext: new TrustStore().contextFor({}) });
@@ -31,8 +37,8 @@ export async function download(address: string, timeoutMs = DOWNLOAD_TIMEOUT_MS)
     return { bytes: await withDeadline(timeoutMs, read), shown };
   } catch (error) {
     const cause = errorText(error).replace(/\.$/, "");
-    const text = `Plugin ${shown} cannot be downloaded: ${cause}. Check the URL, or download the tarball and name its file.`;
-    throw new PluginError("plugin-unreadable", text);
+    const remedy = UNKNOWN_AUTHORITY.test(systemCode(error)) ? AUTHORITY_REMEDY : URL_REMEDY;
+    throw new PluginError("plugin-unreadable", `Plugin ${shown} cannot be downloaded: ${cause}.`, { remedy });
   } finally {
     agent.destroy();
   }

@@ -404,7 +404,7 @@ export class PluginProcess {
   #asPluginError(error: unknown): PluginError {
     if (error instanceof PluginError) return error;
     if (error instanceof GuestFailure) {
-      const code = error.code === "plugin-syntax" ? "plugin-syntax" : "plugin-import";
+      const code = error.code === "plugin-syntax" || error.code === "plugin-manifest" ? error.code : "plugin-import";
       return new PluginError(code, `${this.#shown} failed while it was loaded: ${error.message}.`);
     }
     return new PluginError("plugin-import", `${this.#shown} ${errorText(error)}.`, { isTransient: true, cause: error });

@@ -78,7 +78,7 @@ export class GuestGone extends Error {
 /** An error that the guest reported for a call or for loading its plugin. */
 export class GuestFailure extends Error {
   override readonly name = "GuestFailure";
-  /** Of an AgentError, or `plugin-syntax`, `plugin-import`; "" for any other error. */
+  /** Of an AgentError, or of a PluginError for a failed load; "" for any other error. */
   readonly code: string;
 
   constructor(message: string, code: string) {

@@ -64,7 +64,7 @@ export interface CallRequest {
   readonly announce?: boolean;
 }
 
-/** `data.code`: of an AgentError, or `plugin-syntax` or `plugin-import` for a failed load. */
+/** `data.code`: of an AgentError, or of a PluginError for a failed load. */
 export interface WireError {
   readonly code: number;
   readonly message: string;

@@ -155,10 +155,16 @@ async function load(id: number, request: LoadRequest): Promise<void> {
     plugin = { spec };
     send({ id, result: { digest, summary } });
   } catch (error) {
-    const failure = wireError(error, isSyntaxError(error) ? "plugin-syntax" : "plugin-import");
+    const failure = wireError(error, loadErrorCode(error));
     const at = errors.loadFailed(error)?.slice(-MAX_POSITION_CHARACTERS);
     send({ id, error: at === undefined ? failure : { ...failure, message: `${failure.message} (at ${at})` } });
   }
+}
+
+function loadErrorCode(error: unknown) {
+  if (isSyntaxError(error)) return "plugin-syntax";
+  const isInvalid = error instanceof Error && "code" in error && error.code === "plugin-manifest";
+  return isInvalid ? "plugin-manifest" : "plugin-import";
 }
 
 /** The function at a path of the specification, bound to its owner. */
