@@ -27,14 +27,18 @@ function canSearch(spec: AnyDaemonSpec, ctx: DaemonContext): boolean {
 async function search(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<readonly DaemonCopy[]> {
   if (!canSearch(spec, ctx)) return [];
 
-  const { program, args, env, directory } = commandOf(spec, ctx);
+  const { program, args, env, directory, user } = commandOf(spec, ctx);
+  const paths = [...fill(ctx, spec.configuration), ...fill(ctx, spec.data)].filter((path) => path.startsWith("/"));
   return await findCopies(ctx, program, args, addressesOf(spec, ctx), {
     ...(env && { env }),
     ...(directory && { directory }),
+    ...(user && { user }),
+    ...(paths.length > 0 && { paths }),
   });
 }
 
-function describe({ identity, name = "A process", unit, startedBy, addresses: [address] }: DaemonCopy): string {
+function describe({ identity, name = "A process", unit, startedBy, addresses, bound }: DaemonCopy): string {
+  const address = bound ?? addresses[0];
   const subject =
     identity === undefined ? name : `${name} (pid ${identity.pid}${unit === undefined ? "" : ` of ${unit}`})`;
   const activity = address === undefined ? "runs the same command" : `listens on ${formatAddress(address)}`;
@@ -46,11 +50,13 @@ function isLocal(address: ListenAddress): boolean {
 }
 
 /**
- * A listener that is not known to be the program, but passes the health check, as behind a wrapper script. At a virtual
+ * A listener that may be a copy and passes the health check, as behind a wrapper script. At a virtual
  * IP, the answer could be that of another node.
  */
 async function suspectAmong(spec: AnyDaemonSpec, ctx: DaemonContext, found: readonly DaemonCopy[]) {
-  const listener = found.find(({ startedBy }) => startedBy === "other" || startedBy === "unknown");
+  const listener = found.find(
+    ({ startedBy, match }) => match === "possible" && ["other", "unknown"].includes(startedBy),
+  );
   const check = listener && healthCheckOf(spec, ctx);
   if (check === undefined || !addressesOf(spec, ctx).every(isLocal)) return undefined;
   if (typeof spec.health === "string" && !LOCAL_HOST.test(new URL(check.subject).hostname)) return undefined;
@@ -77,7 +83,7 @@ export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Pro
   const obstacle = others.find((other) => other.addresses.length > 0 || isStoppableCopy(other));
   if (obstacle === undefined) return "ready";
 
-  const remedy = obstacle.startedBy === "cluster" ? "Give each resource its own address." : REMEDY;
+  const remedy = isStoppableCopy(obstacle) ? REMEDY : "Stop it, or give each service its own address.";
   return { notReady: `${describe(obstacle)} ${remedy}`, cause: "local" };
 }
 

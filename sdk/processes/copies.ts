@@ -20,7 +20,7 @@ export async function findCopies(
 
 /** Whether `stopCopy` accepts it. An address alone does not tell what a process is. */
 export function isStoppableCopy({ startedBy, match }: DaemonCopy): boolean {
-  return startedBy === "other" && match !== "address";
+  return startedBy === "other" && (match === "command" || match === "program");
 }
 
 /** Terminates a stoppable copy that this call has found, and then its descendants. Resolves when all are gone. */

@@ -25,10 +25,13 @@ export type ListenAddress =
   | { readonly protocol: "tcp" | "udp"; readonly host: string; readonly port: number }
   | { readonly protocol: "unix"; readonly path: string };
 
-/** What a process must have, besides program and arguments, to run the same command. */
+/** What identifies a daemon, besides its program, arguments and addresses. */
 export interface CopyOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly directory?: string;
+  readonly user?: string;
+  /** The absolute paths of its configuration and data. Those outside `permissions.read` are ignored. */
+  readonly paths?: readonly string[];
 }
 
 /** A process that runs a daemon's command, or listens on one of its addresses. */
@@ -45,10 +48,12 @@ export interface DaemonCopy {
    */
   readonly startedBy: "instance" | "cluster" | "other" | "unknown";
   /**
-   * `command`: it has the same program and arguments. `program`: the same executable or script serves one of the
-   * addresses. `address`: it only occupies one.
+   * `command`: it has the same program and arguments. `program`: the same code provides the same service at one of
+   * the addresses. `possible`: that is neither proven nor ruled out. `address`: something else occupies one.
    */
-  readonly match: "command" | "program" | "address";
+  readonly match: "command" | "program" | "possible" | "address";
   /** Those of the given addresses that it occupies. */
   readonly addresses: readonly ListenAddress[];
+  /** What it has bound to occupy the first of them, such as a wildcard. Fakes may omit it. */
+  readonly bound?: ListenAddress;
 }

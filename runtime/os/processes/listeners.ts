@@ -13,8 +13,9 @@ export interface Listener {
   /** As a link in /proc/PID/fd names it. */
   readonly socket: string;
   readonly address: ListenAddress;
-  /** False if the address is a wildcard, of which the socket occupies only a part. */
-  readonly isCovering: boolean;
+  readonly bound: ListenAddress;
+  /** How `bound` relates to `address`. They differ if one is a wildcard. */
+  readonly overlap: "exact" | "wider" | "narrower";
 }
 
 /** Listening, and unconnected. */
@@ -56,11 +57,12 @@ async function ipListeners(address: Extract<ListenAddress, { port: number }>): P
 
   const resolved = await lookup(host.replace(/^\[|\]$/g, ""), { all: true });
   const hosts = resolved.map((result) => canonical(result.address));
-  return rows.flatMap(([, hex = "", inode]) => {
+  return rows.flatMap(([, hex = "", inode]): Listener[] => {
     const bound = parseHost(hex);
     const isCovering = hosts.some((wanted) => covers(bound, wanted));
     const overlaps = isCovering || hosts.some((wanted) => covers(wanted, bound));
-    return overlaps ? [{ socket: `socket:[${inode}]`, address, isCovering }] : [];
+    const overlap = hosts.includes(bound) ? "exact" : isCovering ? "wider" : "narrower";
+    return overlaps ? [{ socket: `socket:[${inode}]`, address, bound: { ...address, host: bound }, overlap }] : [];
   });
 }
 
@@ -76,7 +78,8 @@ async function isSamePath(bound: string, wanted: string): Promise<boolean> {
 async function unixListeners(address: Extract<ListenAddress, { path: string }>): Promise<Listener[]> {
   const found: Listener[] = [];
   for (const [, inode, path = ""] of (await readTable("unix")).matchAll(UNIX_ROW))
-    if (await isSamePath(path, address.path)) found.push({ socket: `socket:[${inode}]`, address, isCovering: true });
+    if (await isSamePath(path, address.path))
+      found.push({ socket: `socket:[${inode}]`, address, bound: address, overlap: "exact" });
   return found;
 }
 

@@ -35,8 +35,13 @@ export async function interpreterProblem(search: ProgramSearch): Promise<string 
   }
 }
 
-export async function isScript(file: string): Promise<boolean> {
-  return FIRST_LINE.test(await headOf(file));
+/** The name of the program that runs a script. Undefined for other files. */
+export async function interpreterOf(file: string): Promise<string | undefined> {
+  const [, named, rest = ""] = FIRST_LINE.exec(await headOf(file)) ?? [];
+  if (named === undefined) return undefined;
+
+  const argument = rest.split(/\s+/).find((word) => PLAIN_NAME.test(word));
+  return basename(basename(named) === "env" ? (argument ?? named) : named);
 }
 
 /** Empty for a file that nobody may execute. */

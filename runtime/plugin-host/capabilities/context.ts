@@ -28,6 +28,7 @@ import type {
   Udp,
 } from "../../../sdk/mod.ts";
 import { isStoppableCopy } from "../../../sdk/processes/copies.ts";
+import { succeeds } from "../../os/best-effort.ts";
 import { linkWait } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
@@ -271,7 +272,8 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard
       for (const address of addresses) grants.check(listenerRequest(address));
 
       const { findCopies } = await import("./daemon-copies.ts");
-      const search = { ...options, program, args, addresses };
+      const paths = (options.paths ?? []).filter((path) => succeeds(() => grants.check({ kind: "read", path })));
+      const search = { ...options, paths, program, args, addresses };
       const copies = await limits.during("processes", () => findCopies(search, daemon, signal));
       for (const { identity } of copies.filter(isStoppableCopy)) if (identity) stoppable.add(keyOf(identity));
       return copies;

@@ -5,7 +5,7 @@ import { type DaemonOptions, isAgentError, type NotReady, type PreflightResult }
 import { visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findProgram } from "../../os/programs/find-program.ts";
-import { interpreterProblem, isScript } from "../../os/programs/interpreter.ts";
+import { interpreterOf, interpreterProblem } from "../../os/programs/interpreter.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { startWith } from "../../os/programs/user.ts";
 
@@ -32,7 +32,7 @@ async function checkScriptAccess(
   { user, group }: DaemonOptions,
   context: RunContext,
 ): Promise<PreflightResult> {
-  if (user === undefined || !(await isScript(file))) return "ready";
+  if (user === undefined || (await interpreterOf(file)) === undefined) return "ready";
 
   const identity = { user, ...(group === undefined ? {} : { group }) };
   const { code } = await runCommand("test", ["-r", file], { ...identity, allowFailure: true }, context);

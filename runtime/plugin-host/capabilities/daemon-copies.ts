@@ -1,12 +1,8 @@
 // `ctx.daemon.findCopies` and `stopCopy`: processes that run a daemon's command, or occupy its addresses.
 
-import { basename, resolve } from "node:path";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
-import { isInterpreter } from "../../../sdk/grants/interpreters.ts";
 import {
   AgentError,
-  type CopyOptions,
   type DaemonCopy,
   type DaemonStop,
   type ListenAddress,
@@ -18,7 +14,6 @@ import { markerOf, SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/pr
 import { liveProcess, liveThread } from "../../os/processes/inspect.ts";
 import { findListeners, type Listener } from "../../os/processes/listeners.ts";
 import { markOf } from "../../os/processes/marks.ts";
-import { readMemoryFile } from "../../os/processes/memory-files.ts";
 import {
   allPids,
   childrenOf,
@@ -30,99 +25,15 @@ import {
   threadsOf,
 } from "../../os/processes/proc.ts";
 import { TOKEN_NAME } from "../../os/processes/service-search.ts";
-import { environmentFor } from "../../os/programs/environment.ts";
-import { findProgram, placesOf } from "../../os/programs/find-program.ts";
-import { isScript } from "../../os/programs/interpreter.ts";
+import { type DeclaredCommand, matchOf, mayRun, resolveTarget, type Target } from "./copy-evidence.ts";
 import type { HostDaemon } from "./daemons.ts";
-import { followTrustedLinks } from "./files/links.ts";
 import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 import { stopSignal } from "./signals.ts";
 
-/** Like an interpreter, each runs unrelated services. */
-const VIRTUAL_MACHINE = /^(java|dotnet|mono(-sgen)?|beam(\.smp)?)$/;
 const MAX_POLL_MS = 100;
 
-export interface CopySearch extends CopyOptions {
-  readonly program: string;
-  readonly args: readonly string[];
+interface CopySearch extends DeclaredCommand {
   readonly addresses: readonly ListenAddress[];
-}
-
-interface Target extends CopySearch {
-  /** The program's path, before and after links are resolved. If it is not installed, each path that it could have. */
-  readonly files: readonly string[];
-  readonly isScript: boolean;
-}
-
-async function resolveTarget(search: CopySearch): Promise<Target> {
-  const realPath = (path: string) => followTrustedLinks(path, () => true);
-  const { program, directory, env } = search;
-  const where = { program, directory: directory ?? "/", path: environmentFor({}, env)["PATH"] };
-  const file = await findProgram(where);
-  const places = file === undefined ? placesOf(where) : [file];
-
-  return {
-    ...search,
-    ...given({ directory: directory && (await realPath(directory)) }),
-    files: [...places, ...(await Promise.all(places.map(realPath)))],
-    isScript: file !== undefined && (await isScript(file)),
-  };
-}
-
-/** A container has its own files and addresses, so the same command is another service there. */
-function isInContainer(thread: number): boolean {
-  return ["pid", "net"].some((kind) => {
-    const namespace = procLink(`${thread}/ns/${kind}`);
-    return namespace !== undefined && namespace !== procLink(`self/ns/${kind}`);
-  });
-}
-
-/** An upgrade deletes the executable. That of another user's process is visible only to root. */
-function executableOf(thread: number): string | undefined {
-  return procLink(`${thread}/exe`)?.replace(/ \(deleted\)$/, "");
-}
-
-/** Rules out most processes without reading their command lines. */
-function mayRun(pid: number, target: Target): boolean {
-  const executable = executableOf(pid);
-  return executable === undefined || target.isScript || target.files.includes(executable);
-}
-
-/** The arguments after the target's program; undefined if the process runs another program. */
-function argumentsOf(thread: number, [first = "", ...rest]: readonly string[], target: Target): string[] | undefined {
-  if (target.isScript) {
-    const at = rest.findIndex((word) => !word.startsWith("-"));
-    const script = resolve(procLink(`${thread}/cwd`) ?? "/", rest[at] ?? "");
-    return isInterpreter(basename(first)) && target.files.includes(script) ? rest.slice(at + 1) : undefined;
-  }
-
-  return [target.program, ...target.files].includes(executableOf(thread) ?? first) ? rest : undefined;
-}
-
-async function hasOptions(pid: number, thread: number, { directory, env = {} }: Target): Promise<boolean> {
-  if (directory !== undefined && procLink(`${thread}/cwd`) !== directory) return false;
-
-  const variables = (await readMemoryFile(pid, "environ", thread)).split("\0");
-  return Object.entries(env).every(([name, value]) => variables.includes(`${name}=${value}`));
-}
-
-async function matchOf(
-  pid: number,
-  command: readonly string[],
-  held: readonly Listener[],
-  target: Target,
-): Promise<DaemonCopy["match"]> {
-  const thread = liveThread(pid);
-  const args = argumentsOf(thread, command, target);
-  if (args === undefined || isInContainer(thread)) return "address";
-
-  // One executable can be several programs, by the name under which it is called.
-  const names = target.files.map((file) => basename(file));
-  const hasName = target.isScript || names.includes(basename(command[0] ?? ""));
-  if (hasName && isDeepStrictEqual(args, target.args) && (await hasOptions(pid, thread, target))) return "command";
-
-  const isGeneric = names.some((name) => isInterpreter(name) || VIRTUAL_MACHINE.test(name));
-  return !isGeneric && held.some(({ isCovering }) => isCovering) ? "program" : "address";
 }
 
 async function heldBy(pid: number, listeners: readonly Listener[]): Promise<Listener[]> {
@@ -137,8 +48,8 @@ async function heldBy(pid: number, listeners: readonly Listener[]): Promise<List
   return listeners.filter(({ socket }) => links.has(socket));
 }
 
-function addressesOf(listeners: readonly Listener[]): ListenAddress[] {
-  return [...new Set(listeners.map(({ address }) => address))];
+function addressesOf(listeners: readonly Listener[]): Pick<DaemonCopy, "addresses" | "bound"> {
+  return { addresses: [...new Set(listeners.map(({ address }) => address))], ...given({ bound: listeners[0]?.bound }) };
 }
 
 async function copyOf(pid: number, held: readonly Listener[], target: Target): Promise<DaemonCopy | undefined> {
@@ -146,13 +57,13 @@ async function copyOf(pid: number, held: readonly Listener[], target: Target): P
   if (live === undefined) return undefined;
 
   const match = await matchOf(pid, live.command ?? [], held, target);
-  if (match === "address" && held.length === 0) return undefined;
+  if (match === undefined) return undefined;
 
   const name = procText(`${pid}/comm`)?.trim();
   const unit = live.parent === 1 ? /\/([^/\n]+\.service)$/m.exec(procText(`${pid}/cgroup`) ?? "")?.[1] : undefined;
   const isManaged = (markOf(pid) ?? (await markerOf(pid, TOKEN_NAME, ticksSinceBoot()))) !== undefined;
   const startedBy = isManaged ? "cluster" : "other";
-  return { identity: live.identity, ...given({ name, unit }), startedBy, match, addresses: addressesOf(held) };
+  return { identity: live.identity, ...given({ name, unit }), startedBy, match, ...addressesOf(held) };
 }
 
 export async function findCopies(search: CopySearch, daemon: HostDaemon, signal: AbortSignal): Promise<DaemonCopy[]> {
@@ -180,8 +91,10 @@ export async function findCopies(search: CopySearch, daemon: HostDaemon, signal:
   if (unheld.size === 0) return copies;
 
   // A socket may have been closed during the scan.
-  const addresses = addressesOf((await findListeners(search.addresses)).filter(({ socket }) => unheld.has(socket)));
-  return addresses.length === 0 ? copies : [...copies, { startedBy: "unknown", match: "address", addresses }];
+  const hidden = (await findListeners(search.addresses)).filter(({ socket }) => unheld.has(socket));
+  return hidden.length === 0
+    ? copies
+    : [...copies, { startedBy: "unknown", match: "possible", ...addressesOf(hidden) }];
 }
 
 /** The live ones of these processes, and their descendants. */

@@ -70,7 +70,7 @@ const copySearch = Form({
   program: Text(),
   args: stringList,
   addresses: List(listenAddress, { maxItems: 64 }),
-  options: Optional(daemonOptions),
+  options: Optional(closed({ ...daemonOptions.properties, paths: Optional(stringList) })),
 });
 const processSignal = Type.Enum(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGCONT"]);
 const attributeOptions = closed({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) });

@@ -37,8 +37,8 @@ function worldWith(command: string, options: FakeWorldOptions = {}): FakeWorld {
 }
 
 /** A context whose searches have these facts. */
-function reporting(world: FakeWorld, facts: Partial<DaemonCopy>) {
-  const ctx = world.context(params);
+function reporting(world: FakeWorld, facts: Partial<DaemonCopy>, host = params.host) {
+  const ctx = world.context({ ...params, host });
   const { findCopies: find = assert.fail() } = ctx.daemon;
   const findCopies: typeof find = async (...args) => (await find(...args)).map((copy) => ({ ...copy, ...facts }));
   return { ...ctx, daemon: { ...ctx.daemon, findCopies } };
@@ -80,20 +80,22 @@ test("contradictory declarations are refused", () => {
     { address: "{host}:{port}" },
     { address: "{host}:{port}/udp", health: { expect: "+" } },
   ];
-  for (const mistake of mistakes) assert.throws(() => define(mistake), /shop is invalid/);
+  for (const mistake of mistakes) assert.throws(() => define(mistake), { code: "plugin-manifest" });
 });
 
 for (const [title, command, host, answers, state, isKilled] of [
   ["the same command", "shop -p 80", "127.0.0.1", false, "failed", true],
   ["the same program on the address", "shop -c /etc/shop", "127.0.0.1", false, "failed", true],
   ["an unrelated program on the address", "other", "127.0.0.1", false, "stopped", false],
-  ["an unknown program that passes the health check", "other", "127.0.0.1", true, "failed", false],
-  ["an unrelated program, while another node answers at the virtual IP", "other", "192.0.2.1", true, "stopped", false],
+  ["an unrelated program that passes the health check", "other", "127.0.0.1", true, "stopped", false],
+  ["a possible copy that fails the health check", "hidden", "127.0.0.1", false, "stopped", false],
+  ["a possible copy that passes the health check", "hidden", "127.0.0.1", true, "failed", false],
+  ["a possible copy, while another node answers at the virtual IP", "hidden", "192.0.2.1", true, "stopped", false],
 ] as const) {
   test(`beside ${title}, it is ${state} and does not start`, async () => {
     const agent = define({ health });
     const world = worldWith(command, { urls: { [`http://${host}:80/`]: () => ({ status: answers ? 200 : 404 }) } });
-    const context = () => world.context({ ...params, host });
+    const context = () => reporting(world, command === "hidden" ? { match: "possible" } : {}, host);
 
     assert.equal(await stateOf(agent.monitor(context())), state);
     assert.notEqual(await agent.preflight?.(context()), "ready");
@@ -115,6 +117,11 @@ test("the daemon of another resource is left alone, and only its address prevent
   await assert.rejects(define().start(context()));
   assert.deepEqual([world.processes.length, world.daemon()], [1, undefined]);
   await define({ address: [] }).start(context());
+});
+
+test("a refusal names the address that is bound", async () => {
+  const ctx = reporting(worldWith("other"), { bound: { protocol: "tcp", host: "0.0.0.0", port: 80 } });
+  await assert.rejects(define().start(ctx), /0\.0\.0\.0:80/);
 });
 
 test("only the daemon's own unit is stopped with a copy", async () => {

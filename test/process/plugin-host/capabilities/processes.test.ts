@@ -25,7 +25,7 @@ export default defineResourceAgent({
   name: "probe", summary: "Probes", strict: true,
   parameters: Type.Object({ input: Type.String(), word: Secret("A secret", { default: "hush-hush" }) }),
   permissions: {
-    daemon: ["sleep", "${process.execPath}", "${directory}/*"], processes: ["pid *"], unix: ["${directory}/**"],
+    daemon: ["sleep", "${process.execPath}", "${directory}/*"], processes: ["pid *"], user: ["daemon", "absent"], unix: ["${directory}/**"],
     net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "/srv/absent"],
   },
   async monitor() {
@@ -110,6 +110,7 @@ test("a copy is found by its command, and stopped with its descendants", async (
   assert.deepEqual(await act("find", [script, ["a b"]]), [[pid, "other", "command"]]);
   assert.deepEqual(await act("find", [script, ["a", "b"]]), []);
   assert.deepEqual(await act("find", [script, ["a b"], [], { env: { SHARD: "2" } }]), []);
+  for (const user of ["daemon", "absent"]) assert.deepEqual(await act("find", [script, ["a b"], [], { user }]), []);
 
   assert.equal(await act("end", [script, ["a b"]]), null);
   assert.deepEqual([isGone(pid), isGone(child)], [true, true]);
@@ -140,10 +141,37 @@ test("the same program with other arguments is a copy only at the exact address"
   const at = (host: string) => act("find", [script, [], [{ protocol: "tcp", host, port }]]);
 
   assert.deepEqual(await at("127.0.0.1"), [[pid, "other", "program"]]);
-  assert.deepEqual(await at("0.0.0.0"), [[pid, "other", "address"]]);
+  assert.deepEqual(await at("0.0.0.0"), [[pid, "other", "possible"]]);
   assert.deepEqual(await at("127.0.0.213"), []);
   assert.equal(await at("::1"), "privileges");
   assert.equal(await act("find", ["sshd", []]), "privileges");
+});
+
+test("a listener on a wildcard is a proven copy only with the same code and the same files or arguments", async () => {
+  const script = join(directory, "wide.cjs");
+  const unrelated = join(directory, "unrelated.cjs");
+  const wrapper = join(directory, "wrapper");
+  const [used, unused] = [`${directory}/etc/used`, `${directory}/etc/unused`];
+  for (const file of [script, unrelated])
+    writeFileSync(file, `#!${process.execPath}\n${LISTEN.replace("127.0.0.1", "0.0.0.0")}`, { mode: 0o755 });
+  writeFileSync(wrapper, "#!/bin/sh\n", { mode: 0o755 });
+  const { pid, printed: port } = await startByHand(script, ["-v", "-C", used]);
+
+  for (const [program, args, paths, match] of [
+    [script, ["-C", used], [used], "program"],
+    [script, ["-C", unused], [unused], "address"],
+    [script, [], [], "possible"],
+    [unrelated, [], [], "address"],
+    [wrapper, [], [], "possible"],
+    ["sleep", [], [], "address"],
+    [process.execPath, [script], [], "program"],
+    [process.execPath, [script, "tenant"], [], "possible"],
+    [process.execPath, [unrelated], [], "address"],
+  ] as const) {
+    const search = [program, args, [{ protocol: "tcp", host: "127.0.0.1", port }], { paths }];
+    assert.deepEqual(await act("find", search), [[pid, "other", match]], `${program} ${args}`);
+    if (match !== "program") assert.deepEqual([await act("end", search), isGone(pid)], ["generic", false]);
+  }
 });
 
 test("the daemon of a resource is not stopped as a copy", async (t) => {
