@@ -129,6 +129,10 @@ async function filesOf({ words, directory }: Candidate, { args, paths = [] }: Ta
   const operands = await operandsOf(words, directory);
   if ([".", ...operands].some((word) => declared.includes(resolve(directory, word)))) return "same";
 
+  // A daemon that has changed to the root directory no longer shows what a relative path meant.
+  const mayBeDeclared = (word: string) => paths.some((path) => path.endsWith(`/${word.replace(/^(\.\.?\/)+/, "")}`));
+  if (directory === "/" && splitOptions(words).some(mayBeDeclared)) return "unknown";
+
   const isReplaced = (path: string, option = "") =>
     (option.startsWith("-") && splitOptions(words).includes(option)) ||
     (extname(path) !== "" && operands.some((word) => extname(word) === extname(path)));
