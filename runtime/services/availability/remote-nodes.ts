@@ -9,6 +9,7 @@ import { historiesOf } from "../../model/history/entries.ts";
 import { isSilent } from "../../model/status/remote-nodes.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { activeResources } from "../controller/status/history.ts";
+import type { FenceRecord } from "../fencer/types.ts";
 import { remoteStates } from "../remote/node-state.ts";
 import { shortestIntervalMs } from "./members.ts";
 
@@ -29,7 +30,7 @@ export class RemoteLosses {
     this.#states.clear();
   }
 
-  read(viewpoint: Viewpoint, epochMs: number): Mark[] {
+  read(viewpoint: Viewpoint, fences: readonly FenceRecord[], epochMs: number): Mark[] {
     return remoteStates(viewpoint.cib).flatMap((state) => {
       const node = state.attributes["id"] ?? "";
       const before = this.#states.get(node);
@@ -39,7 +40,7 @@ export class RemoteLosses {
       // The last sign of life outlasts the fence, which may arrive in the same CIB as the loss.
       const heardMs = newSignOfLife(before, state);
       const isLost = isSilent(state) || (before !== undefined && heardMs !== undefined);
-      if (isLost && !isSilent(before)) return lossMark(node, heardMs, viewpoint, epochMs);
+      if (isLost && !isSilent(before)) return lossMark(node, heardMs, viewpoint, fences, epochMs);
 
       const isBack = state.attributes["in_ccm"] === "true" && before?.attributes["in_ccm"] !== "true";
       return isBack ? { kind: "joined", node, by: viewpoint.name, earliestEpochMs: epochMs, epochMs } : [];
@@ -58,9 +59,14 @@ function lossMark(
   node: string,
   heardMs: number | undefined,
   { name: by, cib, isQuorate }: Viewpoint,
-  epochMs: number,
+  fences: readonly FenceRecord[],
+  nowEpochMs: number,
 ): Mark {
-  const earliestEpochMs = Math.max(0, Math.min(heardMs ?? epochMs - silenceTimeoutMs(cib, node), epochMs));
+  const earliestEpochMs = Math.max(0, Math.min(heardMs ?? nowEpochMs - silenceTimeoutMs(cib, node), nowEpochMs));
+
+  // A quick fence is over before the CIB is read, but the loss came first.
+  const fence = fences.find(({ target, epochMs }) => target === node && epochMs >= earliestEpochMs);
+  const epochMs = Math.min(Math.round(fence?.epochMs ?? nowEpochMs), nowEpochMs);
   const times = { earliestEpochMs, epochMs, overdueEpochMs: epochMs + shortestIntervalMs(cib, node) };
 
   const text = `The cluster lost the connection to ${node}`;

@@ -219,7 +219,8 @@ export class Witness {
   #remoteLosses(epochMs: number): Mark[] {
     const { standing } = this.#state;
     const isCoordinator = standing?.established === true && standing.coordinator === this.#config.self;
-    if (this.#isSpeaker || isCoordinator) return this.#losses.read(this.#viewpoint, epochMs);
+    if (this.#isSpeaker || isCoordinator)
+      return this.#losses.read(this.#viewpoint, this.#state.fencingHistory, epochMs);
 
     if (standing?.established) this.#losses.reset();
     return [];

@@ -28,8 +28,8 @@ function witnessed(...states: string[]) {
   const cibOf = (now: string[]) => remoteCib({ resources: RESOURCES, states: now });
   const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record: replayer }, cibOf([]));
 
-  const show = (seconds: number, now: string[], standing = FULL): void => {
-    marks.add(witness.changed({ cib: cibOf(now), standing, fencingHistory: [] }, seconds * 1_000));
+  const show = (seconds: number, now: string[], standing = FULL, fencingHistory = []): void => {
+    marks.add(witness.changed({ cib: cibOf(now), standing, fencingHistory }, seconds * 1_000));
     marks.add(witness.reconcile(seconds * 1_000 + 1));
   };
   let callId = 0;
@@ -79,6 +79,14 @@ test("a lost remote node is one incident, with the downtime of its services", ()
   perform(100, "r1", "monitor", 1);
   show(100, [member(1, ["r1!"]), remote("r1", ["web"], `${LOST} systole-heard="95000"`)]);
   show(102, [member(1), remote("r1", [], OFF)]);
+  perform(103, "web", "start");
+  assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 95-103 unplanned"] });
+});
+
+test("a loss that is read only after its fence is still the cause of the incident", () => {
+  const { show, perform, summary } = witnessed(member(1, ["r1"]), remote("r1", ["web"]));
+  const fence = { target: "r1", action: "off", state: "done", epochMs: 100_000, durationMs: 100 };
+  show(101, [member(1), remote("r1", [], `${OFF} systole-heard="95000"`)], FULL, [fence]);
   perform(103, "web", "start");
   assert.deepEqual(summary(), { faults: [["node-lost r1"]], outages: ["web 95-103 unplanned"] });
 });
