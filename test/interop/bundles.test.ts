@@ -24,18 +24,18 @@ const skip = requires("namespaces", "overlays", PODMAN, {
 const PAGE = "docs/bundles.md";
 const ADDRESSES = ["192.0.2.30", "192.0.2.31"];
 
-/** It can be promoted only by a score on the node of its container. */
+/** It can be promoted only by a score on the node of its container. Its monitor tries a forbidden write. */
 const ROLE_AGENT = `#!/bin/sh
+host=$OCF_RESKEY_CRM_meta_physical_host
 case $1 in
   meta-data) echo '<resource-agent name="role"><parameters/><actions/></resource-agent>' ;;
-  start)
-    host=$OCF_RESKEY_CRM_meta_physical_host
-    crm_attribute -N "$host" -l reboot -n standby -v on && exit 1
-    crm_attribute -N "$host" -l reboot -n master-role -v 5 && echo 0 > /role ;;
+  start) crm_attribute -N "$host" -l reboot -n master-role -v 5 && echo 0 > /role ;;
   promote) echo 8 > /role ;;
   demote) echo 0 > /role ;;
   stop) rm -f /role ;;
-  monitor) exit $(cat /role || echo 7) ;;
+  monitor)
+    test -e /role && crm_attribute -N "$host" -l reboot -n standby -v on && exit 1
+    exit $(cat /role || echo 7) ;;
 esac`;
 
 const PROMOTABLE = `bundle("db", {
@@ -188,9 +188,9 @@ test("bundles and a guest node", { skip }, async (t) => {
       `mkdir /srv/agents; cat > /srv/agents/role <<'END'\n${ROLE_AGENT}\nEND\nchmod 755 /srv/agents/role`,
     );
     await apply(cluster, PROMOTABLE);
-    await cluster.until("role is promoted", () => {
+    await cluster.until("role is promoted, and degraded by its refused write", () => {
       const [role] = cluster.status(n1)?.resources.find(({ id }) => id === "db")?.members ?? [];
-      return role?.activities.find((one) => one.role === "Promoted" && one.node === "db-0");
+      return role?.activities.find((one) => one.role === "Promoted" && one.node === "db-0" && one.degraded);
     });
     await eventually(async () => `${await keyedNodes(cluster)}` === "db-0", "only db-0 has a key");
     assert.equal(await cluster.sh(n1, "podman ps --all --format '{{.Names}}'"), "db-podman-0");
