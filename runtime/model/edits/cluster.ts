@@ -3,7 +3,7 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { propertiesOf, propertyNames } from "../cib/properties.ts";
-import { remoteNodes } from "../cib/remote-nodes.ts";
+import { isConnected, remoteNodes } from "../cib/remote-nodes.ts";
 import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
@@ -104,9 +104,10 @@ function nodeMaintenanceEdits(cib: Element, name: string, wanted: boolean, isClu
   const node = findAnyNode(cib, name);
   if ("refused" in node) return node;
   const on = "in maintenance: its resources are neither started, stopped nor monitored";
+  const isDetached = remoteNodes(cib).has(node.name) && !isConnected(cib, node.name);
   const off = isClusterWide
     ? 'out of maintenance, but the whole cluster is in maintenance: "systole maintenance off" ends that'
-    : "out of maintenance: its resources are managed";
+    : `out of maintenance${isDetached ? ", but not connected" : ": its resources are managed"}`;
   const result = nodeFlag(cib, name, "maintenance", wanted, wanted ? on : off);
   if ("refused" in result) return result;
   if (wanted) return { ...result, notes: [...result.notes, ...(isClusterWide ? [] : silenceNotes(cib, node.name))] };

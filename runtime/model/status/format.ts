@@ -77,7 +77,7 @@ export function quorumReason({ quorum: { reason, waitingFor }, localNode = "This
 /** "online, coordinator, standby (this node)" */
 export function nodeLabel(node: NodeStatus): StatusLabel {
   if (node.leftRunning !== undefined)
-    return { sign: "idle", tone: "warn", nameTone: "warn", text: leftRunningText(node.leftRunning) };
+    return { sign: "idle", tone: "warn", nameTone: "warn", text: leftRunningText(node.leftRunning, node.maintenance) };
 
   const extras = [
     node.coordinator ? "coordinator" : "",
@@ -136,9 +136,12 @@ export function connectionText({ connection, state }: NodeStatus): string {
 }
 
 /** "offline for an upgrade; 6 resources were left running" */
-export function leftRunningText({ resources, upgrade }: NonNullable<NodeStatus["leftRunning"]>): string {
+export function leftRunningText(
+  { resources, upgrade }: NonNullable<NodeStatus["leftRunning"]>,
+  isInMaintenance = false,
+): string {
   const count = counted(resources, "resource was", "resources were");
-  return `offline${upgrade ? " for an upgrade" : ""}; ${count} left running`;
+  return `offline${upgrade ? " for an upgrade" : isInMaintenance ? ", maintenance" : ""}; ${count} left running`;
 }
 
 /** "Promoted node1; Unpromoted node2 node3 (unmanaged)". Excludes the members of a group or clone. */

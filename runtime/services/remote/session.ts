@@ -69,6 +69,8 @@ export class RemoteSession {
    */
   #successorEpoch: number | undefined;
   #isRestarting = false;
+  /** The incarnation of the daemon with which the session has gone on after a reboot. */
+  #bootedIncarnation: number | undefined;
   #loss: string | undefined;
   /** What has ended the session, until the coordinator releases it. */
   #end: RemoteReport | undefined;
@@ -173,7 +175,8 @@ export class RemoteSession {
 
     if (this.#loss === undefined) {
       const { incarnation, version, recorded } = this.#daemon;
-      const daemon = { incarnation, ...given({ version }), recorded };
+      const isBooted = incarnation === this.#bootedIncarnation && !this.#deps.judgesAlone();
+      const daemon = { incarnation, ...given({ version, hasRebooted: isBooted || undefined }), recorded };
       this.#deps.emit({ type: "report", report: { type: "remote-attached", ...this.#session, ...daemon } });
       if (this.#silence.isReported || this.#isRestarting) this.#reportSilence();
     } else this.#reportLoss(this.#loss);
@@ -239,12 +242,13 @@ export class RemoteSession {
 
   #attached(daemon: Attached): void {
     const before = this.#daemon;
-    if (before !== undefined && hasRebooted(before, daemon)) {
+    const isBooted = before !== undefined && hasRebooted(before, daemon);
+    if (isBooted && !this.#outlastsReboot) {
       this.#endWith({ type: "remote-rebooted", ...this.#session });
       return;
     }
     const isRestarted = before !== undefined && before.incarnation !== daemon.incarnation;
-    if (isRestarted && !this.#isRestarting) {
+    if (isRestarted && !isBooted && !this.#isRestarting) {
       // Programs of its calls may still run, and nobody knows their outcome.
       this.#link.close();
       this.#setLoss("its daemon has crashed");
@@ -252,6 +256,7 @@ export class RemoteSession {
     }
 
     const wasLost = this.#loss !== undefined;
+    if (isBooted) this.#bootedIncarnation = daemon.incarnation;
     this.#daemon = daemon;
     this.#isRestarting = false;
     this.#link.accept();
@@ -292,8 +297,7 @@ export class RemoteSession {
   #leaving(): void {
     const { remote } = this.#session;
     // If its connection is in maintenance too, no detach will follow.
-    if (remoteState(this.#deps.cib(), remote)?.attributes["node_in_maintenance"] === "1")
-      this.#link.send({ type: "keep-services" });
+    if (this.#isInMaintenance) this.#link.send({ type: "keep-services" });
     if (transientAttribute(this.#deps.cib(), remote, "shutdown") !== undefined) return;
 
     const value = `${Math.floor((this.#nowMs + this.#deps.epochOffsetMs()) / 1000)}`;
@@ -304,6 +308,16 @@ export class RemoteSession {
     this.#link.close();
     this.#end = report;
     this.#report();
+  }
+
+  get #isInMaintenance(): boolean {
+    return remoteState(this.#deps.cib(), this.#session.remote)?.attributes["node_in_maintenance"] === "1";
+  }
+
+  /** No plan would start an unmanaged connection again. Only monitors may be repeated on the new boot. */
+  get #outlastsReboot(): boolean {
+    const isHarmless = ({ message }: OpenCall) => message.type === "abort" || message.call.verb === "monitor";
+    return this.#isInMaintenance && !this.#deps.judgesAlone() && [...this.#calls.values()].every(isHarmless);
   }
 
   get #allowedMs(): number {

@@ -78,14 +78,13 @@ export function recordStoppedNodes(context: ControllerContext): void {
   }
 }
 
-export function recordReboot(name: string, context: ControllerContext): void {
-  recordOff(name, context);
+export function reportReboot(name: string, context: ControllerContext): void {
   const text = `${name} has rebooted; its resources are checked again`;
   context.report({ kind: "view", code: "node-restarted", text, severity: "warning", node: name });
   context.replan(`${name} has rebooted`);
 }
 
-function recordOff(name: string, context: ControllerContext): void {
+export function recordOff(name: string, context: ControllerContext): void {
   const { writer } = context;
   const before = writer.working;
   const state = remoteState(before, name);

@@ -25,17 +25,22 @@ import { type ControllerContext, nodeName } from "../effects.ts";
 import { callIdOf, historyOf, isActive } from "../status/history.ts";
 import { forgetEdits, INCARNATION, isDown } from "../status/node-states.ts";
 import { forgetFailureEdits, forgetResourceEdits } from "../status/results.ts";
+import { reportReboot } from "./absence.ts";
 import { setUnreached } from "./sessions.ts";
 
-export function recordAttach(
-  report: Extract<RemoteReport, { type: "remote-attached" }>,
-  member: NodeId,
-  context: ControllerContext,
-): void {
+type Attach = Extract<RemoteReport, { type: "remote-attached" }>;
+
+/** The session has outlasted a reboot that is not recorded yet. */
+export function isNewBoot({ remote, incarnation, hasRebooted }: Attach, cib: Element): boolean {
+  return hasRebooted === true && remoteState(cib, remote)?.attributes[INCARNATION] !== `${incarnation}`;
+}
+
+export function recordAttach(report: Attach, member: NodeId, context: ControllerContext): void {
   const { remote, epoch, incarnation, version } = report;
   const cib = context.writer.working;
   const state = remoteState(cib, remote);
-  const isTakeover = ownerOf(cib, remote)?.epoch !== epoch;
+  const isBooted = isNewBoot(report, cib);
+  const isTakeover = isBooted || ownerOf(cib, remote)?.epoch !== epoch;
   const isSameDaemon = state?.attributes[INCARNATION] === `${incarnation}`;
   if (!isTakeover && isSameDaemon && isConnected(state)) return;
 
@@ -60,6 +65,11 @@ export function recordAttach(
   const edits = [...forgotten, stateEdit(remote, attributes), ...inherited, ...(stays === undefined ? [] : [stays])];
   context.writer.report([...edits, ...leftBehindEdits(remote, context)], undefined);
   setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
+  if (isBooted) {
+    // With the failure of its connection, the node would not be probed before its services start elsewhere.
+    context.writer.write(forgetFailureEdits(context.writer.working, `${member}`, remote));
+    reportReboot(remote, context);
+  }
 
   const text = `${remote} is connected through ${nodeName(context.config, member)}`;
   context.report({ kind: "view", code: "remote-connected", text, severity: "info", node: remote });
@@ -75,10 +85,7 @@ function leftBehindEdits(name: string, { writer: { working }, config }: Controll
 }
 
 /** Another daemon has taken the place of one that was activating a resource, whose agent may still be at work. */
-export function hasCrashedAtWork(
-  { remote, incarnation, recorded }: Extract<RemoteReport, { type: "remote-attached" }>,
-  cib: Element,
-): boolean {
+export function hasCrashedAtWork({ remote, incarnation, recorded }: Attach, cib: Element): boolean {
   const state = remoteState(cib, remote);
   if (state?.attributes[INCARNATION] === `${incarnation}` || recorded.length === 0) return false;
 
@@ -102,10 +109,7 @@ function pastBreakEdits(name: string, owner: NodeId, { writer, config }: Control
 }
 
 /** The history that a new owner starts with. Whatever may run there, but is not active by the history, is probed. */
-function inheritedEdit(
-  { remote, recorded }: Extract<RemoteReport, { type: "remote-attached" }>,
-  histories: readonly Element[],
-): CibEdit {
+function inheritedEdit({ remote, recorded }: Attach, histories: readonly Element[]): CibEdit {
   const active = new Set(histories.filter(isActive).map(({ attributes }) => attributes["id"]));
   const unobserved = recorded.filter(({ id }) => !active.has(id));
   const kept = histories.filter(({ attributes }) => !unobserved.some(({ id }) => id === attributes["id"]));

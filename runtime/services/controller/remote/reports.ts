@@ -4,15 +4,23 @@ import type { NodeId } from "../../../kernel/membership/view.ts";
 import { LOST } from "../../../model/cib/remote-nodes.ts";
 import { isRecurring } from "../../executor/history.ts";
 import type { RemoteReport, Session } from "../../remote/messages.ts";
-import { ISSUED_EPOCH, issuedEpoch, ownerOf, remoteState, SILENCE, stateEdit } from "../../remote/node-state.ts";
+import {
+  ISSUED_EPOCH,
+  issuedEpoch,
+  ownerOf,
+  remoteState,
+  SILENCE,
+  stateEdit,
+  unreachedBy,
+} from "../../remote/node-state.ts";
 import type { ControllerContext } from "../effects.ts";
 import { historyOf } from "../status/history.ts";
-import { admit, recordReboot } from "./absence.ts";
+import { admit, recordOff, reportReboot } from "./absence.ts";
 import { recordAddress } from "./addresses.ts";
-import { hasCrashedAtWork, recordAttach } from "./attach.ts";
+import { hasCrashedAtWork, isNewBoot, recordAttach } from "./attach.ts";
 import type { Ownership } from "./ownership.ts";
 import { Search } from "./search.ts";
-import { liveOwner, release, setUnreached, updateState } from "./sessions.ts";
+import { liveOwner, release, reprobe, setUnreached, updateState } from "./sessions.ts";
 
 export function handleReport(
   ownership: Ownership,
@@ -45,10 +53,8 @@ export function handleReport(
         ownership.lose(remote, report.reason, context);
       break;
     case "remote-rebooted":
-      if (isOwner) {
-        ownership.endSearch(remote, context);
-        recordReboot(remote, context);
-      } else release(report, from, context);
+      if (isOwner) rebooted(ownership, report, from, context);
+      else release(report, from, context);
       break;
     case "remote-answers":
       answered(ownership, report, from, context);
@@ -72,12 +78,26 @@ function attached(
   const search = ownership.searchOf(remote);
 
   if (isOutdated) release(report, from, context);
+  else if (isNewBoot(report, cib) && ownership.termsOf(remote)?.isManaged) rebooted(ownership, report, from, context);
   else if (!isOwner && search?.isUnannounced && hasCrashedAtWork(report, cib)) {
     release(report, from, context);
     ownership.lose(remote, "its daemon has crashed", context);
   } else {
     recordAttach(report, from, context);
     ownership.endSearch(remote, context);
+  }
+}
+
+/** Ends the session. Behind an unmanaged connection no probe can follow, so the history stays and holds the services. */
+function rebooted(ownership: Ownership, session: Session, owner: NodeId, context: ControllerContext): void {
+  const { remote } = session;
+  ownership.endSearch(remote, context);
+  if (ownership.termsOf(remote)?.isManaged === false) {
+    release(session, owner, context);
+    reprobe(remote, owner, context);
+  } else {
+    recordOff(remote, context);
+    reportReboot(remote, context);
   }
 }
 
@@ -96,8 +116,11 @@ function silent(
 function answered(ownership: Ownership, { remote, epoch }: Session, member: NodeId, context: ControllerContext): void {
   const search = ownership.searchOf(remote);
   const { members = [], isManaged = true, isRestartable = false } = ownership.termsOf(remote) ?? {};
-  if (search === undefined) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
-  else if (members.includes(member) || !isManaged) search.answered(member, !isManaged, context.nowMs);
+  const marked = unreachedBy(remoteState(context.writer.working, remote));
+  // A search lifts marks only while a member tries, and none may if all are marked.
+  const isStalled = members.length > 0 && members.every((id) => marked.includes(id));
+  if (search === undefined || isStalled) setUnreached(remote, context, (id, isMarked) => isMarked && id !== member);
+  if (members.includes(member) || !isManaged) search?.answered(member, !isManaged, context.nowMs);
 
   if (epoch !== issuedEpoch(context.writer.working, remote)) return;
 

@@ -7,6 +7,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { groupBy } from "../../../kernel/objects.ts";
 import { isWanted } from "../../../model/availability/wanted.ts";
+import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import type { RecoveryCode } from "../../../model/incidents/types.ts";
 import { Configured } from "../../../model/status/configured.ts";
@@ -173,7 +174,9 @@ function roleOf(cib: Element, nodeIds: readonly string[], resource: string): num
 }
 
 function isUnwanted(resource: string, context: ControllerContext): boolean {
-  return !isWanted(runToCompletion(Configured.of(configurationOf(context))), resource);
+  // The connection of a guest is implied by its machine.
+  const id = remoteNodes(context.writer.working).get(resource)?.host ?? resource;
+  return !isWanted(runToCompletion(Configured.of(configurationOf(context))), id);
 }
 
 function downEvent(resources: readonly string[], role: number): UntimedEvent {

@@ -95,6 +95,7 @@ function shortcut(direct: Decisions, later: Decisions): Decisions | undefined {
 /** The obstacles that a projection no longer has, but which hold until the plan has really run. */
 const PASSING: ReadonlySet<Source["kind"]> = new Set([
   "unavailable",
+  "unreached",
   "multiple-active",
   "shutdown-lock",
   "recovery",

@@ -34,7 +34,9 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
   const isOwned = connection.active.some(
     ({ node }) => node.presence === "online" && !distrusted.has(node) && scoreOn(unreached, node) === 0,
   );
-  if (isOwned) add(sheet, unreached);
+  // One whose services were left running is fenced only by a failed attempt, so it waits for a member's answer.
+  const isLeft = !host && connection.active.length === 0 && (remote.maintenance || link.isOwnerInMaintenance);
+  if (isOwned || isLeft) add(sheet, unreached);
   else avoid(unreached);
 
   for (const term of closureTerms(board).filter(isAdvice)) avoid(term);

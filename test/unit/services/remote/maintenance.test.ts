@@ -13,10 +13,11 @@ import { maintenanceEdits, standbyEdits } from "../../../../runtime/model/edits/
 import { findResource } from "../../../../runtime/model/edits/plan.ts";
 import { isRestartDue, restartEdits } from "../../../../runtime/model/edits/restart.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
+import { nodeLabel } from "../../../../runtime/model/status/format.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
 import { BundleCluster } from "../bundles/bundle-cluster.ts";
-import type { Cluster } from "../cluster.ts";
+import { type Cluster, MESSAGE_MS } from "../cluster.ts";
 import { configuration, ownedOnlyBy, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const MEMBERS = [1, 2, 3];
@@ -57,8 +58,10 @@ function preview(cluster: Cluster, edits: readonly CibEdit[]) {
 
 function stopFirst(cluster: Cluster): void {
   cluster.input(1, { type: "shutdown" });
-  cluster.run(2 * SETTLE_MS, () => cluster.node(1).exit !== undefined);
+  cluster.run(3 * SETTLE_MS, () => cluster.node(1).exit !== undefined);
   assert.equal(cluster.node(1).exit?.code, 0);
+  // Its last messages arrive before the next view.
+  cluster.run(MESSAGE_MS);
   cluster.view([2, 3], "left");
   cluster.run(LONG_MS);
 }
@@ -258,6 +261,8 @@ test("a node gets a new address as its maintenance advises", () => {
   assert.match(orThrow(maintenanceEdits(cibOf(cluster), true, "r1")).notes.join(), /systole resource stop r1/);
   change(cluster, maintenance(cluster, true, "r1"));
   change(cluster, option(cluster, "r1", "target-role", "Stopped"));
+  assert.match(nodeLabel(shown(cluster, "r1") ?? assert.fail()).text, /maintenance/);
+  assert.match(orThrow(maintenanceEdits(cibOf(cluster), false, "r1")).summary, /not connected/);
   cluster.port = 4000;
   cluster.breakLinks();
   cluster.run(LONG_MS);
@@ -298,3 +303,86 @@ for (const hasMoved of [false, true]) {
     assert.equal(cluster.count({ action: "stop", resource: "web" }), 0);
   });
 }
+
+type Hold = (cluster: Cluster, isOn: boolean) => readonly CibEdit[];
+
+const unmanaged =
+  (id: string): Hold =>
+  (cluster, isOn) =>
+    option(cluster, id, "is-managed", `${!isOn}`);
+const inMaintenance =
+  (node?: string): Hold =>
+  (cluster, isOn) =>
+    maintenance(cluster, isOn, node);
+const groupedGuest = () => new RemoteCluster(configuration({ connection: `<group id="g">${GUEST}</group>` })).form();
+
+const REBOOTS: Record<string, [() => RemoteCluster, ...Hold[]]> = {
+  "a guest on a member in maintenance": [guest, inMaintenance("n1")],
+  "a guest with an unmanaged machine": [guest, unmanaged("vm")],
+  "a guest in maintenance with an unmanaged machine": [guest, unmanaged("vm"), inMaintenance("r1")],
+  "a guest in maintenance with an unmanaged group": [groupedGuest, unmanaged("g"), inMaintenance("r1")],
+  "a node with an unmanaged connection": [remote, unmanaged("r1")],
+  "a node in the maintenance of the cluster": [remote, inMaintenance()],
+};
+
+for (const [name, [create, ...holds]] of Object.entries(REBOOTS)) {
+  for (const way of ["cleanly", "after a long power cut", "under an owner of 0.2.0"]) {
+    test(`${name} boots ${way} with its service, and nothing is started or stopped`, () => {
+      const cluster = create();
+      const isOlder = way.endsWith("0.2.0");
+      if (isOlder) cluster.featureLevel = 6;
+      cluster.form();
+      for (const hold of holds) change(cluster, hold(cluster, true));
+      const sinceMs = cluster.nowMs;
+      const service = cluster.node(4).services.get("web") ?? assert.fail();
+
+      if (way === "cleanly") cluster.tellDaemon({ type: "shutdown", keepsServices: false });
+      else cluster.silence(4);
+      cluster.run(way === "cleanly" ? 3_000 : 2 * LONG_MS);
+      cluster.startDaemon({ boots: true });
+      cluster.node(4).services.set("web", service);
+      cluster.run(2 * SETTLE_MS);
+      assert.deepEqual(cluster.where("web"), ["r1"]);
+      if (!isOlder) {
+        assert.equal(shown(cluster, "r1")?.state, "online");
+        assert.notEqual(cluster.whenEvent({ code: "remote-connected" }, sinceMs), undefined);
+      }
+
+      for (const hold of holds) change(cluster, hold(cluster, false));
+      cluster.run(LONG_MS);
+      assert.deepEqual([fenced(cluster), shown(cluster, "r1")?.state], [[], "online"]);
+      for (const resource of ["web", "vm"]) assert.equal(cluster.count({ action: "stop", resource }, sinceMs), 0);
+    });
+  }
+}
+
+for (const keepsServices of [false, true]) {
+  for (const [name, hold] of Object.entries({ nothing: undefined, r1: inMaintenance("r1"), web: unmanaged("web") })) {
+    for (const end of ["it returns", "another one reaches it"]) {
+      test(`the only member that reaches a node stops, until ${end} (keeps: ${keepsServices}, held: ${name})`, () => {
+        const cluster = remote();
+        if (hold) change(cluster, hold(cluster, true));
+        cluster.cut.add(2).add(3);
+        if (keepsServices) cluster.input(1, { type: "attribute", name: "maintenance", value: "true" });
+        cluster.run(100);
+        stopFirst(cluster);
+        assert.match(cluster.where("web").join(), keepsServices || hold ? /^r1$/ : /^n[23]$/);
+
+        if (end === "it returns") restart(cluster, 1);
+        else cluster.cut.delete(3);
+        cluster.run(LONG_MS);
+        assert.deepEqual([fenced(cluster), shown(cluster, "r1")?.state, cluster.where("web")], [[], "online", ["r1"]]);
+        if (keepsServices || hold) assert.equal(cluster.count({ action: "stop", resource: "web" }), 0);
+      });
+    }
+  }
+}
+
+test("a guest that is down with its member is not reported as disabled", () => {
+  const cluster = guest();
+  cluster.kill(1);
+  cluster.kill(2);
+  cluster.view([3]);
+  cluster.run(LONG_MS);
+  assert.equal(cluster.whenEvent({ code: "resources-disabled" }), undefined);
+});
