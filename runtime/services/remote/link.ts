@@ -11,7 +11,7 @@ const MAX_DIAL_TIMEOUT_MS = 10_000;
 const PINGS_PER_TIMEOUT = 5;
 const MIN_PING_INTERVAL_MS = 50;
 /** Silence counts from the first missing ping, so a loss is noticed up to this much later. */
-const MAX_PING_INTERVAL_MS = 500;
+export const MAX_PING_INTERVAL_MS = 500;
 
 export interface LinkDeps {
   readonly owner: string;

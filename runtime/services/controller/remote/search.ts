@@ -1,6 +1,7 @@
 // The search for one silent remote node: how long members have tried in vain, and which of them have reached it.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
+import { MAX_PING_INTERVAL_MS } from "../../remote/link.ts";
 
 /** The time of a member to attach, once the daemon is known to answer. */
 export const ATTACH_MS = 1000;
@@ -29,7 +30,8 @@ export class Search {
   constructor(countedMs: number, allowedMs: number, nowMs: number) {
     this.#countedMs = countedMs;
     this.allowedMs = allowedMs;
-    this.heardMs = nowMs - countedMs;
+    // A count begins with the first missing ping.
+    this.heardMs = nowMs - countedMs - (countedMs > 0 ? MAX_PING_INTERVAL_MS : 0);
   }
 
   /** Continues from the `record` of another coordinator. */

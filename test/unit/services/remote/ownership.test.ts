@@ -107,6 +107,16 @@ test("a silence is counted across a change of owner and coordinator", () => {
   assert.notEqual(remoteState(cibOf(cluster), "r1")?.attributes[LAST_HEARD], undefined);
 });
 
+test("the last sign of life is the last ping before the silence", () => {
+  const cluster = running();
+  cluster.silence(4);
+  const diedEpochMs = EPOCH_MS + cluster.nowMs;
+
+  assertFencedWithin(cluster, FAILOVER_MS);
+  const earlierMs = diedEpochMs - Number(remoteState(cibOf(cluster), "r1")?.attributes[LAST_HEARD]);
+  assert.ok(earlierMs >= 0 && earlierMs <= 500, `${earlierMs}`);
+});
+
 test("a silence is not counted without a primary view", () => {
   const cluster = running({ properties: '<nvpair id="o2" name="no-quorum-policy" value="freeze"/>' });
   for (const id of MEMBERS) cluster.cut.add(id);
