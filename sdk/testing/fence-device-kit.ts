@@ -27,7 +27,7 @@ export async function conformFenceDevice(
     [
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "fence-device", { power, setPower })],
       ...loaded.checks,
-      ...deviceChecks(enter),
+      ...deviceChecks(spec, enter),
     ],
     setup,
   );

@@ -364,6 +364,12 @@ export const DEVICE_RULES = {
     why: "Operators copy the names from there.",
     unreached: "the plugin lists no target",
   },
+  "identifies-the-machine": {
+    law: "`identity` must identify a machine whose UUID the device reports.",
+    why: "Otherwise a wrong `pcmk_host_map` goes unnoticed: another machine is switched off, and the lost node counts as fenced.",
+    since: 2,
+    unreached: "`identity` is empty, and the kit has seen no UUID",
+  },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
   "can-be-cut-off": AGENT_RULES["can-be-cut-off"],
   "keeps-parameters": AGENT_RULES["keeps-parameters"],

@@ -1,6 +1,7 @@
 // Conformance scenarios for fence devices, each in a new fake world. The main rule: "off" must have been observed.
 
 import { isAgentError } from "../../../errors.ts";
+import type { FenceDeviceSpec } from "../../../fence-device.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
 import { sinceEdition2 } from "../edition.ts";
@@ -11,6 +12,7 @@ import type { Fault } from "../recorded-context.ts";
 import type { Check } from "../report.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import type { DeviceFactory, Scenarios } from "./harness.ts";
+import { IDENTITY_SCENARIOS } from "./identity.ts";
 import { GARBAGE_REPLIES } from "./invented-replies.ts";
 import { OUTLET_SCENARIOS } from "./outlets.ts";
 import { READING_SCENARIOS } from "./readings.ts";
@@ -257,11 +259,12 @@ const FIRST_EDITION: Scenarios = {
 /** The first edition's faults for these rules may end at a login or a connect, so only later ones are evidence. */
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off", "tells-refusals"];
 
-export function deviceChecks(enter: DeviceFactory): Check[] {
+export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check[] {
   const checksOf = (scenarios: Scenarios): Check[] =>
     Object.entries(scenarios).map(([rule, scenario]) => [rule, () => scenario(enter)]);
   const first = checksOf(FIRST_EDITION).map(
     ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
   );
-  return [...first, ...checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS }).map(sinceEdition2)];
+  const second = checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS, ...(spec.identity && IDENTITY_SCENARIOS) });
+  return [...first, ...second.map(sinceEdition2)];
 }

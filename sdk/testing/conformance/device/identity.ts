@@ -1,0 +1,28 @@
+// The scenario for `identity`, by which a node detects a target that belongs to another machine.
+
+import { formatCall } from "../capability-call.ts";
+import { recordEvidence } from "../evidence.ts";
+import { NotChecked, Violation } from "../finding.ts";
+import { messageOf } from "../harness.ts";
+import type { Scenarios } from "./harness.ts";
+
+/** Request ids have the same form, so the reply must call it a UUID. Only zeros or only Fs mean that it is unset. */
+const NAMED_UUID = /\buuid\W+(?![0-]{36}|[f-]{36})[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/i;
+
+export const IDENTITY_SCENARIOS = {
+  async "identifies-the-machine"(enter) {
+    const { spec, harness, victim } = enter();
+    const { identity } = spec;
+    if (identity === undefined) return;
+
+    const { call, outcome } = await harness.call("identity", identity, (ctx) => spec.identity?.(victim, ctx));
+    if ("error" in outcome) throw new NotChecked(`\`identity\` fails in this world: ${messageOf(outcome.error)}`);
+    if (["uuid", "hostName"].some((name) => Reflect.get(Object(outcome.answer), name))) return recordEvidence();
+
+    const request = call.requests.find(({ reply }) => NAMED_UUID.test(reply?.text ?? ""));
+    if (request === undefined) return;
+
+    const seen = `\`identity\` returned neither \`uuid\` nor \`hostName\`, although \`${formatCall(request)}\` answered with a UUID`;
+    throw new Violation("identifies-the-machine", seen, identity);
+  },
+} satisfies Scenarios;
