@@ -105,7 +105,12 @@ export const otherStates: Inventor = (on, off, names) => {
   const onText = textOf(on.bytes);
   const offText = off && textOf(off.bytes);
   if (onText === undefined || offText === undefined) return [];
-  return encodeAll([...OTHER_STATES, ...FURTHER_STATES].map((state) => inState(onText, offText, state, names)));
+
+  // These contain the device's word for "off", which a search for a substring mistakes for the state.
+  const offWords = differenceOf(onText, offText).offValues.filter((word) => /^[a-z]+$/i.test(word));
+  const transitions = offWords.slice(0, 3).map((word) => `powering-${word}`);
+  const states = [...OTHER_STATES, ...FURTHER_STATES, ...transitions];
+  return encodeAll(states.map((state) => inState(onText, offText, state, names)));
 };
 
 /** Garbage, and replies that lack the state or end before it. */
