@@ -47,6 +47,7 @@ const FROM_SOURCE = [
   "process/api/job-runner.test.ts",
   "process/node/planner/planner.test.ts",
   "process/plugin-host/host.test.ts",
+  "process/testing/devices.test.ts",
 ];
 
 const ONLINE = ["interop/package.test.ts", "interop/drbd-handlers.test.ts"];
