@@ -80,7 +80,7 @@ export async function stateOfCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Pr
 /** The daemon itself may not notice a taken address: it can share a port, or replace a Unix socket. */
 export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
   const others = (await search(spec, ctx)).filter(({ startedBy }) => startedBy !== "instance");
-  const obstacle = others.find((other) => other.addresses.length > 0 || isStoppableCopy(other));
+  const obstacle = others.find((other) => other.addresses.length > 0 || other.startedBy === "other");
   if (obstacle === undefined) return "ready";
 
   const remedy = isStoppableCopy(obstacle) ? REMEDY : "Stop it, or give each service its own address.";

@@ -41,7 +41,7 @@ const PATIENT = [
 ];
 
 /** The kits locate a plugin's file from its code, so they are not bundled, and have shards of their own. */
-const KITS = /^conformance\/(?!sandbox\/)/;
+const KITS = /^conformance\/(?!sandbox\/)|^unit\/testing\/(cluster|third-parties)\./;
 /** They need threads and plugins from the sources, not from dist/. */
 const FROM_SOURCE = [
   "process/api/job-runner.test.ts",
@@ -133,7 +133,7 @@ export function jobsOf(files: readonly string[], { quick }: Suite): Job[] {
 
   return [
     ...long.map(fileJob),
-    ...shardJobs(others.filter((file) => isIn(file, SHARDED))),
+    ...shardJobs(others.filter((file) => isIn(file, SHARDED) && !kits.includes(file))),
     ...shardJobs(kits, availableParallelism()),
     ...others.filter((file) => !isIn(file, SHARDED) && !kits.includes(file)).map(fileJob),
     ...shardJobs(patient).map((job): Job => ({ ...job, patient: true })),

@@ -1,10 +1,10 @@
 // Decides whether a process is a copy of a daemon: first whether it runs the daemon's code, and then whether it is the
 // same service. docs/daemon-agents.md states the rule.
 
-import { basename, extname, resolve } from "node:path";
+import { basename, dirname, extname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isInterpreter } from "../../../sdk/grants/interpreters.ts";
-import type { CopyOptions, DaemonCopy } from "../../../sdk/mod.ts";
+import type { CopyOptions, DaemonCopy, ListenAddress } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
 import { liveThread } from "../../os/processes/inspect.ts";
 import type { Listener } from "../../os/processes/listeners.ts";
@@ -28,6 +28,7 @@ type Likeness = "same" | "other" | "unknown";
 export interface DeclaredCommand extends CopyOptions {
   readonly program: string;
   readonly args: readonly string[];
+  readonly addresses: readonly ListenAddress[];
 }
 
 export interface Target extends DeclaredCommand {
@@ -158,6 +159,16 @@ function isWrapper(name: string): boolean {
   return (isInterpreter(name) && !isRuntime(name)) || CONTAINER_TOOL.test(name);
 }
 
+/** Virtual environments share one executable, which takes its libraries from where it was called. */
+async function isOtherEnvironment({ pid, thread, title, directory }: Candidate, target: Target): Promise<boolean> {
+  if (!target.names.some(isRuntime)) return false;
+
+  const path = /(?:^|\0)PATH=([^\0]*)/.exec(await readMemoryFile(pid, "environ", thread))?.[1];
+  const called = await findProgram({ program: title, directory, path });
+  if (called === undefined) return false;
+  return (await realPath(dirname(called))) !== (await realPath(dirname(target.files[0] ?? "/")));
+}
+
 async function codeOf(candidate: Candidate, target: Target): Promise<Likeness> {
   const { pid, thread, title, words, directory } = candidate;
   const { names, interpreter } = target;
@@ -174,15 +185,31 @@ async function codeOf(candidate: Candidate, target: Target): Promise<Likeness> {
   const wanted = await operandsOf(target.args, target.directory);
   const operands = await operandsOf(words, directory);
   const shared = wanted.filter((word) => operands.includes(word));
-  if (wanted.length > 0 && shared.length === wanted.length) return hasProgram ? "same" : "unknown";
+  if (wanted.length > 0 && shared.length === wanted.length)
+    return hasProgram && !(await isOtherEnvironment(candidate, target)) ? "same" : "unknown";
   return (hasProgram && hidesScript) || shared.some((word) => CODE_FILE.test(word)) ? "unknown" : "other";
+}
+
+/** A script counts by its path, however that is spelled. */
+function hasArguments(candidate: Candidate, target: Target): boolean {
+  const withPaths = (words: readonly string[] | undefined, directory = "/") =>
+    words?.map((word) => (/^[^-\s]\S*$/.test(word) && CODE_FILE.test(word) ? resolve(directory, word) : word));
+  const found = withPaths(argumentsOf(candidate, target), candidate.directory);
+  return isDeepStrictEqual(found, withPaths(target.args, target.directory));
+}
+
+/** It is the daemon's executable, has replaced its arguments by a title, and works in a declared path. */
+async function hidesCommand(candidate: Candidate, target: Target): Promise<boolean> {
+  const [, name] = /^(\S+?):? /.exec(candidate.title) ?? [];
+  if (name === undefined || !target.names.includes(basename(name)) || target.names.some(isRuntime)) return false;
+  return (await codeOf(candidate, target)) === "same" && (await filesOf(candidate, target)) === "same";
 }
 
 async function hasCommand(candidate: Candidate, target: Target): Promise<boolean> {
   // One executable can be several programs, by the name under which it is called.
   const hasName = target.interpreter !== undefined || target.names.includes(basename(candidate.title));
-  if (!hasName || !isDeepStrictEqual(argumentsOf(candidate, target), target.args)) return false;
-  if (!(await hasSettings(candidate, target))) return false;
+  if (!hasName || !hasArguments(candidate, target)) return false;
+  if (!(await hasSettings(candidate, target)) || (await isOtherEnvironment(candidate, target))) return false;
 
   const owner = ownerOf(candidate, target);
   return owner === "declared" || (owner === "root" && (await filesOf(candidate, target)) === "same");
@@ -195,11 +222,12 @@ async function serviceOf(candidate: Candidate, held: readonly Listener[], target
   if (held.every(({ overlap }) => overlap === "narrower")) return "unknown";
   if (files === "same") return "same";
   if (ownerOf(candidate, target) === "other") return "unknown";
-  if (held.some(({ overlap }) => overlap === "exact")) return "same";
+  // Declared paths are what tells two instances apart, so the address alone is then no proof.
+  if (!target.paths?.length && held.some(({ overlap }) => overlap === "exact")) return "same";
 
   // For a runtime, `codeOf` has compared the arguments.
-  const hasArguments = target.names.some(isRuntime) || isDeepStrictEqual(argumentsOf(candidate, target), target.args);
-  return hasArguments && (await hasSettings(candidate, target)) ? "same" : "unknown";
+  const isSameCall = target.names.some(isRuntime) || hasArguments(candidate, target);
+  return isSameCall && (await hasSettings(candidate, target)) ? "same" : "unknown";
 }
 
 /** `held`: its sockets at the daemon's addresses. Undefined if it has nothing in common with the daemon. */
@@ -211,8 +239,12 @@ export async function matchOf(
 ): Promise<DaemonCopy["match"] | undefined> {
   const thread = liveThread(pid);
   const candidate = { pid, thread, title, words, directory: procLink(`${thread}/cwd`) ?? "/" };
-  if (await hasCommand(candidate, target)) return "command";
-  if (held.length === 0) return undefined;
+  if (await hasCommand(candidate, target)) {
+    // Without the address, it is still starting, or its environment makes it another instance.
+    const lacksAddress = target.addresses.length > 0 && held.length === 0;
+    return lacksAddress && (await filesOf(candidate, target)) !== "same" ? "possible" : "command";
+  }
+  if (held.length === 0) return (await hidesCommand(candidate, target)) ? "command" : undefined;
 
   const code = await codeOf(candidate, target);
   const service = code === "other" ? "other" : await serviceOf(candidate, held, target);

@@ -1,13 +1,7 @@
 // `ctx.daemon.findCopies` and `stopCopy`: processes that run a daemon's command, or occupy its addresses.
 
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
-import {
-  AgentError,
-  type DaemonCopy,
-  type DaemonStop,
-  type ListenAddress,
-  type ProcessIdentity,
-} from "../../../sdk/mod.ts";
+import { AgentError, type DaemonCopy, type DaemonStop, type ProcessIdentity } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { markerOf, SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/processes/find.ts";
@@ -31,10 +25,6 @@ import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 import { stopSignal } from "./signals.ts";
 
 const MAX_POLL_MS = 100;
-
-interface CopySearch extends DeclaredCommand {
-  readonly addresses: readonly ListenAddress[];
-}
 
 async function heldBy(pid: number, listeners: readonly Listener[]): Promise<Listener[]> {
   if (listeners.length === 0) return [];
@@ -66,7 +56,11 @@ async function copyOf(pid: number, held: readonly Listener[], target: Target): P
   return { identity: live.identity, ...given({ name, unit }), startedBy, match, ...addressesOf(held) };
 }
 
-export async function findCopies(search: CopySearch, daemon: HostDaemon, signal: AbortSignal): Promise<DaemonCopy[]> {
+export async function findCopies(
+  search: DeclaredCommand,
+  daemon: HostDaemon,
+  signal: AbortSignal,
+): Promise<DaemonCopy[]> {
   const target = await resolveTarget(search);
   const listeners = await findListeners(search.addresses);
   const unheld = new Set(listeners.map(({ socket }) => socket));

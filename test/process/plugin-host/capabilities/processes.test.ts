@@ -143,6 +143,10 @@ test("the same program with other arguments is a copy only at the exact address"
   assert.deepEqual(await at("127.0.0.1"), [[pid, "other", "program"]]);
   assert.deepEqual(await at("0.0.0.0"), [[pid, "other", "possible"]]);
   assert.deepEqual(await at("127.0.0.213"), []);
+  const withPaths = [script, [], [{ protocol: "tcp", host: "127.0.0.1", port }], { paths: [`${directory}/etc/data`] }];
+  assert.deepEqual(await act("find", withPaths), [[pid, "other", "possible"]]);
+  const elsewhere = [script, ["--verbose"], [{ protocol: "tcp", host: "127.0.0.213", port }]];
+  assert.deepEqual(await act("find", elsewhere), [[pid, "other", "possible"]]);
   assert.equal(await at("::1"), "privileges");
   assert.equal(await act("find", ["sshd", []]), "privileges");
 });
@@ -172,6 +176,17 @@ test("a listener on a wildcard is a proven copy only with the same code and the 
     assert.deepEqual(await act("find", search), [[pid, "other", match]], `${program} ${args}`);
     if (match !== "program") assert.deepEqual([await act("end", search), isGone(pid)], ["generic", false]);
   }
+});
+
+test("a script is the same however its path is spelled, but not in another environment", async () => {
+  const script = join(directory, "worker.cjs");
+  writeFileSync(script, LISTEN);
+  mkdirSync(join(directory, "environment"));
+  symlinkSync(process.execPath, join(directory, "environment/node"));
+  await startByHand(join(directory, "environment/node"), [script]);
+  const { pid } = await startByHand(process.execPath, [`${directory}/./worker.cjs`]);
+
+  assert.deepEqual(await act("find", [process.execPath, [script]]), [[pid, "other", "command"]]);
 });
 
 test("the daemon of a resource is not stopped as a copy", async (t) => {
