@@ -172,7 +172,7 @@ function upgradeOthers(count: number): Action {
   };
 }
 
-/** For three members of the last release. It counts a silence anew in each view, so nodes die only after these steps. */
+/** For three members of the last release. It restarts its count in each view, so nodes die only after these steps. */
 export const UPGRADE_STEPS: Readonly<Record<string, Step>> = Object.fromEntries(
   ["first", "second", "last"].flatMap((place, upgraded): [string, Step][] => {
     const common = { prepare: upgradeOthers(upgraded), suspendsFailover: true } as const;
