@@ -11,6 +11,7 @@ import { errorText } from "../../os/errors.ts";
 
 const BUBBLEWRAP = "/usr/bin/bwrap";
 const SETPRIV = "/usr/bin/setpriv";
+const GUEST = "/guest";
 /** Generous, because a timeout on a busy machine would disable bubblewrap until the next restart. */
 const PROBE_TIMEOUT_MS = 120_000;
 
@@ -37,58 +38,70 @@ function parentDirectories(files: readonly string[]): string[] {
   return [...directories].sort();
 }
 
-/** As root, bubblewrap needs no user namespace, and the child changes its user inside. */
-async function buildCommand(executable: string, env: Readonly<Record<string, string>>, uid: number): Promise<string[]> {
-  const root = process.getuid?.() === 0;
-  const programs = root ? [executable, SETPRIV] : [executable];
-  const libraries = await librariesOf(programs);
-  const mounts = [
-    ...parentDirectories(libraries).flatMap((directory) => ["--perms", "0755", "--dir", directory]),
-    ...libraries.flatMap((file) => ["--ro-bind", file, file]),
-    // Deno reads /proc/self/exe on the first import of node:crypto, and panics without it.
-    ...["--perms", "0755", "--dir", "/proc/self", "--symlink", "/guest", "/proc/self/exe"],
-    ...["--ro-bind", executable, "/guest", ...(root ? ["--ro-bind", SETPRIV, "/setpriv"] : []), "--remount-ro", "/"],
-  ];
-
-  const rights = root
-    ? ["--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try", "--cap-drop", "ALL"]
-    : ["--unshare-all"];
-  const kept = root ? ["CAP_SETUID", "CAP_SETGID", "CAP_SETPCAP"].flatMap((right) => ["--cap-add", right]) : [];
-  const drop = root
-    ? ["/setpriv", `--reuid=${uid}`, `--regid=${uid}`, "--clear-groups", "--bounding-set=-all", "--inh-caps=-all"]
-    : [];
-  const variables = Object.entries(env).flatMap(([name, value]) => ["--setenv", name, value]);
-
+/** Only options of bubblewrap 0.4, which RHEL 8 and 9 have shipped. */
+async function commonOptions(executable: string, helpers: readonly string[]): Promise<string[]> {
+  const files = [...(await librariesOf([executable, ...helpers])), ...helpers];
   return [
-    ...[BUBBLEWRAP, "--die-with-parent", "--new-session", ...rights, ...kept, ...mounts],
-    ...["--chdir", "/", "--clearenv", ...variables, "--", ...drop, ...(root ? ["--no-new-privs", "--"] : [])],
-    "/guest",
+    ...["--die-with-parent", "--new-session", "--chdir", "/"],
+    // A directory that a mount creates would be closed to other users.
+    ...parentDirectories(files).flatMap((directory) => ["--dir", directory]),
+    ...files.flatMap((file) => ["--ro-bind", file, file]),
+    // Deno reads /proc/self/exe on the first import of node:crypto, and panics without it.
+    ...["--dir", "/proc/self", "--symlink", GUEST, "/proc/self/exe"],
+    ...["--ro-bind", executable, GUEST, "--remount-ro", "/"],
   ];
 }
 
-async function probeBubblewrap(
-  executable: string,
-  env: Readonly<Record<string, string>>,
-  uid: number,
-): Promise<Bubblewrap> {
+function asUser(uid: number): string[] {
+  return [SETPRIV, `--reuid=${uid}`, `--regid=${uid}`, "--clear-groups", "--bounding-set=-all", "--inh-caps=-all"];
+}
+
+async function withUserNamespace(executable: string): Promise<string[]> {
+  return [BUBBLEWRAP, "--unshare-all", ...(await commonOptions(executable, [])), "--", GUEST];
+}
+
+/** Root needs no user namespace, which many systems forbid. The child changes its user inside. */
+async function withoutUserNamespace(executable: string, uid: number): Promise<string[]> {
+  return [
+    ...[BUBBLEWRAP, "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try"],
+    ...["--cap-drop", "ALL", ...["CAP_SETUID", "CAP_SETGID", "CAP_SETPCAP"].flatMap((right) => ["--cap-add", right])],
+    ...(await commonOptions(executable, [SETPRIV])),
+    ...["--", ...asUser(uid), "--no-new-privs", "--", GUEST],
+  ];
+}
+
+/** Best first. Ubuntu's AppArmor profile leaves the child no capability, so there the user changes beforehand. */
+function methodsFor(executable: string, uid: number): (() => Promise<string[]>)[] {
+  if (process.getuid?.() !== 0) return [() => withUserNamespace(executable)];
+  return [
+    () => withoutUserNamespace(executable, uid),
+    async () => [...asUser(uid), "--", ...(await withUserNamespace(executable))],
+  ];
+}
+
+async function probeBubblewrap(executable: string, uid: number): Promise<Bubblewrap> {
   if (process.platform !== "linux" || !existsSync(BUBBLEWRAP)) return { problem: "bubblewrap is not installed" };
   if (process.getuid?.() === 0 && !existsSync(SETPRIV)) return { problem: "setpriv, which it needs, is not installed" };
-  try {
-    const command = await buildCommand(executable, env, uid);
-    await run(BUBBLEWRAP, [...command.slice(1), "--version"], { env: {}, timeout: PROBE_TIMEOUT_MS });
-    return { command };
-  } catch (error) {
-    return { problem: `bubblewrap does not work here (${errorText(error).slice(0, 300)})` };
+
+  let firstError: unknown;
+  for (const method of methodsFor(executable, uid)) {
+    try {
+      const command = await method();
+      const [program = "", ...args] = command;
+      await run(program, [...args, "--version"], { env: {}, timeout: PROBE_TIMEOUT_MS });
+      return { command };
+    } catch (error) {
+      firstError ??= error;
+    }
   }
+
+  const stderr = firstError instanceof Error && "stderr" in firstError ? firstError.stderr : "";
+  return { problem: `bubblewrap does not work here (${errorText(stderr || firstError).slice(0, 300)})` };
 }
 
-export function bubblewrapFor(
-  executable: string,
-  env: Readonly<Record<string, string>>,
-  uid: number,
-): Promise<Bubblewrap> {
+export function bubblewrapFor(executable: string, uid: number): Promise<Bubblewrap> {
   const key = `${executable} ${uid}`;
-  const bubblewrap = probed.get(key) ?? probeBubblewrap(executable, env, uid);
+  const bubblewrap = probed.get(key) ?? probeBubblewrap(executable, uid);
   probed.set(key, bubblewrap);
   return bubblewrap;
 }

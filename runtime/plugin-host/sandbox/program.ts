@@ -98,7 +98,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   const { debugging } = limits;
   const bubblewrap =
     limits.wall && debugging === undefined
-      ? await bubblewrapFor(executable, env, limits.uid)
+      ? await bubblewrapFor(executable, limits.uid)
       : { problem: "it is disabled" };
 
   const heap = heapOptions(limits.heapMiB);
@@ -115,7 +115,7 @@ export async function guestProgram(deno: string | undefined, limits: GuestLimits
   if (!("problem" in bubblewrap)) {
     const [first = "", ...rest] = [...bubblewrap.command, ...args];
     const who = process.getuid?.() === 0 ? `, user ${limits.uid}` : "";
-    return { confinement, description: `${what}${who}, bubblewrap`, command: [first, ...rest], env: {} };
+    return { confinement, description: `${what}${who}, bubblewrap`, command: [first, ...rest], env };
   }
 
   const rights = await probePrivilegeDrop({ uid: limits.uid, gid: limits.gid });
