@@ -9,6 +9,7 @@ import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { succeeds, tryOrUndefined } from "./best-effort.ts";
 import { nativeProblem, RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
+import { leaveCpuGroup } from "./processes/cpu-group.ts";
 import { procText, threadsOf } from "./processes/proc.ts";
 
 /** The priority that the system has granted. */
@@ -64,7 +65,7 @@ let state: PriorityState | undefined;
 export function raisePriority({ realTimePriority }: { readonly realTimePriority: boolean }): GrantedPriority {
   if (state !== undefined) return state.granted;
 
-  const refusal = realTimePriority ? setScheduling(0, REAL_TIME) : 0;
+  const refusal = realTimePriority ? takeRealTime() : 0;
   const isRealTime = realTimePriority && refusal === 0;
   const nice = refusal === 0 ? 0 : takeNice();
   const cpu = isRealTime ? "real-time" : nice < 0 ? "nice" : "ordinary";
@@ -113,7 +114,18 @@ function cpuProblem(refusal: number, cpu: GrantedPriority["cpu"]): string | unde
       : "This node gets no more CPU time than any other program, so a busy machine makes it slow";
   if (refusal === constants.errno.ENOSYS)
     return `${effect}: ${nativeProblem()}. Install it with its optional packages.`;
-  return `${effect}: the system does not allow it real-time scheduling. Start it as root, or with the capability CAP_SYS_NICE. If this is intended, set "realTimePriority" to false.`;
+
+  const remedy =
+    process.getuid?.() === 0
+      ? "It needs the capability CAP_SYS_NICE, and on some kernels no systemd unit may have CPUQuota or CPUWeight"
+      : "Start it as root, or with the capability CAP_SYS_NICE";
+  return `${effect}: the system does not allow it real-time scheduling. ${remedy}. If this is intended, set "realTimePriority" to false.`;
+}
+
+/** Returns the error number of a refusal, or 0. */
+function takeRealTime(): number {
+  const refusal = setScheduling(0, REAL_TIME);
+  return refusal === constants.errno.EPERM && leaveCpuGroup() ? setScheduling(0, REAL_TIME) : refusal;
 }
 
 /** Sets and returns the best permitted nice value; 0 if none is. */
