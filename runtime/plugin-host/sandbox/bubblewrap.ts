@@ -96,7 +96,11 @@ async function probeBubblewrap(executable: string, uid: number): Promise<Bubblew
   }
 
   const stderr = firstError instanceof Error && "stderr" in firstError ? firstError.stderr : "";
-  return { problem: `bubblewrap does not work here (${errorText(stderr || firstError).slice(0, 300)})` };
+  return {
+    problem: `bubblewrap does not work here (${errorText(stderr || firstError)
+      .trim()
+      .slice(0, 300)})`,
+  };
 }
 
 export function bubblewrapFor(executable: string, uid: number): Promise<Bubblewrap> {
