@@ -47,6 +47,26 @@ const skip = requires({ arping: "iputils-arping", sysctl: "procps", ss: "iproute
 inNamespaces("ip-address and the node's routes", { skip }, () => {
   sh("mount -t sysfs sysfs /sys");
 
+  test("an adopted address is set up like a started one, also after an earlier stop, but not by a probe", async (t) => {
+    reset();
+    const before = routes();
+    const resource = node(t);
+    const [vip, version6] = [resource("a", "192.0.2.10/24"), resource("b", "2001:db8::10/64", "false")];
+
+    for (let round = 0; round < 2; round += 1) {
+      sh("ip address add 192.0.2.10/24 dev eth0; ip address add 2001:db8::10/64 dev eth0 nodad");
+      for (const agent of [vip, version6]) assert.equal(await agent.state(PROBE), "running");
+      assert.deepEqual(routes(), before);
+
+      for (const agent of [vip, version6]) assert.equal(await agent.state(), "running");
+      assert.equal(sourceFor("192.0.2.77"), "192.0.2.10");
+      assert.match(sh("ip -6 address show dev eth0 deprecated"), /2001:db8::10/);
+
+      for (const agent of [vip, version6]) await agent.does("stop");
+      assert.deepEqual(routes(), before);
+    }
+  });
+
   for (const [name, own, prefix, isApart] of [
     ["in one process", "192.0.2.1/24", 24, false],
     ["in two processes", "192.0.2.1/24", 24, true],

@@ -19,7 +19,7 @@ export interface Version6 {
  * Linux prefers the newest IPv6 address as a source, unless it is deprecated. A deprecated address accepts connections
  * like any other.
  */
-function flagsOf({ isSource }: Version6): readonly string[] {
+export function flagsOf({ isSource }: Version6): readonly string[] {
   return isSource ? [] : ["preferred_lft", "0"];
 }
 

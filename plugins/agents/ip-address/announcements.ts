@@ -10,7 +10,7 @@ import type { Ctx } from "./manifest.ts";
 import { sourcesOf } from "./source.ts";
 import { keepSource, waitUntilUsable } from "./source-upkeep.ts";
 
-/** The link and member state at the last announcement; see reannounceReason. */
+/** The link and member state at the last announcement; see reannounceReason. Empty after a stop. */
 const STATE_KEY = "announced";
 /** By IP version: the warning while its last announcement has failed. */
 const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
@@ -23,8 +23,15 @@ export function isRepeating(resource: string): boolean {
   return repeats.has(resource);
 }
 
-export function endRepeats(resource: string): void {
+export async function noteStop({ resource, state }: Pick<Ctx, "resource" | "state">): Promise<void> {
   repeats.delete(resource);
+  // Lazily, so that a move does not wait for the disk.
+  if (await isSetUp({ state })) await state.set(STATE_KEY, "", { lazy: true });
+}
+
+/** False for addresses that something else has added, until they are adopted. */
+export async function isSetUp({ state }: Pick<Ctx, "state">): Promise<boolean> {
+  return Boolean(await state.get(STATE_KEY));
 }
 
 export async function onlineNodes({ cluster }: Pick<Ctx, "cluster">): Promise<string> {
@@ -104,7 +111,7 @@ export async function keepAnnounced(
 ): Promise<void> {
   const { log, params, state } = ctx;
   const now = `${found.carrierChanges}|${nodes}`;
-  const announced = (await state.get(STATE_KEY)) ?? now;
+  const announced = (await state.get(STATE_KEY)) || now;
   if (now !== announced) await state.set(STATE_KEY, now);
 
   const why = reannounceReason(now, announced);

@@ -2,16 +2,17 @@
 //
 // A lost carrier is no failure: the cluster decides whether another node is better (the meta attribute follow-carrier).
 
-import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState } from "systole/sdk";
+import { AgentError, defineResourceAgent, isAgentError, type ResourceReport, type ResourceState } from "systole/sdk";
 import { type Address, ofVersion, readAddresses } from "./addresses.ts";
-import { addVersion6, BURST } from "./announce.ts";
+import { addVersion6, BURST, flagsOf } from "./announce.ts";
 import {
   announcementWarning,
-  endRepeats,
   isRepeating,
+  isSetUp,
   keepAnnounced,
   noteAnnouncement,
   noteStart,
+  noteStop,
   onlineNodes,
   version6,
 } from "./announcements.ts";
@@ -61,6 +62,22 @@ async function devicesOf(ctx: Configured, addresses: readonly Address[]): Promis
   return ctx.params.device === undefined ? await rememberedDevices(ctx, addresses) : [ctx.params.device];
 }
 
+/** Sets up what a start would have, without removing an address. So IPv6 is not announced. */
+async function adopt(ctx: Ctx, found: Interface, addresses: readonly Address[], nodes: string): Promise<void> {
+  for (const entry of version6(ctx, addresses)) {
+    // The address works without its flags, so a failure must not restart it.
+    await add(ctx.run, find(found, entry.address) ?? entry.address, found.name, flagsOf(entry)).catch(
+      (error: unknown) => {
+        if (!isAgentError(error)) throw error;
+        ctx.log.warn(error.message);
+      },
+    );
+  }
+
+  await keepSource(ctx, addresses, "start");
+  await noteStart(ctx, found, nodes, found.hasNeighbours && ofVersion(addresses, 4).length > 0);
+}
+
 /** Checks everything, and sends due announcements. At least one address is on the interface. */
 async function fullMonitor(
   ctx: Ctx,
@@ -85,6 +102,7 @@ async function fullMonitor(
   }
 
   const isRecurring = (await schedule.intervalMs()) > 0;
+  if (isRecurring && !(await isSetUp(ctx))) await adopt(ctx, found, addresses, nodes);
   if (found.hasNeighbours) await keepAnnounced(ctx, found, addresses, nodes);
   if (isRecurring) await lookForDuplicates(ctx, found.hasNeighbours ? addresses : [], isRepeating(resource));
 
@@ -112,7 +130,8 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   if (found === undefined || presentOf(found, addresses).length === 0) return "stopped";
 
   const seen = await fullMonitor(onDevice(ctx, found.name), found, addresses, nodes);
-  if (seen === "running" && now !== undefined && !isRepeating(resource)) healthyFingerprints.set(resource, now);
+  if (seen === "running" && now !== undefined && !isRepeating(resource) && (await isSetUp(ctx)))
+    healthyFingerprints.set(resource, now);
   return seen;
 }
 
@@ -192,7 +211,7 @@ export default defineResourceAgent({
     if (isIncomplete(params)) return;
     const addresses = readAddresses(params.address, params.prefix);
     healthyFingerprints.delete(resource);
-    endRepeats(resource);
+    await noteStop(configured);
 
     for (const device of await devicesOf(configured, addresses)) {
       const found = await readInterface(run, device);
