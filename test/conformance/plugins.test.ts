@@ -29,6 +29,7 @@ import postgresql from "../../plugins/agents/postgresql.ts";
 import processAgent from "../../plugins/agents/process.ts";
 import redis from "../../plugins/agents/redis.ts";
 import scriptCheck from "../../plugins/agents/script-check.ts";
+import scriptNotify from "../../plugins/agents/script-notify.ts";
 import stateful from "../../plugins/agents/stateful.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
 import syslog from "../../plugins/alerts/syslog.ts";
@@ -107,6 +108,12 @@ testResourceAgent(ping, {
   edition: 2,
   parameters: { hosts: ["192.0.2.1"] },
   world: () => createFakeWorld({ commands: reachable("192.0.2.1") }),
+});
+
+testResourceAgent(scriptNotify, {
+  edition: 2,
+  parameters: { onMaster: "/etc/master.sh", onChange: "/etc/notify.sh", checks: ["proxy-up"], devices: ["eth0"] },
+  world: () => createFakeWorld({ commands: { sh: () => ({ stdout: "7\n" }) } }),
 });
 
 testResourceAgent(scriptCheck, {

@@ -28,6 +28,7 @@ const PLAIN: Agents = {
 };
 const PROMOTABLE: Agents = {
   stateful: {},
+  "script-notify": { onChange: "true" },
   redis: { configuration: "/run/redis.conf", user: "root" },
   postgresql: { dataDirectory: `${DISK}/data` },
 };

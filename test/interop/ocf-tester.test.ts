@@ -47,6 +47,7 @@ http { access_log off; server { listen 127.0.0.1:80; } }`;
       parameters: { url: "http://127.0.0.1:82/" },
       before: `cd ${directory} && { python3 -m http.server 82 --bind 127.0.0.1 >server.log 2>&1 & } && curl -s --retry 50 --retry-connrefused --retry-delay 1 -o server.html http://127.0.0.1:82/`,
     },
+    "script-notify": { ...network, parameters: { onChange: "true" } },
     "script-check": { ...network, parameters: { command: "true", attribute: "up" } },
     ping: { program: "ping", debian: "iputils-ping", parameters: { hosts: "127.0.0.1" } },
     redis: {

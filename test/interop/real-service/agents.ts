@@ -70,6 +70,7 @@ const EMPTY_DOMAIN = `<domain type='qemu'><name>$name</name><memory unit='MiB'>3
 export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   dummy: { sibling: {}, keeps: ["stops-a-hung-service", "stops-no-other"] },
   stateful: { sibling: {}, keeps: PROMOTION },
+  "script-notify": { parameters: { onChange: "true" }, sibling: {}, keeps: PROMOTION },
   "script-check": { parameters: { command: "true", attribute: "up" }, sibling: { attribute: "other" } },
   ping: {
     requires: [{ ping: "iputils-ping" }],
