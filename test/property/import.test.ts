@@ -136,6 +136,7 @@ const leaf = fc.constantFrom(
   ...["@n1 priority 7", "@n2 interface ens3", "@^n2 nopreempt", "$A=x $A", "$B=eth2", "interface $B", "use_vmac"],
   ...["virtual_ipaddress { 192.0.2.9/24 dev eth3 }", "virtual_ipaddress_excluded { 2001:db8::9 }", "interface <&>"],
   ...["track_script { a }", "track_script { a weight -254 }", "track_script { 1 weight 9 reverse }"],
+  ...["notify /bin/a", "@n2 notify_fault /bin/b nobody", "notify_stop /missing"],
   ...["@n2 track_process { a }", "track_interface { eth9 weight -200 }", "track_interface { __proto__ }"],
 );
 const keepalivedFile = fc

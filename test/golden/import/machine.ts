@@ -2,7 +2,7 @@
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
 import type { ImportFlags } from "../../../runtime/cli/import/handlers.ts";
-import type { KeepalivedMachine } from "../../../runtime/cli/import/keepalived/keepalived.ts";
+import type { KeepalivedMachine } from "../../../runtime/cli/import/keepalived/machine.ts";
 import type { LocalHost } from "../../../runtime/cli/import/local-host.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
@@ -24,9 +24,12 @@ export const TEST_MACHINE: LocalHost & KeepalivedMachine = {
     { device: "eth1", address: "198.51.100.1" },
   ],
   addressesOf: async (name) => (Object.hasOwn(HOSTS, name) ? (HOSTS[name]?.split(" ") ?? []) : []),
-  hasFile: (path) =>
-    ["/etc/init.d/httpd", "/etc/init.d/postfix", "/etc/ha.d/resource.d/site-script", "/usr/bin/killall"].includes(path),
-  hasUser: async () => false,
+  hasFile: (path) => ["/etc/init.d/httpd", "/etc/init.d/postfix", "/etc/ha.d/resource.d/site-script"].includes(path),
+  accountOf: (user) => (user === "root" ? { uid: 0, gid: 0 } : user === "nobody" ? { uid: 9, gid: 9 } : undefined),
+  fileAt: (path) =>
+    /^(\/usr)?(\/local)?\/bin\//.test(path)
+      ? { path, mode: 0o755, uid: 0, gid: 0, isFile: true, directories: [], text: undefined }
+      : undefined,
   matchingFiles: async () => [],
 };
 

@@ -1,19 +1,17 @@
 // Converts what keepalived tracks (scripts, processes and interfaces) to commands for the agent script-check.
 
 import { shellWords } from "../../../model/command-line.ts";
-import { changed, taken, unneeded, unsupported } from "../findings.ts";
+import { changed, type Judgement, taken, unneeded, unsupported } from "../findings.ts";
 import type { Report } from "./report.ts";
-import { numberIn, placeError, type Statement, statementNamed, statementsNamed, unquoted } from "./statements.ts";
+import { judgeScript, type Script, type ScriptRules } from "./scripts.ts";
+import { numberIn, type Statement, statementNamed, statementsNamed } from "./statements.ts";
 
-export interface Check {
+export interface Check extends Script {
   readonly name: string;
-  /** For `sh -c`. */
-  readonly command: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
   readonly rise: number;
   readonly fall: number;
-  readonly user?: string;
 }
 
 export interface Weight {
@@ -27,12 +25,8 @@ export interface Track extends Weight {
   readonly check: Check;
 }
 
-export interface CheckContext {
+export interface CheckContext extends ScriptRules {
   readonly report: Report;
-  /** For scripts that name no user. */
-  readonly scriptUser: string | undefined;
-  /** False only if the program is known to be missing. */
-  mayHaveProgram(path: string): boolean;
 }
 
 const EACH_SECOND = { intervalMs: 1_000, timeoutMs: 5_000, rise: 1, fall: 1 } as const;
@@ -41,9 +35,6 @@ const MAX_RESULTS = 1_000;
 const MAX_WEIGHT = 254;
 /** The kernel truncates the name of a process. */
 const MAX_PROCESS_NAME = 15;
-const PROGRAM = /^[\w./+@%,=-]+$/;
-const ARGUMENT = /(?:[^\s"']|"[^"]*"|'[^']*')+/g;
-const SHELL_OPERATOR = /^(\|\|?|&&|;|\d?[<>].*)$/;
 const NO_WEIGHT: Weight = { weight: 0, isReversed: false };
 
 /** Reads `weight N [reverse]` anywhere in the statement. */
@@ -58,29 +49,17 @@ function weightIn(statement: Statement | undefined, otherwise: Weight): Weight {
   };
 }
 
-/** keepalived runs a program without a shell, and gives anything else to `sh`. */
-function commandOf(script: Statement, { report, mayHaveProgram }: CheckContext): string {
-  const [, text = "", ...dropped] = script.words;
-  const words = (text.match(ARGUMENT) ?? []).map(unquoted);
-  const [program] = words;
-  if (program === undefined) throw placeError(script, "The script has no command.");
-
-  report.judge(script, taken('This is "command".'));
-  if (!PROGRAM.test(program)) return text;
-
-  if (dropped.length > 0)
-    report.judge(script, taken("Only the first word counts, as in keepalived: it has no quotes."));
-  if (words.some((word) => SHELL_OPERATOR.test(word)))
-    report.judge(script, taken("The shell operators are plain arguments, as in keepalived."));
-  if (program.startsWith("/") && !mayHaveProgram(program))
-    report.judge(script, changed(`This machine has no ${program}. keepalived ignored the check then; here it fails.`));
-  return shellWords(...words);
-}
-
-function scriptTrack(name: string, { block }: Statement, context: CheckContext): Track | undefined {
+/** Returns the verdict of a check that is not converted. */
+function scriptTrack(name: string, { block }: Statement, context: CheckContext): Track | Judgement {
   const { report } = context;
-  const script = statementNamed(block, "script");
-  if (script === undefined) return undefined;
+  const scriptLine = statementNamed(block, "script");
+  const userLine = statementNamed(block, "user");
+  const [, text = "", ...dropped] = scriptLine?.words ?? [];
+  const { script, judgement } = judgeScript(text, userLine?.words.slice(1) ?? [], context);
+  const says =
+    dropped.length > 0 ? "Only the first word counts, as in keepalived: it has no quotes." : 'This is "command".';
+  report.judge(scriptLine, judgement ?? taken(says));
+  if (script === undefined) return changed("This check is left out with its script.");
 
   const setting = (keyword: string, least: number, most: number, says: string): number | undefined => {
     const statement = statementNamed(block, keyword);
@@ -92,22 +71,19 @@ function scriptTrack(name: string, { block }: Statement, context: CheckContext):
   const rise = Math.trunc(setting("rise", 1, MAX_RESULTS, 'This is "rise".') ?? 1);
   const fall = Math.trunc(setting("fall", 1, MAX_RESULTS, 'This is "fall".') ?? 1);
 
-  const userLine = statementNamed(block, "user");
-  const user = userLine?.words[1] ?? context.scriptUser;
-  const hasGroup = (userLine?.words.length ?? 0) > 2;
-  report.judge(userLine, hasGroup ? changed('This is "user", with its own groups.') : taken('This is "user".'));
+  report.judge(userLine, taken('This is "user".'));
   report.judge(statementNamed(block, "init_fail"), changed("The first result counts, without waiting for rise."));
 
   const times = { intervalMs: Math.round(interval * 1_000), timeoutMs: Math.ceil(timeout * 1_000) };
-  const check = { name, command: commandOf(script, context), ...times, rise, fall };
-  const weight = weightIn(statementNamed(block, "weight"), NO_WEIGHT);
-  return { ...weight, check: user === undefined || user === "root" ? check : { ...check, user } };
+  const check = { name, ...script, ...times, rise, fall };
+  return { ...weightIn(statementNamed(block, "weight"), NO_WEIGHT), check };
 }
 
-function processTrack(name: string, { block }: Statement, { report }: CheckContext): Track | undefined {
+function processTrack(name: string, { block }: Statement, { report }: CheckContext): Track | Judgement {
   const process = statementNamed(block, "process");
   const [, program, ...args] = process?.words ?? [];
-  if (program === undefined || statementNamed(block, "param_match", "quorum_max") !== undefined) return undefined;
+  if (program === undefined || statementNamed(block, "param_match", "quorum_max") !== undefined)
+    return unsupported("This check is not converted. Write a script-check: docs/agents/script-check.md.");
 
   const fullCommand = statementNamed(block, "full_command");
   const quorumLine = statementNamed(block, "quorum");
@@ -187,9 +163,8 @@ export class Checks {
     }
 
     const track = read(name, definition, this.#context);
-    if (track === undefined) {
-      const advice = unsupported("This check is not converted. Write a script-check: docs/agents/script-check.md.");
-      for (const statement of [definition, entry]) report.judge(statement, advice);
+    if ("verdict" in track) {
+      for (const statement of [definition, entry]) report.judge(statement, track);
       return undefined;
     }
 

@@ -21,6 +21,13 @@ const ADDRESS_OPERATIONS = [
   { name: "stop", interval: "0s", timeout: "20s" },
   { name: "monitor", interval: "10s", timeout: "20s" },
 ];
+const NOTIFIER_OPERATIONS = [
+  ...["start", "promote", "demote"].map((name) => ({ name, interval: "0s", timeout: "20s" })),
+  // Nothing is left that would justify a fence.
+  { name: "stop", interval: "0s", timeout: "20s", "on-fail": "ignore" },
+  { name: "monitor", interval: "1s", timeout: "20s", role: "Unpromoted" },
+  { name: "monitor", interval: "10s", timeout: "20s", role: "Promoted" },
+];
 /** What an operation of a check may take beyond its command. */
 const CHECK_RESERVE_MS = 20_000;
 
@@ -43,6 +50,11 @@ function onNode({ node }: Member, members: readonly Member[]): Term[] {
 /** The score that a weighted track adds while its attribute has `value`. */
 function effectOf({ weight, isReversed }: Track): { readonly value: string; readonly score: number } {
   return { value: weight > 0 ? "1" : "0", score: isReversed ? -weight : weight };
+}
+
+/** The node with the highest priority decides. */
+export function isSticky(members: readonly [Member, ...Member[]]): boolean {
+  return !members.reduce((best, member) => (member.priority > best.priority ? member : best)).preempts;
 }
 
 class Builder {
@@ -68,6 +80,9 @@ class Builder {
       const places = users.size === members.length ? [[]] : [...users].map((member) => onNode(member, members));
       for (const place of places) this.#addTrack(id, first.track, attribute, place);
     }
+
+    const count = Math.max(...members.map(({ notifiers }) => notifiers.length));
+    for (let at = 0; at < count; at += 1) this.#addNotifier(id, members, at);
   }
 
   xml(): string {
@@ -77,8 +92,7 @@ class Builder {
 
   #addresses(id: string, members: readonly [Member, ...Member[]]): Element {
     const [{ addresses }] = members;
-    const preferred = members.reduce((best, member) => (member.priority > best.priority ? member : best));
-    const meta = { "resource-stickiness": preferred.preempts ? "0" : STICKINESS };
+    const meta = { "resource-stickiness": isSticky(members) ? STICKINESS : "0" };
 
     const links = [
       ...groupBy([...addresses.keys()], (at) => members.map((member) => linkOf(member.addresses[at])).join()).values(),
@@ -101,10 +115,7 @@ class Builder {
 
     const overrides = members.flatMap((member) => {
       const other = on(member)[0]?.device ?? device;
-      if (other === device) return [];
-      const set = this.#ids.take(`${id}-on-${member.node}`);
-      const condition = rule(`${set}-rule`, "INFINITY", onNode(member, members));
-      return [element("instance_attributes", { id: set, score: "1" }, [condition, ...pairs(set, { device: other })])];
+      return other === device ? [] : this.#nodeParameters(id, member, members, { device: other });
     });
 
     return primitive(id, {
@@ -113,6 +124,70 @@ class Builder {
       operations: ADDRESS_OPERATIONS,
       sets: [metaAttributes(id, { ...meta, [FOLLOW_CARRIER]: `${addresses[0]?.followsCarrier}` }), ...overrides],
     });
+  }
+
+  #nodeParameters(id: string, member: Member, members: readonly Member[], values: Term): Element {
+    const set = this.#ids.take(`${id}-on-${member.node ?? "others"}`);
+    const condition = rule(`${set}-rule`, "INFINITY", onNode(member, members));
+    return element("instance_attributes", { id: set, score: "1" }, [condition, ...pairs(set, values)]);
+  }
+
+  /** What puts a member into keepalived's state FAULT, as parameters of script-notify. */
+  #faultsOf(member: Member): Term {
+    const checks = (isReversed: boolean): string[] =>
+      member.tracks
+        .filter((track) => track.weight === 0 && track.isReversed === isReversed)
+        .map(({ check }) => this.#checkId(check, new Set([member])));
+    const devices = member.addresses.flatMap(({ device, followsCarrier }) => (followsCarrier ? device : []));
+
+    const lists = Object.entries({ checks: checks(false), reversedChecks: checks(true), devices });
+    return Object.fromEntries(
+      lists.flatMap(([name, list]) => (list.length === 0 ? [] : [[name, JSON.stringify([...new Set(list)])]])),
+    );
+  }
+
+  /** Adds the notifier with the index `at` of each member. It follows the addresses, which never wait for it. */
+  #addNotifier(addresses: string, members: readonly [Member, ...Member[]], at: number): void {
+    const id = this.#ids.take(`${addresses}-notify`);
+    const valuesOf = (member: Member): Term => ({ ...member.notifiers[at], ...this.#faultsOf(member) });
+    const isCommon = ([name, value]: [string, string]) => members.every((member) => valuesOf(member)[name] === value);
+    const parameters = Object.fromEntries(Object.entries(valuesOf(members[0])).filter(isCommon));
+    const sets = members.flatMap((member) => {
+      const values = Object.entries(valuesOf(member)).filter((entry) => !isCommon(entry));
+      return values.length === 0 ? [] : this.#nodeParameters(id, member, members, Object.fromEntries(values));
+    });
+
+    const clone = this.#ids.take(`${id}-clone`);
+    const resource = primitive(id, {
+      agent: agentNamed("script-notify"),
+      parameters,
+      sets,
+      operations: NOTIFIER_OPERATIONS,
+    });
+    this.#resources.push(element("clone", { id: clone }, [metaAttributes(clone, { promotable: "true" }), resource]));
+
+    const order = (first: string, then: string, kind: string): Element => {
+      // biome-ignore lint/suspicious/noThenProperty: an attribute of the CIB
+      const actions = { first: addresses, "first-action": first, then: clone, "then-action": then };
+      return element("rsc_order", {
+        id: this.#ids.take(`${id}-after-${first}`),
+        ...actions,
+        kind,
+        symmetrical: "false",
+      });
+    };
+    const colocation = {
+      rsc: clone,
+      "rsc-role": "Promoted",
+      "with-rsc": addresses,
+      score: "INFINITY",
+      influence: "false",
+    };
+    this.#constraints.push(
+      element("rsc_colocation", { id: this.#ids.take(`${id}-with-${addresses}`), ...colocation }),
+      order("start", "promote", "Mandatory"),
+      order("stop", "demote", "Optional"),
+    );
   }
 
   #addPriorities(id: string, members: readonly Member[]): void {

@@ -5,7 +5,8 @@ import { groupBy } from "../../../kernel/objects.ts";
 import { counted } from "../../../model/values/wording.ts";
 import { changed, type Finding, type Imported } from "../findings.ts";
 import { type LocalHost, shortName } from "../local-host.ts";
-import { type Member, routersXml } from "./configuration.ts";
+import { isSticky, type Member, routersXml } from "./configuration.ts";
+import type { KeepalivedMachine } from "./machine.ts";
 import { Report } from "./report.ts";
 import { type Router, routersOf } from "./routers.ts";
 import { configIdsOf, parseStatements, type SourceFile } from "./statements.ts";
@@ -19,26 +20,17 @@ export interface KeepalivedRequest {
   readonly out: string;
 }
 
-export interface KeepalivedMachine {
-  /** The files that match a pattern, sorted by name. */
-  matchingFiles(pattern: string): Promise<readonly SourceFile[]>;
-  hasUser(name: string): Promise<boolean>;
-}
-
 interface NodeFile {
   readonly node: string;
   readonly routers: readonly Router[];
   readonly findings: readonly Finding[];
 }
 
-/** keepalived runs scripts as this user if it exists. */
-const SCRIPT_USER = "keepalived_script";
-
 /** Conditional lines let one file serve several nodes. */
 async function readNodes(request: KeepalivedRequest, local: LocalHost & KeepalivedMachine): Promise<NodeFile[]> {
   const { file, peers } = request;
   const self = request.node ?? shortName(local.hostName);
-  const scriptUser = (await local.hasUser(SCRIPT_USER)) ? SCRIPT_USER : undefined;
+  const missingPrograms = new Set<string>();
   const names = new Set([self, ...peers.keys(), ...configIdsOf(file.text)]);
 
   const nodes: NodeFile[] = [];
@@ -53,8 +45,11 @@ async function readNodes(request: KeepalivedRequest, local: LocalHost & Keepaliv
     const statements = await parseStatements(peers.get(node) ?? file, { configId: node, included });
 
     const report = new Report();
-    const mayHaveProgram = (path: string): boolean => isCopy || local.hasFile(path);
-    const routers = routersOf(statements, { report, scriptUser, mayHaveProgram });
+    const isElsewhere = (program: string): boolean => {
+      if (node === self) missingPrograms.add(program);
+      return !missingPrograms.has(program);
+    };
+    const routers = routersOf(statements, { report, machine: local, isElsewhere });
     nodes.push({ node, routers, findings: report.findings(statements) });
   }
   return nodes;
@@ -90,6 +85,18 @@ function assumedPeer(router: Router): Member {
 function assumption(node: string, router: Router): Finding {
   const says = `Only the file of ${node} was read, so the other nodes get priority ${assumedPeer(router).priority}. For the real ones, add --peer NODE=FILE.`;
   return { text: router.name, ...changed(says) };
+}
+
+/** A weight only lowers a priority, and a backup with nopreempt takes nothing from a master with a lower one. */
+function cancelledWeights(members: readonly [Member, ...Member[]]): Finding[] {
+  const weighted = members.flatMap(({ tracks }) => tracks.filter(({ weight }) => weight !== 0));
+  if (weighted.length === 0 || members.every(({ preempts }) => preempts)) return [];
+
+  const names = [...new Set(weighted.map(({ check }) => check.name))].join(", ");
+  const effect = isSticky(members)
+    ? "A failure moves no address, as in keepalived. To fail over, remove the weight."
+    : "keepalived moved no address to a node with nopreempt. Here the weight does.";
+  return [{ text: members[0].name, ...changed(`Warning: nopreempt cancels the weight of ${names}. ${effect}`) }];
 }
 
 /** Routers are the same if their addresses are: names and router ids may differ between the files. */
@@ -138,6 +145,7 @@ export async function importKeepalived(
   const findings = [
     ...mergedFindings(nodes, request.file.path),
     ...(only?.routers.map((router) => assumption(only.node, router)) ?? []),
+    ...routers.flatMap(cancelledWeights),
   ];
 
   const left = findings.filter(({ verdict }) => verdict === "unsupported").length;

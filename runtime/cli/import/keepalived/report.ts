@@ -11,13 +11,15 @@ const PEERS = unneeded('The nodes learn their addresses from "systole cluster jo
 const ANNOUNCEMENTS = changed("The agent announces an address on its own schedule: docs/agents/ip-address.md.");
 const MAIL = unsupported("No mail is sent. Add an alert: docs/alerts.md.");
 const NOTIFY = unsupported(
-  "It is not run. Make what it starts a resource in a group with the address, or add an alert: docs/alerts.md.",
+  "This notification is not sent. Use docs/agents/script-notify.md, or an alert: docs/alerts.md.",
 );
 const BALANCER = unsupported(
   'Systole is not a load balancer. Let "keepalived --check" keep doing this, or use haproxy.',
 );
 const STATIC = unsupported("Move it into the network configuration of the machine.");
 const UNKNOWN = unsupported("It is not converted.");
+
+export const MAIL_KEYWORD = /^(notification_email\w*|smtp_\w+)$/;
 
 /** The first match wins. A block's verdict holds for the statements in it. */
 const BY_KEYWORD: readonly (readonly [RegExp, Judgement])[] = [
@@ -34,8 +36,7 @@ const BY_KEYWORD: readonly (readonly [RegExp, Judgement])[] = [
   [/^((vrrp_)?(garp|gna)_\w+|vrrp_min_garp)$/, ANNOUNCEMENTS],
   [/^promote_secondaries$/, unneeded("The agent enables it when it is needed.")],
   [/^(debug|process_names?|max_auto_priority|vrrp_(rt_)?priority|vrrp_no_swap|linkbeat_\w+|use_pid_dir)$/, DAEMON],
-  [/^enable_script_security$/, unneeded("Only an administrator of the cluster can name a script.")],
-  [/^(notification_email\w*|smtp_\w+)$/, MAIL],
+  [MAIL_KEYWORD, MAIL],
   [/^(vrrp_)?notify\w*$/, NOTIFY],
   [/^(virtual_server\w*|lvs_\w+|SSL)$/, BALANCER],
   [/^static_(ipaddress|routes|rules)$/, STATIC],

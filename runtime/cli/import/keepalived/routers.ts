@@ -3,7 +3,8 @@
 import { isIP } from "node:net";
 import { changed, taken, unneeded, unsupported } from "../findings.ts";
 import { type CheckContext, Checks, type Track } from "./checks.ts";
-import type { Report } from "./report.ts";
+import { type Notifier, notifiersOf } from "./notifiers.ts";
+import { MAIL_KEYWORD, type Report } from "./report.ts";
 import { entriesOf, numberIn, type Statement, statementNamed, statementsNamed } from "./statements.ts";
 
 export interface Address {
@@ -21,6 +22,7 @@ export interface Router {
   /** It takes the addresses from a node with a lower priority. */
   readonly preempts: boolean;
   readonly tracks: readonly Track[];
+  readonly notifiers: readonly Notifier[];
 }
 
 const DEFAULT_PRIORITY = 100;
@@ -29,8 +31,7 @@ const OWNER_PRIORITY = 255;
 const ADDRESS_LISTS = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
 const DEVICE = /^[^\s/-][^\s/]{0,14}$/;
 
-interface Context {
-  readonly report: Report;
+interface Context extends CheckContext {
   readonly checks: Checks;
   readonly defaultDevice: string;
 }
@@ -85,6 +86,8 @@ function instanceOf(statement: Statement, context: Context, allowsWeights: boole
   if (!preempts) report.judge(preemption, taken("Stickiness keeps the addresses where they are."));
   else if (isKept) report.judge(preemption, unneeded("keepalived ignores it with state MASTER, or priority 255."));
   else report.judge(preemption, taken("The addresses return to the node with the highest score."));
+  if (!preempts || startsAsMaster)
+    report.judge(statementNamed(block, "preempt_delay"), unneeded("It has no effect with nopreempt, or state MASTER."));
 
   const tracks = checks.tracksOf(statement, allowsWeights && priority !== OWNER_PRIORITY);
   return {
@@ -94,6 +97,7 @@ function instanceOf(statement: Statement, context: Context, allowsWeights: boole
     startsAsMaster,
     preempts,
     tracks,
+    notifiers: notifiersOf(statement, priority, context),
   };
 }
 
@@ -125,24 +129,50 @@ function groupOf(statement: Statement, instances: Set<Statement>, context: Conte
   }
 
   const tracks = [...checks.tracksOf(statement, true), ...routers.flatMap((router) => router.tracks)];
-  return [{ ...first, name: words[1] ?? "", addresses: routers.flatMap(({ addresses }) => addresses), tracks }];
+  const notifiers = [...routers.flatMap((router) => router.notifiers), ...notifiersOf(statement, 0, context)];
+  return [
+    { ...first, name: words[1] ?? "", addresses: routers.flatMap(({ addresses }) => addresses), tracks, notifiers },
+  ];
 }
 
-/** `machine.scriptUser` is keepalived's default on that machine. */
-export function routersOf(statements: readonly Statement[], machine: CheckContext): Router[] {
-  const { report } = machine;
+function hasKeyword(statements: readonly Statement[], keyword: RegExp): boolean {
+  return statements.some(({ words, block }) => keyword.test(words[0] ?? "") || hasKeyword(block, keyword));
+}
+
+/** Many files have kept the mail settings of the sample configuration, without asking for any mail. */
+function judgeUnusedMail(statements: readonly Statement[], report: Report): void {
+  if (hasKeyword(statements, /^(smtp_alert|virtual_server)/)) return;
+
+  for (const statement of entriesOf(statements, "global_defs"))
+    if (MAIL_KEYWORD.test(statement.words[0] ?? ""))
+      report.judge(statement, unneeded("keepalived sends no mail without smtp_alert."));
+}
+
+export function routersOf(
+  statements: readonly Statement[],
+  node: Omit<CheckContext, "defaultUser" | "isSecure">,
+): Router[] {
+  const { report } = node;
   const globals = entriesOf(statements, "global_defs");
   const user = statementNamed(globals, "script_user");
   const device = statementNamed(globals, "default_interface");
+  const security = statementNamed(globals, "enable_script_security");
   report.enter(...statementsNamed(statements, "global_defs"));
-  report.judge(user, taken('This is "user" of the checks that name none.'));
+  report.judge(security, taken("Insecure scripts are left out. Later changes of their permissions are not checked."));
+  report.judge(user, taken('This is "user" of the scripts that name none.'));
   report.judge(device, taken('This is "device" where an instance names no interface.'));
+  judgeUnusedMail(statements, report);
 
-  const checks = new Checks(statements, { ...machine, scriptUser: user?.words[1] ?? machine.scriptUser });
-  const context = { report, checks, defaultDevice: device?.words[1] ?? "eth0" };
+  const rules = { ...node, defaultUser: user?.words.slice(1) ?? [], isSecure: security !== undefined };
+  const context = { ...rules, checks: new Checks(statements, rules), defaultDevice: device?.words[1] ?? "eth0" };
   const instances = new Set(statementsNamed(statements, "vrrp_instance"));
   const groups = statementsNamed(statements, "vrrp_sync_group").flatMap((group) => groupOf(group, instances, context));
 
-  const single = [...instances].map((instance) => instanceOf(instance, context, true));
+  const single = [...instances].map((instance) => {
+    const router = instanceOf(instance, context, true);
+    if (router.addresses.length === 0 && router.notifiers.length > 0)
+      report.judge(instance, unsupported("It has no virtual IP, so it is left out with its scripts."));
+    return router;
+  });
   return [...groups, ...single].filter(({ addresses }) => addresses.length > 0);
 }

@@ -103,7 +103,7 @@ const instance = (lines: string) => `vrrp_instance web {\n${lines}\nvirtual_ipad
 
 test("keepalived's includes and the files of its other nodes are read, and their lines are reported by file", async () => {
   mkdirSync(join(directory, "conf.d"));
-  const included = file("conf.d/web.conf", instance("priority 150\nnotify /bin/true"));
+  const included = file("conf.d/web.conf", instance("priority 150\nno_accept"));
   file("conf.d/web.conf.old", "}");
   file("conf.d/.web.conf", "}");
   const main = file("keepalived.conf", "include conf.d/*.conf\ninclude none.d/*.conf\n");
