@@ -37,7 +37,13 @@ import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
-import { endIfOutdated, followVirtualIps, restartForOlderPeers, watchPeers } from "./node/essential-listeners.ts";
+import {
+  endIfOutdated,
+  followVirtualIps,
+  guardVirtualIps,
+  restartForOlderPeers,
+  watchPeers,
+} from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { restoreRecords } from "./node/lost-records.ts";
@@ -457,7 +463,7 @@ async function assemble(
 
   host.start();
   attachMachineChecks(served);
-  closers.push(followVirtualIps(config, host, log));
+  closers.push(followVirtualIps(config, host, log), guardVirtualIps({ self, host, remotes, log }));
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });

@@ -3,6 +3,8 @@
 
 import type { Incarnation } from "../kernel/membership/view.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
+import { configurationAt } from "../model/cib/configuration.ts";
+import { virtualIpsOf } from "../model/cib/virtual-ips.ts";
 import type { NodeLosses } from "../model/status/losses.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
 import { EXIT } from "../os/errors.ts";
@@ -17,6 +19,7 @@ import type { NodeConfig } from "./config/config.ts";
 import { refuseOutdatedPeers, watchIncarnation } from "./network/outdated-incarnation.ts";
 import type { NetworkLink } from "./network/worker-link.ts";
 import type { NodeHost } from "./node-host.ts";
+import type { StrayAddresses, StrayDeps } from "./stray-addresses/service.ts";
 
 export function endIfOutdated(
   { incarnation, startedMs }: { readonly incarnation: Incarnation; readonly startedMs: number },
@@ -75,5 +78,22 @@ export function followVirtualIps({ self }: NodeConfig, host: NodeHost, log: Log)
   return () => {
     for (const stop of stops) stop();
     for (const follower of followers) follower.close();
+  };
+}
+
+/** The code is loaded with the first virtual IP. */
+export function guardVirtualIps(deps: StrayDeps): () => Promise<void> {
+  const { host } = deps;
+  let service: Promise<StrayAddresses> | undefined;
+  const changed = (): void => {
+    if (service !== undefined || virtualIpsOf(configurationAt(host.cib, momentNow())).length === 0) return;
+    service = import("./stray-addresses/service.ts").then(({ StrayAddresses }) => new StrayAddresses(deps));
+    service.catch((error: unknown) => host.bug(error));
+  };
+
+  const stopListening = host.events.listen({ changed });
+  return async () => {
+    stopListening();
+    (await service)?.close();
   };
 }

@@ -78,3 +78,7 @@ export function announceAddress(given: string): string | undefined {
   }
   return undefined;
 }
+
+export function announceAddresses(addresses: readonly string[]): { readonly isSent: boolean } {
+  return { isSent: addresses.map(announceAddress).every((problem) => problem === undefined) };
+}

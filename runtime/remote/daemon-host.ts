@@ -9,12 +9,14 @@ import { withoutMarked } from "../model/secrets.ts";
 import { Link, type LinkHandlers } from "../node/remote/link.ts";
 import { trialRunner } from "../node/rpc/plugin-trial.ts";
 import type { Log } from "../os/log.ts";
+import { announceAddresses } from "../os/neighbours.ts";
 import { realTimers } from "../os/timers.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
+import { awaitAddresses } from "./addresses.ts";
 import { lockCib, type RemoteCluster } from "./cluster.ts";
 import type { Owner } from "./owner.ts";
 import type { OwnershipFile } from "./ownership-file.ts";
@@ -63,6 +65,8 @@ export class DaemonHost {
     this.#deps = deps;
     this.#driver = new Driver({ machine, perform: (effect) => this.#perform(effect), onBug, timers: realTimers });
     this.#handlers = {
+      addresses: awaitAddresses,
+      announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
       preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
       output: async ({ query }) => {

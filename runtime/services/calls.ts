@@ -50,6 +50,9 @@ export type StillStarting = Extract<AgentOutcome, { isStarting: true }>;
 /** Marks the probe of a deleted resource. It has no parameters: the host remembers those of the start. */
 export const DELETED_PROBE = "systole_deleted";
 
+/** Marks the stop of a copy that the cluster has neither started nor found. It is no operation. */
+export const STRAY_STOP = "systole_stray";
+
 /** A probe found the service running with other parameters or another agent than configured. */
 export type Outdated = NonNullable<AgentOutcome["outdated"]>;
 

@@ -6,7 +6,7 @@ import type { Tick } from "../kernel/machine.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
-import type { PluginAbort, PluginCall, PluginOutcome, RequestVerb } from "./calls.ts";
+import type { PluginAbort, PluginCall, PluginOutcome, RequestVerb, ResourceIdentity } from "./calls.ts";
 import type { DevicesInUse } from "./fencer/types.ts";
 import type { Diagnosis, OperationResult, Recheck } from "./operation.ts";
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
@@ -46,7 +46,9 @@ export interface AgentRequest {
   readonly resource: string;
   /** For the agent on this remote node instead, whose connection this node owns. */
   readonly remote?: string;
-  readonly verb: RequestVerb;
+  readonly verb: RequestVerb | "stop";
+  /** With `stop`, which is only for a stray copy: its agent. */
+  readonly stray?: ResourceIdentity;
   readonly meta: Readonly<Record<string, string>>;
   /** Includes the wait for other calls of the resource. */
   readonly timeoutMs: number;

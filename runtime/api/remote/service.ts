@@ -26,7 +26,7 @@ export interface RemoteServiceDeps extends RemoteToolDeps, Pick<RemoteLinksDeps,
   readonly secrets: Pick<SecretService, "replica" | "remoteKeys">;
 }
 
-export interface RemoteService extends Pick<RemoteLinks, "perform"> {
+export interface RemoteService extends Pick<RemoteLinks, "perform" | "request"> {
   containerParameters(call: AgentCall, context: OcfContext): Promise<AgentCall["parameters"]>;
   attachedNodes(): RemoteLinks["attached"];
   close(): void;
@@ -74,6 +74,7 @@ export function startRemoteService(deps: RemoteServiceDeps): RemoteService {
       if (effect.type === "link-attached") deps.observers.notify((listener) => listener.changed?.());
     },
     containerParameters: (call, context) => containerParameters(call, context, { config, accessOf }),
+    request: links.request.bind(links),
     attachedNodes: () => links.attached,
     close() {
       stopListening();

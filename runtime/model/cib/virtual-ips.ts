@@ -51,7 +51,7 @@ export function bindingOf(
 
 /** Under the rules for one node. */
 export function bindingOn(
-  { id, name }: { readonly id: number; readonly name: string },
+  { id, name }: { readonly id: number | string; readonly name: string },
   resource: ConfiguredResource,
   configuration: Configuration,
 ): Binding {

@@ -2,7 +2,7 @@
 // its inputs.
 
 import type { FromDaemon, FromOwner } from "../../protocol/remote/messages.ts";
-import type { LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
+import type { LinkMethod, LinkParams, LinkResult } from "../../protocol/remote/methods.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import type { Link } from "./link.ts";
@@ -65,7 +65,7 @@ export class RemoteLinks {
   }
 
   /** Undefined if this member does not own the node. Rejects if the daemon fails or does not respond. */
-  async request<Method extends "output" | "proof">(
+  async request<Method extends LinkMethod>(
     node: string,
     method: Method,
     params: LinkParams<Method>,

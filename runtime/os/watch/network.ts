@@ -22,7 +22,14 @@ const NAME_BYTES = 16;
 /** More than a socket's buffer holds. */
 const MAX_DRAINED = 4_096;
 
+export interface InterfaceAddress {
+  readonly device: string;
+  readonly address: string;
+}
+
 export interface Network {
+  /** Those of the interfaces with a carrier. */
+  readonly addresses: readonly InterfaceAddress[];
   /** False also for an interface that is missing or down. */
   hasCarrier(device: string): boolean;
   /** Whether an interface with a carrier has this address. */
@@ -80,6 +87,10 @@ export function networkOf(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): Netw
 
   const carriers = new Map<string, boolean>();
   return {
+    // An address with a label is listed under that, as in eth0:1.
+    addresses: Object.entries(interfaces).flatMap(([label, entries = []]) =>
+      entries.map(({ address }) => ({ device: label.replace(/:.*/, ""), address })),
+    ),
     hasCarrier(device) {
       const answer = carriers.get(device) ?? (Object.hasOwn(interfaces, device) || hasCarrier(device));
       carriers.set(device, answer);

@@ -1,4 +1,5 @@
-// Operator actions and vetoes: single agent calls that leave no history and cannot fail the resource.
+// Operator actions, vetoes and stops of stray copies: single agent calls that leave no history and cannot fail the
+// resource.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
@@ -6,10 +7,10 @@
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, STRAY_STOP } from "../calls.ts";
 import type { AgentRequest, RequestOutcome } from "../messages.ts";
 import type { Operation } from "../operation.ts";
-import { ABORT_GRACE_MS, isIdle, type ResourceState } from "./resource-state.ts";
+import { ABORT_GRACE_MS, isIdle, newResourceState, type ResourceState } from "./resource-state.ts";
 
 export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
@@ -28,7 +29,7 @@ export type RequestEffect =
 
 export interface RequestDeps {
   readonly nodeName: string;
-  readonly resources: ReadonlyMap<string, ResourceState>;
+  readonly resources: Map<string, ResourceState>;
   /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
   readonly occupy: (managed: ResourceState, untilMs: number) => number;
   readonly markDirty: (managed: ResourceState) => void;
@@ -88,14 +89,21 @@ export class Requests {
 
   #begin(pending: PendingRequest, isPrimary: boolean | undefined, nowMs: number): void {
     const { request, deadlineMs } = pending;
-    const { nodeName } = this.#deps;
+    const { nodeName, resources } = this.#deps;
+    const { stray } = request;
+    // The new owner of a remote node knows nothing of what is stopped there.
+    if (stray !== undefined && !resources.has(stray.id)) resources.set(stray.id, newResourceState(stray.id));
+
     const managed = this.#instanceOf(request.resource);
-    const isAction = request.verb === "action";
+    const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : managed?.latest;
+    const isAction = request.verb !== "veto";
 
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
-    } else if (managed?.latest === undefined) {
+    } else if (managed === undefined || basis === undefined) {
       this.#refuse(pending, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
+    } else if (stray !== undefined && managed.active) {
+      this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
     } else if (isAction && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
     } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
@@ -103,7 +111,7 @@ export class Requests {
       pending.call = { id, managed };
       if (isAction) managed.observed = undefined;
 
-      const { resource, meta, parameters } = managed.latest;
+      const { resource, meta, parameters } = basis;
       const call: AgentCall = {
         id,
         resource,
@@ -154,6 +162,7 @@ function yieldAtMs({ call }: PendingRequest): number | undefined {
 }
 
 function nameOf({ verb, meta }: AgentRequest): string {
+  if (verb === "stop") return "The stop";
   return verb === "veto" ? "The switchover check" : `The action ${meta["action"]}`;
 }
 

@@ -5,7 +5,7 @@
 // stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
 
 import { given } from "../../kernel/objects.ts";
-import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, STRAY_STOP } from "../calls.ts";
 import type { Steps } from "./invocation.ts";
 import { Job, type NodeMemory } from "./job.ts";
 import { monitor } from "./monitors.ts";
@@ -36,6 +36,11 @@ export class Dispatcher {
 }
 
 function* perform(job: Job): Steps {
+  if (STRAY_STOP in job.call.meta) {
+    if (job.mayRun) return { outcome: { outcome: "error", code: "generic", reason: "The cluster runs it there." } };
+    return yield* invokeConfigured(job, configuredAs(job.call));
+  }
+
   const attempt = yield* performVerb(job);
   if (attempt.obstacle === undefined || attempt.obstacle === "dead-service") recordState(job, attempt.outcome);
   return attempt;
