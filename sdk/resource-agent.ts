@@ -108,12 +108,17 @@ export interface ResourceTraits {
   readonly pingParameter?: string;
 }
 
-/** The result of `paths`: at most 256 absolute paths of each kind, within `permissions.read`. They need not exist. */
+/** The result of `paths`: at most 256 absolute paths of each kind. They need not exist. */
 export interface ResourcePaths {
-  /** The files that configure the service, with those that they include. Not directories. */
+  /** The files that configure the service, with those that they include, within `permissions.read`. Not directories. */
   readonly configuration?: readonly string[];
-  /** The directories, files and devices that hold its state, and that it needs after a failover. */
+  /**
+   * The directories, files and devices that hold its state, and that it needs after a failover. They need no
+   * permission. The cluster warns of those that are local to a node.
+   */
   readonly data?: readonly string[];
+  /** Data that the instances of a clone replicate among themselves. Outside a clone, it counts as `data`. */
+  readonly replicated?: readonly string[];
   /** Set if there may be more: one sentence that says why they cannot be listed here. */
   readonly incomplete?: string;
 }
@@ -209,8 +214,8 @@ export interface ResourceAgentSpec<
    */
   preflight?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /**
-   * Lists the service's configuration files and data paths, as it resolves them on this node. The service and its
-   * dependencies may be stopped. Changes nothing, and a failure does not fail the resource.
+   * Lists the service's configuration files and data paths, as it resolves them on this node. Called periodically,
+   * whether or not the service and its dependencies run. Changes nothing, and a failure does not fail the resource.
    */
   paths?(ctx: Context<Static<Schema>, P>): ResourcePaths | Promise<ResourcePaths>;
   /** Resolves when the service works. A promotable service ends unpromoted. */

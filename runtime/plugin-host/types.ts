@@ -197,7 +197,7 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
 }
 
 export interface CheckedPath {
-  readonly kind: "configuration" | "data";
+  readonly kind: "configuration" | "data" | "replicated";
   /** As declared, and so comparable between nodes. */
   readonly path: string;
   /** With its links resolved at the time of the check. A reader must follow no link in it. */

@@ -1,5 +1,6 @@
-// Checks the configuration files and data paths that an agent declares. The node may read them for its own checks, so
-// each must be within the agent's read permission, and a configuration file also after its links are resolved.
+// Checks the configuration files and data paths that an agent declares. The node may read a configuration file, so it
+// must be within the agent's read permission, also after its links are resolved. Of data, only the location is used,
+// and the agent does not learn it.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
@@ -20,7 +21,7 @@ const MAX_PROBLEMS = 16;
 
 const pathList = Type.Optional(Type.Array(Type.String({ maxLength: MAX_PATH_LENGTH })));
 const declaration = Compile(
-  closed({ configuration: pathList, data: pathList, incomplete: Type.Optional(Type.String()) }),
+  closed({ configuration: pathList, data: pathList, replicated: pathList, incomplete: Type.Optional(Type.String()) }),
 );
 
 /** The path need not exist: its file system may be mounted on another node. */
@@ -32,10 +33,9 @@ async function checkedPath(
   if (redact(written) !== written || /\p{Cc}/u.test(written))
     throw new Error(`The path ${written} contains a secret or a control character.`);
 
-  // Only the location of data is used, not its content.
   const path = absolutePath(written);
-  const request: PathRequest = kind === "data" ? { kind: "read", path, scope: "visible" } : { kind: "read", path };
-  grants.check(request);
+  const request: PathRequest = { kind: "read", path };
+  if (kind === "configuration") grants.check(request);
 
   const realPath = await followTrustedLinks(path, () => true);
   if (kind === "configuration" && realPath !== (await intendedPath(grants, request, true)))
@@ -49,7 +49,7 @@ export async function checkPaths(answer: unknown, instance: Instance, signal: Ab
 
   const paths: CheckedPath[] = [];
   const problems = answer.incomplete === undefined ? [] : [answer.incomplete];
-  for (const kind of ["configuration", "data"] as const) {
+  for (const kind of ["configuration", "data", "replicated"] as const) {
     const declared = [...new Set(answer[kind])].sort();
     if (declared.length > MAX_PATHS) problems.push(`The agent declares more than ${MAX_PATHS} ${kind} paths.`);
 
