@@ -1,5 +1,6 @@
 // `resource group`, `ungroup`, `clone`, `promotable`, `unclone`: restructure existing resources.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { isClone } from "../cib/resources.ts";
@@ -31,7 +32,9 @@ export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string
   for (const id of new Set(ids)) {
     const place = findResource(cib, id);
     if ("refused" in place) return place;
-    const refusal = refusedMember(place, group.id);
+    const isReordered =
+      place.parents.at(-1)?.attributes["id"] === group.id && (group.before ?? group.after) !== undefined;
+    const refusal = isReordered ? undefined : refusedMember(place, group.id);
     if (refusal !== undefined) return refusal;
     members.push(place.element);
     edits.push({ edit: "delete", path: place.path });
@@ -40,7 +43,8 @@ export function groupEdits(cib: Element, group: GroupPlace, ids: readonly string
   const summary = `${names} ${plural(members.length, "is", "are")} in the group "${group.id}" now.`;
   const notes = ["A group runs on one node. It starts in its order, and stops in the opposite order."];
   if (resourcePlaces(cib).has(group.id)) {
-    const joined = joinGroup(cib, group, members);
+    const remainder = applyEdits(cib, edits);
+    const joined = joinGroup(remainder.ok ? remainder.cib : cib, group, members);
     return "refused" in joined ? joined : plan([...edits, ...joined.edits], summary, notes);
   }
   const refusal = refusedId(cib, group.id, "group");

@@ -69,6 +69,8 @@ describe("regrouped resources", () => {
   test("join a group in the order that was given, and leave it", () => {
     const joined = after(CIB, groupEdits(CIB, { id: "site", after: "disk" }, ["db", "web"]));
     assert.equal(tree(joined), "site(disk db web address) cache-clone(cache)");
+    const reordered = after(joined, groupEdits(joined, { id: "site", before: "db" }, ["address"]));
+    assert.match(tree(reordered), /site\(disk address db web\)/);
     assert.equal(tree(after(joined, ungroupEdits(joined, "db"))), "site(disk web address) cache-clone(cache) db");
     assert.equal(tree(after(CIB, ungroupEdits(CIB, "site"))), "web db cache-clone(cache) disk address");
     assert.match(refusal(groupEdits(CIB, { id: "new" }, ["disk"])), /Take it out first: systole resource ungroup disk/);
