@@ -541,6 +541,7 @@ export type MetaName =
   | "globally-unique"
   | "interleave"
   | "is-managed"
+  | "local-paths"
   | "maintenance"
   | "master-max"
   | "master-node-max"

@@ -42,6 +42,8 @@ export const FEATURES = {
   recordedQuorum: 7,
   /** A node records and obeys the traits of added plugins. */
   traits: 7,
+  /** A node surveys data paths on request. */
+  surveys: 7,
   /** Members report and record their eras, and follow the verdict of their coordinator. */
   eras: 7,
   /** The coordinator counts the silence of a remote node, and all members search for it. */

@@ -106,6 +106,10 @@ function nearest(start: string, relations: readonly Relation[], outermost: (id: 
 interface Index {
   /** By the id of a resource: the lists of those that it is ordered after or colocated with. */
   readonly primaries: ReadonlyMap<string, readonly (readonly string[])[]>;
+  /** Of those, the ones that it is ordered after. */
+  readonly predecessors: Index["primaries"];
+  /** Of those, the ones on whose node it must run. */
+  readonly anchors: Index["primaries"];
   /** By the id of a resource: the lists of those that must run on its node. */
   readonly followers: ReadonlyMap<string, readonly (readonly string[])[]>;
   readonly located: readonly LocatedResources[];
@@ -121,28 +125,37 @@ function indexOf(cib: Element): Index {
 }
 
 function readIndex(cib: Element): Index {
-  const primaries = new Map<string, (readonly string[])[]>();
-  for (const { element } of resourcePlaces(cib).values()) {
-    for (const [first, next] of neighbours(memberIds(element))) append(primaries, next, [first]);
-  }
+  const pairs = [...resourcePlaces(cib).values()].flatMap(({ element }) => neighbours(memberIds(element)));
+  const byGroups = () => new Map<string, (readonly string[])[]>(pairs.map(([first, next]) => [next, [[first]]]));
+  const primaries = byGroups();
+  const predecessors = byGroups();
+  const anchors = byGroups();
 
   const names = new Names(cib);
   const followers = new Map<string, (readonly string[])[]>();
   for (const { kind, mandatory, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names))) {
     if (kind !== "anti-colocation") for (const id of dependent.ids) append(primaries, id, primary.ids);
-    for (const id of kind === "colocation" && mandatory ? primary.ids : []) append(followers, id, dependent.ids);
+    if (kind === "order") for (const id of dependent.ids) append(predecessors, id, primary.ids);
+    if (kind !== "colocation" || !mandatory) continue;
+
+    for (const id of dependent.ids) append(anchors, id, primary.ids);
+    for (const id of primary.ids) append(followers, id, dependent.ids);
   }
 
   const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
   const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names) }));
-  return { primaries, followers, located };
+  return { primaries, predecessors, anchors, followers, located };
 }
 
 /**
  * The primitives that a primitive follows, directly or not, by its group, an ordering or a colocation. Nearest first.
  */
-export function* prerequisitesOf(cib: Element, primitive: string): Generator<string> {
-  const { primaries } = indexOf(cib);
+export function* prerequisitesOf(
+  cib: Element,
+  primitive: string,
+  relation: "primaries" | "predecessors" | "anchors" = "primaries",
+): Generator<string> {
+  const primaries = indexOf(cib)[relation];
   const reached = new Set([primitive]);
   const followed = new Set<string>();
 

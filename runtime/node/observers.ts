@@ -100,7 +100,7 @@ export class ObserverScope {
   serve<Method extends RpcMethod>(
     rpc: Pick<PeerRpc, "serve">,
     method: Method,
-    respond: (params: RpcParams<Method>) => RpcResult<Method>,
+    respond: (params: RpcParams<Method>) => RpcResult<Method> | Promise<RpcResult<Method>>,
   ): void {
     this.run(() => this.onClose(rpc.serve(method, async (params) => this.run(() => respond(params)))));
   }

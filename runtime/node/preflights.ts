@@ -1,4 +1,5 @@
-// Runs the preflight of the resources that could be placed on this node and do not run here, and publishes the results.
+// Runs the preflight of the resources that could be placed on this node and do not run here, surveys their data
+// paths whether they run or not, and publishes the results.
 //
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
 // is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
@@ -7,7 +8,6 @@
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
-import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import { implyingBundle } from "../model/cib/implicit-resources.ts";
@@ -15,13 +15,17 @@ import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
+import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
 import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
+import type { Survey } from "../model/preflight/survey.ts";
 import {
   hasStartParameters,
+  identityOf,
   isPromotable,
   type Presence,
   presencesIn,
   startMeta,
+  surveyCall,
   type Target,
   targetsOn,
 } from "../model/preflight/targets.ts";
@@ -36,7 +40,6 @@ import {
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientAttribute } from "../services/attributes/edits.ts";
-import type { ResourceIdentity } from "../services/calls.ts";
 import type { NodeKey } from "../services/operation.ts";
 
 /**
@@ -61,6 +64,7 @@ const PUBLISH_INTERVAL_MS = 5_000;
 const REFRESH_TIMEOUT_MS = 8_000;
 
 const READY: Preflight = { state: "ready" };
+const WITHHELD: Survey = { data: [], failure: "The result contains a secret." };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
 
 export interface PreflightDeps {
@@ -73,7 +77,7 @@ export interface PreflightDeps {
     attribute(name: string, value: string | null): void;
     pendingAttribute(name: string): string | null | undefined;
   };
-  readonly plugins: Pick<PluginHost, "preflight" | "secretNames" | "isIdle">;
+  readonly plugins: Pick<PluginHost, "preflight" | "survey" | "secretNames" | "isIdle">;
   /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
   readonly machine: { readonly pendingResources: readonly string[] };
   readonly secrets: { redact(text: string): string };
@@ -83,13 +87,16 @@ export interface PreflightDeps {
 }
 
 interface Entry {
-  /** Differs if the agent or a parameter does. */
+  /** Differs if the agent, a parameter or the kind of survey does. */
   readonly key: string;
   target: Target;
   presence: Presence | undefined;
   result: Preflight | undefined;
   /** When the result was last found. */
   checkedMs?: number;
+  survey?: Survey | undefined;
+  /** The next check needs no survey. */
+  isSurveyed?: boolean;
 }
 
 interface Publication {
@@ -110,9 +117,8 @@ function isUnready({ result }: Entry): boolean {
   return result !== undefined && result.state !== "ready";
 }
 
-function identityOf({ resource }: Target): ResourceIdentity {
-  const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
-  return { id: resource.id, class: agentClass, type, ...given({ provider }) };
+function isRunning(presence: Presence | undefined): boolean {
+  return presence === "running" || presence === "promoted";
 }
 
 export class Preflights {
@@ -165,16 +171,14 @@ export class Preflights {
       };
       const cancel = this.#deps.timers.after(REFRESH_TIMEOUT_MS, end);
       this.#waiters.add(end);
-      this.#startRound();
+      this.#startRound(true);
     });
   }
 
   /** Of the oldest result. That of a resource that runs here is always current. */
   get ageMs(): number {
     const nowMs = this.#deps.timers.nowMs();
-    const checked = [...this.#entries.values()].filter(
-      ({ presence }) => presence !== "running" && presence !== "promoted",
-    );
+    const checked = [...this.#entries.values()].filter(({ presence }) => !isRunning(presence));
     return checked.reduce((ageMs, { checkedMs = nowMs }) => Math.max(ageMs, nowMs - checkedMs), 0);
   }
 
@@ -189,7 +193,7 @@ export class Preflights {
     this.#cancelRound = this.#deps.timers.after(Math.max(ROUND_MS, this.#entries.size * ROUND_MS_PER_RESOURCE), () => {
       this.#scheduleRound();
       this.#rounds += 1;
-      this.#startRound((entry) => this.#rounds % IDLE_ROUNDS === 0 || !this.#mayWait(entry));
+      this.#startRound(this.#rounds % IDLE_ROUNDS === 0);
     });
   }
 
@@ -198,11 +202,12 @@ export class Preflights {
   }
 
   /** Problems go first: somebody may be waiting to see a repair. */
-  #startRound(isDue: (entry: Entry) => boolean = () => true): void {
+  #startRound(isFull: boolean): void {
     this.#targetSources = [];
     this.#readCib();
 
-    const due = [...this.#entries].filter(([, entry]) => isDue(entry));
+    const due = [...this.#entries].filter(([, entry]) => isFull || !this.#mayWait(entry));
+    for (const [, entry] of due) if (isFull || entry.survey?.failure !== undefined) entry.isSurveyed = false;
     for (const [id] of [...due.filter(([, entry]) => isUnready(entry)), ...due]) this.#due.add(id);
     this.#step();
   }
@@ -288,21 +293,25 @@ export class Preflights {
 
   #updated(known: Entry | undefined, target: Target): Entry {
     const { id } = target.resource;
-    const key = JSON.stringify([agentOf(target.resource), [...target.parameters]]);
+    const { isCloned } = surveyCall(target, this.#deps.host.cib) ?? {};
+    const key = JSON.stringify([agentOf(target.resource), [...target.parameters], isCloned]);
     const entry = known?.key === key ? known : { key, target, presence: undefined, result: undefined };
     if (entry !== known) this.#published.isOutdated = true;
     this.#updatePresence(id, entry);
 
     const hasResumed = entry.target.isPaused && !target.isPaused;
-    if (hasResumed && entry.presence === "stopped") this.#due.add(id);
+    if (hasResumed && entry.presence !== undefined) this.#due.add(id);
     return Object.assign(entry, { target });
   }
 
   #updatePresence(id: string, entry: Entry): void {
     const presence = this.#presences.get(id);
     // Without a probe it may be running here, so it waits for that, or for the next round.
-    if (presence === "stopped" && entry.presence !== presence) this.#due.add(id);
-    if (presence === "running" || presence === "promoted") this.#record(entry, READY);
+    if (presence !== undefined && entry.presence !== presence) {
+      this.#due.add(id);
+      entry.isSurveyed = false;
+    }
+    if (isRunning(presence)) this.#record(entry, READY);
     entry.presence = presence;
   }
 
@@ -311,6 +320,26 @@ export class Preflights {
     if (entry.result === result || isSame(entry.result, result)) return;
     entry.result = result;
     this.#published.isOutdated = true;
+  }
+
+  /** The target of a link, or the message of a program, may contain any secret. */
+  #recordSurvey(entry: Entry, found: Survey | undefined): void {
+    const texts = [
+      found?.failure,
+      ...(found?.data.map(({ path, realPath }) => `${path} ${realPath ?? ""}`) ?? []),
+    ].join(" ");
+    const survey = redactPasswordsInValue(this.#deps.secrets.redact(texts)) === texts ? found : WITHHELD;
+    if (JSON.stringify(survey) !== JSON.stringify(entry.survey)) this.#published.isOutdated = true;
+    entry.survey = survey;
+  }
+
+  /** Undefined if none is due. */
+  #surveyCall({ isSurveyed, target }: Entry) {
+    return isSurveyed ? undefined : surveyCall(target, this.#deps.host.cib);
+  }
+
+  #needsCheck(entry: Entry): boolean {
+    return isRunning(entry.presence) ? this.#surveyCall(entry) !== undefined : entry.presence !== "unsettled";
   }
 
   #pending(): ReadonlySet<string> {
@@ -326,7 +355,7 @@ export class Preflights {
 
     for (const id of this.#due) {
       const entry = this.#entries.get(id);
-      if (entry === undefined || entry.target.isPaused || (entry.presence ?? "stopped") !== "stopped") {
+      if (entry === undefined || entry.target.isPaused || !this.#needsCheck(entry)) {
         this.#due.delete(id);
         continue;
       }
@@ -344,14 +373,16 @@ export class Preflights {
   async #check(id: string, entry: Entry): Promise<void> {
     const { host, self, plugins } = this.#deps;
     const { resource, parameters } = entry.target;
+    const call = { resource: identityOf(entry.target), parameters: Object.fromEntries(parameters) };
+    const meta = startMeta(host.cib, resource, self.name);
     const before = this.#presences;
 
     this.#checking.add(id);
-    const finding = await plugins.preflight({
-      resource: identityOf(entry.target),
-      parameters: Object.fromEntries(parameters),
-      meta: startMeta(host.cib, resource, self.name),
-    });
+    const finding = isRunning(entry.presence) ? undefined : await plugins.preflight({ ...call, meta });
+    const request = this.#surveyCall(entry);
+    // An operation may be about to change the mounts.
+    entry.isSurveyed ||= this.#pending().size === 0;
+    if (request !== undefined) this.#recordSurvey(entry, await plugins.survey(request));
     this.#checking.delete(id);
     if (this.#isClosed) return;
 
@@ -359,7 +390,8 @@ export class Preflights {
     this.#readCib();
     const pending = this.#pending();
     if (pending.has(id)) this.#due.add(id);
-    else if (this.#presences.get(id) === before.get(id)) this.#record(entry, this.#resultOf(entry, finding, before));
+    else if (finding && this.#presences.get(id) === before.get(id))
+      this.#record(entry, this.#resultOf(entry, finding, before));
 
     // Beside operations, one check after the other would take the CPU time that they need.
     const isBusy = pending.size > 0 || this.#presences !== before;
@@ -400,8 +432,8 @@ export class Preflights {
     const isIdle = this.#due.size === 0 && this.#checking.size === 0;
     const isDue = isIdle || timers.nowMs() >= this.#published.atMs + PUBLISH_INTERVAL_MS;
     if (this.#published.isOutdated && isDue && this.#secretNames !== undefined) {
-      const results = [...this.#entries.values()].flatMap(({ target, result }) =>
-        result === undefined ? [] : [[target, result] as const],
+      const results = [...this.#entries.values()].flatMap(({ target, result, survey }) =>
+        result === undefined ? [] : [[target, result, survey] as const],
       );
       const text = results.length === 0 ? null : preflightText(results, this.#secretNames);
       this.#published = { text, atMs: timers.nowMs(), isOutdated: false };

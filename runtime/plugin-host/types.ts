@@ -15,6 +15,8 @@ import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PluginDescription } from "../model/plugins/schema.ts";
 import type { PreflightFinding } from "../model/preflight/suppliers.ts";
+import type { Survey } from "../model/preflight/survey.ts";
+import type { SurveyCall } from "../model/preflight/targets.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
@@ -209,6 +211,8 @@ export interface PathsFinding {
   readonly paths: readonly CheckedPath[];
   /** Why paths may be missing. Only without any is the list complete. */
   readonly problems: readonly string[];
+  /** The problem by which the call has failed, or a data path was left out. */
+  readonly failure?: string;
 }
 
 /** Performs single calls of plugins, and reports exactly one outcome for each. */
@@ -223,6 +227,8 @@ export interface PluginHost {
   preflight(call: PreflightCall): Promise<PreflightFinding>;
   /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
   paths(call: PreflightCall): Promise<PathsFinding | undefined>;
+  /** Where the resource's data lies; undefined if it has none. Otherwise like `preflight`. */
+  survey(call: SurveyCall): Promise<Survey | undefined>;
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /**

@@ -65,6 +65,10 @@ export class DaemonHost {
     this.#handlers = {
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
       preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
+      survey: async (call) => {
+        const survey = await plugins.survey(call).finally(() => this.#forgetSecrets(call.resource.id));
+        return survey === undefined ? {} : { survey };
+      },
       output: async ({ query }) => {
         const { awaitOutput } = await import("../node/rpc/output.ts");
         return await awaitOutput(query, { plugins, nodeName, cib: () => lockCib([]), redact: withoutMarked });

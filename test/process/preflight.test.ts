@@ -1,13 +1,16 @@
 // A standby that lacks a program says so, and is ready after the repair. Nothing else in the cluster changes for it.
+// Data that a standby would lack is reported too.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
+import { whatIf } from "../../runtime/client/what-if/what-if.ts";
 import { preflightOf } from "../../runtime/model/records/preflight.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
+import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 import { runCommand } from "./in-process.ts";
 
@@ -60,4 +63,49 @@ test("standbys report a missing program, and its repair", async (t) => {
     cluster.watch.events.slice(since).filter(({ code }) => /^(transition|start|stop)/.test(code)),
     [],
   );
+});
+
+/** All nodes see the root file system. Only n1 has data in memory. */
+const SHOP = `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "shop", summary: "Has data", parameters: Type.Object({}),
+  monitor: async ({ state }) => ((await state.get("on")) ? "running" : "stopped"),
+  start: ({ state }) => state.set("on", "1"),
+  stop: ({ state }) => state.remove("on"),
+  preflight: async () => "ready",
+  paths: ({ node }) => ({ data: ["/shop"], replicated: node === "n1" ? ["/dev/shm/shop"] : [] }),
+});`;
+
+test("local data is reported until it is declared", async (t) => {
+  const cluster = await Cluster.create(t);
+  const [first] = cluster.nodes;
+  assert.ok(first);
+  for (const node of cluster.nodes) cluster.start(node);
+  await cluster.together(...cluster.nodes);
+  const run = async (line: string) => {
+    const { code, out, err } = await runCommand(cluster, first, ...line.split(" "));
+    assert.equal(code, 0, err);
+    return out + err;
+  };
+  writeFileSync(join(cluster.directory, "shop.ts"), SHOP);
+  await run("property set stonith-enabled false");
+  await run(`plugin add ${cluster.directory}/shop.ts --yes`);
+
+  const remedy = "resource update shop --meta local-paths=/dev/shm/shop";
+  const warns = (line: string) => eventually(async () => (await run(line)).includes(remedy), line);
+  await warns("resource create shop shop --on n1,n2 --plan");
+  assert.doesNotMatch(await run("resource create shop shop --on n1 --plan"), /local-paths/);
+  await run("resource create shop shop --on n1,n2 --wait");
+
+  const client = cluster.client(first);
+  const assessed = (expected: string) =>
+    eventually(async () => {
+      const commands = (await checkup(client)).readiness?.faults.map(({ command }) => command);
+      return `${(await whatIf(client, { node: "n1" })).verdict}: ${commands}` === expected;
+    }, expected);
+  await assessed(`unknown: systole ${remedy}`);
+  await warns("resource move shop n2 --plan");
+
+  await run(remedy);
+  await assessed("survives: ");
 });

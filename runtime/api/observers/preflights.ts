@@ -44,6 +44,10 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
     },
   });
 
+  scope.serve(host.rpc, "survey", async ({ calls }) =>
+    (await import("../../node/rpc/surveys.ts")).surveyHere(deps.plugins, calls),
+  );
+
   const refreshReports = watchPrimaryReports(scope, scoped);
   return {
     ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),

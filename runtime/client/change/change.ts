@@ -6,6 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { aboveMeasuredSize } from "../../model/capacity.ts";
+import { configSection } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
@@ -62,6 +63,8 @@ export class Change {
   readonly #session: Session;
   readonly #spec: ChangeSpec;
   #draft: Promise<Draft> | undefined;
+  /** Agents are asked only once, however often the change is computed. */
+  #dataWarnings: readonly string[] | undefined;
 
   constructor(session: Session, spec: ChangeSpec) {
     this.#session = session;
@@ -93,7 +96,19 @@ export class Change {
     const removals = [...checkRemovals(cib, edited.cib, forceRemoval), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
-    const added = [...checked, ...removals, ...(size ? [size] : []), ...aclWarnings(cib, after)];
+    if (configSection(cib, "resources") !== configSection(after, "resources"))
+      this.#dataWarnings ??= await (await import("./data-warnings.ts")).dataWarnings(this.#session, {
+        before: cib,
+        after,
+      });
+
+    const added = [
+      ...checked,
+      ...(this.#dataWarnings ?? []),
+      ...removals,
+      ...(size ? [size] : []),
+      ...aclWarnings(cib, after),
+    ];
     return { ...draft, after, warnings: [...warnings, ...added, ...(await grantWarnings(cib, after))] };
   }
 

@@ -1,8 +1,10 @@
-// Finds the running services that a change sends to a node whose preflight says that they cannot start there.
+// Finds the running services that a change sends to a node where they cannot start, or would lack their data.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes } from "../../model/edits/plan.ts";
-import { hasNotReady, preflightOf } from "../../model/records/preflight.ts";
+import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
+import { runToCompletion } from "../../model/steps.ts";
+import { momentNow } from "../../os/time-zone.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
 
@@ -22,9 +24,20 @@ function arrivals(snapshot: Snapshot, id: string): { part: string; node: string;
   });
 }
 
+/** Undefined if no running service has local data. */
+async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
+  if (!nodes.some((node) => hasSurveys(after, node))) return undefined;
+
+  const { LocalData } = await import("../../model/preflight/local-data.ts");
+  const data = new LocalData(after, momentNow());
+  return runToCompletion(data.faults(nodes, 1)).length > 0 ? data : undefined;
+}
+
 /** One warning for each service and node. */
 export async function unreadyTargets(change: CibPair): Promise<string[]> {
-  if (!allNodes(change.after).some(({ name }) => hasNotReady(change.after, name))) return [];
+  const nodes = allNodes(change.after).map(({ name }) => name);
+  const data = await dataAtRisk(change, nodes);
+  if (data === undefined && !nodes.some((node) => hasNotReady(change.after, node))) return [];
 
   // The scheduler is large.
   const { snapshotOf } = await import("../wait/snapshot.ts");
@@ -34,14 +47,18 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
 
   return [...after.primitives.keys()].flatMap((id) => {
     // What only starts loses nothing.
-    if (!after.planned(id).actions.some(({ operation }) => operation === "stop")) return [];
+    const source = after.planned(id).actions.find(({ operation }) => operation === "stop")?.node;
+    if (source === undefined) return [];
 
     const planned = arrivals(before, id).map(({ node }) => node);
     const added = arrivals(after, id).filter(({ node }) => !planned.includes(node));
     return added.flatMap(({ part, node, consequence }) => {
       const result = preflightOf(change.after, part, node, after.moment);
-      if (result.state !== "not-ready") return [];
-      return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+      if (result.state === "not-ready")
+        return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+
+      const risk = data?.risk(part, source, node);
+      return risk === undefined || risk.code === "data-unknown" ? [] : risk.text;
     });
   });
 }

@@ -9,8 +9,15 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { LocalData } from "../../model/preflight/local-data.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
-import { type Fault, MAX_FAULTS, MAX_LOSSES, type Readiness } from "../../model/status/readiness-schema.ts";
+import {
+  type Fault,
+  MAX_FAULTS,
+  MAX_LOSSES,
+  MAX_READINESS_CHARACTERS,
+  type Readiness,
+} from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { clockFaults } from "./clocks.ts";
@@ -51,6 +58,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ...(snapshot.observations ?? []).flatMap((one) =>
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
     ),
+    ...(yield* dataFaults(snapshot)),
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
@@ -105,6 +113,16 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
     yield;
   }
   return faults;
+}
+
+/** One for each running service, whether or not a single loss would move it. */
+function* dataFaults({ report }: Snapshot): Steps<Fault[]> {
+  const nodes = [...membersOf(report), ...connectedRemotes(report.cib)].map(({ name }) => name);
+  const faults = yield* new LocalData(report.cib, momentAt(report.epochMs, localZone)).faults(nodes, MAX_FAULTS);
+  return faults.map(({ command, ...fault }) => ({
+    ...fault,
+    command: command !== undefined && command.length <= MAX_READINESS_CHARACTERS ? command : commandLine("what-if"),
+  }));
 }
 
 function outageFaults({ node, effects }: NodeLoss): Fault[] {

@@ -6,6 +6,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { LocalData } from "../../model/preflight/local-data.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { withMembers } from "../../model/status/kinds.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
@@ -54,6 +55,7 @@ export interface Snapshot extends Omit<FenceInput, "moment"> {
 
 interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
+  readonly data: LocalData;
   /** What the cluster is about to do anyway, by service. */
   readonly pending: ReadonlyMap<string, ServiceChange>;
   /** Unclean nodes whose fence has failed. Every start waits for them. */
@@ -96,6 +98,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     ),
     durations: new Durations(report, input.moment, snapshot.events),
     replicated: replicatedServices(report.cib, services.values(), members),
+    data: new LocalData(report.cib, input.moment),
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
 
@@ -169,6 +172,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const doubts = isSurvived
     ? [
         ...(baseline.isBusy ? [BUSY] : []),
+        ...dataDoubts(baseline.data, changes),
         ...survivors.doubts,
         ...fence.doubts,
         ...startDoubts(failover),
@@ -224,6 +228,16 @@ function replicationDoubts(replicated: readonly Replicated[], changes: readonly 
     const change = changes.find(({ service }) => service === one.service);
     return change === undefined ? [] : replicaDoubts(one, change, lost);
   });
+}
+
+/** Not an outage: the service starts, and something outside the cluster may copy its data. */
+function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding[] {
+  return changes
+    .filter(({ kind, service }) => kind === (service.promoted.size > 0 ? "promoted" : "moved"))
+    .flatMap(({ service, from, to }) =>
+      from.flatMap((source) => to.flatMap((target) => data.risk(service.id, source, target) ?? [])),
+    )
+    .map(({ code, text }) => ({ code, text }));
 }
 
 function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {

@@ -90,7 +90,8 @@ export interface NodeLoss {
   readonly isSurvived: boolean;
   /**
    * What the recovery depends on, but could not be verified: `device-unread`, `arbiter-unasked`, `busy`,
-   * `candidates-unknown`, `replica-unready`, `preflight-unknown`, or `preflight` for a start that would fail.
+   * `candidates-unknown`, `replica-unready`, `preflight-unknown`, `data-unknown`, `preflight` for a start that would
+   * fail, or `local-data` and `mount-not-tied` for a service that would lack its data.
    */
   readonly doubts: readonly Finding[];
   /** The outcome in a sentence or two. */

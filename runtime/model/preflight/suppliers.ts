@@ -17,11 +17,11 @@ export interface PreflightFinding {
   readonly paths: readonly string[];
 }
 
-function isAnyWithin(paths: readonly string[], directories: readonly string[]): boolean {
+export function isAnyWithin(paths: readonly string[], directories: readonly string[]): boolean {
   return paths.some((path) => directories.some((directory) => `${path}/`.startsWith(directory.replace(/\/*$/, "/"))));
 }
 
-function mountPointsOf({ traits, parameters }: Definition): string[] {
+export function mountPointsOf({ traits, parameters }: Definition): string[] {
   return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 

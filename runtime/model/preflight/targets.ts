@@ -1,7 +1,7 @@
-// Which resources a node checks with their preflight, and what it knows of them from the CIB.
+// Which resources a node checks with their preflight and surveys, and what it knows of them from the CIB.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { memoize } from "../../kernel/objects.ts";
+import { given, memoize } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { implyingBundle } from "../cib/implicit-resources.ts";
@@ -12,11 +12,13 @@ import { agentOf, type ConfiguredResource, isClone, isDisabled, writtenOperation
 import { configuredNodes } from "../cib/sections.ts";
 import { locatedResources } from "../dependencies.ts";
 import { historiesOf } from "../history/entries.ts";
+import { traitsOf, traitValues } from "../plugins/traits.ts";
 import { type Definition, definitionOn, primitivesById } from "../records/preflight.ts";
 import { readHistory } from "../status/history.ts";
 import { ruleHolds } from "../values/rule.ts";
 import { INFINITY, parseScore } from "../values/score.ts";
 import { isPromotedRole, isTrue, parseBoolean, sameText } from "../values/text.ts";
+import { mountPointsOf } from "./suppliers.ts";
 
 /** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */
 export type Presence = "stopped" | "running" | "promoted" | "unsettled";
@@ -31,7 +33,7 @@ function lineageOf(resource: ConfiguredResource): ConfiguredResource[] {
   return [resource, ...(resource.parent === undefined ? [] : lineageOf(resource.parent))];
 }
 
-function cloneOf(resource: ConfiguredResource): ConfiguredResource | undefined {
+export function cloneOf(resource: ConfiguredResource): ConfiguredResource | undefined {
   return lineageOf(resource).find(({ config }) => isClone(config));
 }
 
@@ -68,26 +70,33 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
   return { banned, allowed, exclusive };
 }
 
+/** Tests resources against the location constraints for the node. */
+export function allowedOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
+  const { symmetric } = propertiesIn(configurationAt(cib, moment));
+  const { banned, allowed, exclusive } = locationsOn(cib, ruleAttributes(cib, moment, node), moment);
+
+  return (resource) => {
+    const ids = lineageOf(resource).map(({ id }) => id);
+    if (ids.some((id) => banned.has(id)) || exclusive.get(ids.at(-1) ?? resource.id) === false) return false;
+    return symmetric || ids.some((id) => allowed.has(id));
+  };
+}
+
 /**
  * The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and
  * nothing that runs in a container.
  */
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
-  const { maintenance, symmetric } = propertiesIn(configuration);
-  const attributes = ruleAttributes(cib, moment, node);
-  const { banned, allowed, exclusive } = locationsOn(cib, attributes, moment);
-  const isNodePaused = maintenance || isTrue(attributes.get("maintenance"));
+  const isAllowed = allowedOn(cib, node, moment);
+  const { maintenance } = propertiesIn(configuration);
+  const isNodePaused = maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
 
   const targets = new Map<string, Target>();
   for (const [id, resource] of primitivesById(configuration)) {
-    const lineage = lineageOf(resource);
     if (resource.config.attributes["class"] === "stonith" || isDisabled(resource)) continue;
-    if (agentOf(resource) === REMOTE_AGENT) continue;
+    if (agentOf(resource) === REMOTE_AGENT || !isAllowed(resource)) continue;
     if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
-    if (lineage.some((one) => banned.has(one.id))) continue;
-    if (!symmetric && !lineage.some((one) => allowed.has(one.id))) continue;
-    if (exclusive.get(lineage.at(-1)?.id ?? id) === false) continue;
 
     const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));
     targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused });
@@ -147,3 +156,34 @@ export function hasStartParameters({ config }: ConfiguredResource): boolean {
       operation.attributes["name"] === "start" && childNamed(operation, "instance_attributes") !== undefined,
   );
 }
+
+export function identityOf({ resource }: Definition) {
+  const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
+  return { id: resource.id, class: agentClass, type, ...given({ provider }) };
+}
+
+/** The instances of an anonymous clone or a bundle have their own data, and none takes over from another. */
+export function hasMovingData(resource: ConfiguredResource, cib: Element): boolean {
+  const isStateless = parseBoolean(resource.meta.get("stateless")) ?? traitsOf(agentOf(resource), cib).stateless;
+  if (isStateless || resource.parent?.config.name === "bundle") return false;
+
+  const meta = cloneOf(resource)?.meta;
+  return !meta || isPromotable(resource) || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1";
+}
+
+/** Undefined if there is nothing to survey. The file system resources of all agents are surveyed by their traits. */
+export function surveyCall(definition: Definition, cib: Element) {
+  const { resource, parameters, traits } = definition;
+  const [directory] = mountPointsOf(definition);
+  if (!directory && !(agentOf(resource).startsWith("ocf:systole:") && hasMovingData(resource, cib))) return undefined;
+
+  const isReadOnly = parameters.get("options")?.split(",").includes("ro");
+  const [device] = isReadOnly ? [] : traitValues(traits, "diskParameter", parameters);
+  return {
+    resource: identityOf(definition),
+    parameters: Object.fromEntries(parameters),
+    isCloned: cloneOf(resource) !== undefined,
+    ...(directory ? { mount: { directory, ...given({ device }) } } : {}),
+  };
+}
+export type SurveyCall = NonNullable<ReturnType<typeof surveyCall>>;

@@ -1,4 +1,5 @@
-// The results of a node's preflight checks ("could this resource start here?"), as one transient node attribute.
+// The results of a node's preflight checks ("could this resource start here?") and its surveys of data paths, as one
+// transient node attribute. Nodes of 0.2.0 ignore the surveys.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
 // was checked, without any write.
@@ -7,6 +8,7 @@
 // check ends.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { groupBy, isRecord } from "../../kernel/objects.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { impliedPrimitives } from "../cib/implicit-resources.ts";
@@ -26,6 +28,7 @@ import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf } from "../plugins/traits.ts";
+import type { Survey } from "../preflight/survey.ts";
 import { isSecretName } from "../values/secret-name.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 
@@ -52,6 +55,8 @@ interface NodeResults {
   /** The parameters whose values the fingerprints leave out. */
   readonly secretNames: ReadonlySet<string>;
   readonly byFingerprint: ReadonlyMap<string, Preflight>;
+  /** By fingerprint, and not validated. The one under `OTHERS` stands in for those that did not fit. */
+  readonly surveys: Readonly<Record<string, unknown>> | undefined;
 }
 
 const NO_RESULTS: Preflight = {
@@ -69,6 +74,8 @@ const REASONS_CHARACTERS = 48 * 1024;
 /** What a reason takes besides its text. */
 const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
+const OTHERS = "*";
+const OMITTED_SURVEY: Survey = { data: [], failure: "Too many resources have data paths." };
 
 /** All primitives by id, in document order. The containers and addresses of bundles are among them. */
 export const primitivesById = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
@@ -107,7 +114,7 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
  * secret.
  */
 export function preflightText(
-  results: readonly (readonly [Definition, Preflight])[],
+  results: readonly (readonly [Definition, Preflight, (Survey | undefined)?])[],
   secretNames: ReadonlySet<string>,
 ): string {
   const reasons = new Set<string>();
@@ -119,7 +126,8 @@ export function preflightText(
     return reasons.has(reason) ? reason : OMITTED_REASON;
   };
 
-  const entries = results.map(([definition, result]) => ({
+  const entries = results.map(([definition, result, survey]) => ({
+    survey,
     result: result.state === "ready" ? result : { ...result, reason: fitted(result.reason) },
     fingerprint: fingerprintOf(definition, secretNames),
   }));
@@ -127,7 +135,17 @@ export function preflightText(
     ...group[0]?.result,
     resources: group.map(({ fingerprint }) => fingerprint).join(" "),
   }));
-  return JSON.stringify({ omitted: [...secretNames].sort(compareText), results: groups });
+  const record = { omitted: [...secretNames].sort(compareText), results: groups };
+
+  const surveys: Record<string, Survey> = {};
+  let size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
+  for (const { fingerprint, survey } of entries) {
+    if (survey === undefined) continue;
+    size += JSON.stringify([fingerprint, survey]).length;
+    if (size <= CIB_LIMITS.attributeCharacters) surveys[fingerprint] = survey;
+    else surveys[OTHERS] = OMITTED_SURVEY;
+  }
+  return JSON.stringify({ ...record, ...(Object.keys(surveys).length > 0 && { surveys }) });
 }
 
 /** Anyone can set an attribute, so malformed members are dropped. */
@@ -143,7 +161,8 @@ function parseResults(text: string | undefined): NodeResults | undefined {
     const result: Preflight = isProblem ? { state, reason: oneLine(reason), ...outlook } : { state: "ready" };
     for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
   }
-  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint };
+  const surveys = isRecord(parsed["surveys"]) ? parsed["surveys"] : undefined;
+  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint, surveys };
 }
 
 const resultsOfPair = new WeakMap<Element, NodeResults | undefined>();
@@ -175,4 +194,21 @@ export function preflightOf(cib: Element, resource: string, node: string, moment
 /** Whether the node has any such result. It is much cheaper than asking for each resource. */
 export function hasNotReady(cib: Element, node: string): boolean {
   return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(({ state }) => state === "not-ready");
+}
+
+export function hasSurveys(cib: Element, node: string): boolean {
+  return resultsOf(cib, node)?.surveys !== undefined;
+}
+
+export function isChecked(result: Preflight): boolean {
+  return result !== NO_RESULTS && result !== NOT_CHECKED;
+}
+
+/** Not validated. Undefined if the resource has no data, or the node has not surveyed its current definition. */
+export function recordedSurvey(cib: Element, resource: ConfiguredResource, node: string, moment: Moment): unknown {
+  const results = resultsOf(cib, node);
+  if (results?.surveys === undefined) return undefined;
+
+  const { surveys, secretNames } = results;
+  return surveys[fingerprintOf(definitionOn(cib, resource, node, moment), secretNames)] ?? surveys[OTHERS];
 }

@@ -129,6 +129,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "globally-unique": option("For a clone: the instances are distinct, not interchangeable.", "false"),
   interleave: option("For a clone: an instance waits only for the instance of another clone on its own node.", "false"),
   "is-managed": option("The cluster starts and stops it (systole resource manage).", "true"),
+  "local-paths": option("Comma-separated data paths that may be local to each node, with all below them."),
   maintenance: option("Neither start, stop nor monitor it.", "false"),
   "master-max": aliasOf("promoted-max"),
   "master-node-max": aliasOf("promoted-node-max"),

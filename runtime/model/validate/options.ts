@@ -136,6 +136,7 @@ const RESOURCE_OPTIONS = {
   "globally-unique": LOOSE_BOOLEAN,
   interleave: LOOSE_BOOLEAN,
   "is-managed": LOOSE_BOOLEAN,
+  "local-paths": TEXT,
   maintenance: LOOSE_BOOLEAN,
   "master-max": INSTANCES,
   "master-node-max": INSTANCES,

@@ -41,12 +41,23 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     return await link.request("preflight", call, CHECK_TIMEOUT_MS).catch((error: unknown) => unknown(errorText(error)));
   };
 
+  // A daemon of 0.2.0 refuses the request.
+  const survey: PreflightDeps["plugins"]["survey"] = async (call) => {
+    if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return undefined;
+    return (await link.request("survey", call, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
+  };
+
   return new Preflights({
     ...deps,
     self: { id: name, name },
     moment: momentNow,
     // Only the daemon knows whether a check would start a sandbox.
-    plugins: { preflight, secretNames: (configuration) => plugins.secretNames(configuration), isIdle: () => true },
+    plugins: {
+      preflight,
+      survey,
+      secretNames: (configuration) => plugins.secretNames(configuration),
+      isIdle: () => true,
+    },
     host: {
       get cib() {
         return host.cib;

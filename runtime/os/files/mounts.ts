@@ -30,6 +30,8 @@ const PROCESS_MEMORY_ID: MountId = -1;
 export interface Mount {
   readonly id: MountId;
   readonly device: string;
+  /** The directory of the file system that is mounted, as the table escapes it. */
+  readonly root: string;
   readonly point: string;
   readonly type: string;
   readonly source: string;
@@ -40,18 +42,18 @@ export interface Mount {
 function parseMounts(table: string): Mount[] {
   return table.split("\n").flatMap((line) => {
     const fields = line.split(" ");
-    const [id, , device, , escaped, options = ""] = fields;
+    const [id, , device, root = "", escaped, options = ""] = fields;
     if (device === undefined || escaped === undefined) return [];
 
     const bytes = escaped.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
     const point = Buffer.from(bytes, "latin1").toString();
     const [type = "", source = ""] = fields.slice(fields.indexOf("-") + 1);
-    return [{ id: Number(id), device, point, type, source, options: options.split(",") }];
+    return [{ id: Number(id), device, root, point, type, source, options: options.split(",") }];
   });
 }
 
 /** The mounts at the longest mount point that contains the path, taken as it is written. */
-function innermost(mounts: readonly Mount[], path: string): Mount[] {
+export function innermost(mounts: readonly Mount[], path: string): Mount[] {
   const above = mounts.filter(({ point }) => point === "/" || `${path}/`.startsWith(`${point}/`));
   const longest = Math.max(...above.map(({ point }) => point.length));
   return above.filter(({ point }) => point.length === longest);

@@ -5,6 +5,7 @@
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import { absolutePath, type PathRequest } from "../../../sdk/grants/requests.ts";
+import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { closed } from "../../model/values/schema.ts";
 import { errorText } from "../../os/errors.ts";
@@ -45,11 +46,13 @@ async function checkedPath(
 
 export async function checkPaths(answer: unknown, instance: Instance, signal: AbortSignal): Promise<PathsFinding> {
   if (!declaration.Check(answer))
-    return { paths: [], problems: ["The agent's paths are not a ResourcePaths; this is a bug of the agent."] };
+    throw new Error("The agent's paths are not a ResourcePaths; this is a bug of the agent.");
 
   const paths: CheckedPath[] = [];
-  const problems = answer.incomplete === undefined ? [] : [answer.incomplete];
+  const gaps = answer.incomplete === undefined ? [] : [answer.incomplete];
+  const failures: string[] = [];
   for (const kind of ["configuration", "data", "replicated"] as const) {
+    const problems = kind === "configuration" ? gaps : failures;
     const declared = [...new Set(answer[kind])].sort();
     if (declared.length > MAX_PATHS) problems.push(`The agent declares more than ${MAX_PATHS} ${kind} paths.`);
 
@@ -62,5 +65,7 @@ export async function checkPaths(answer: unknown, instance: Instance, signal: Ab
       }
     }
   }
-  return { paths, problems: problems.slice(0, MAX_PROBLEMS).map((text) => oneLine(instance.redact(text))) };
+
+  const problems = [...failures, ...gaps].slice(0, MAX_PROBLEMS).map((text) => oneLine(instance.redact(text)));
+  return { paths, problems, ...given({ failure: failures.length > 0 ? problems[0] : undefined }) };
 }

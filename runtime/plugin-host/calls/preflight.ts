@@ -8,6 +8,7 @@ import type { PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
+import type { SurveyCall } from "../../model/preflight/targets.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { capitalized } from "../../model/values/wording.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
@@ -133,8 +134,13 @@ export class PreflightCalls {
     try {
       return await withDeadline(timeoutMs, (signal) => unlessAborted(find(signal), signal), closing);
     } catch (error) {
-      return { paths: [], problems: [oneLine(instance?.redact(errorText(error)) ?? errorText(error))] };
+      const failure = oneLine(instance?.redact(errorText(error)) ?? errorText(error));
+      return { paths: [], problems: [failure], failure };
     }
+  }
+
+  async survey(call: SurveyCall, closing: AbortSignal) {
+    return await (await import("./survey.ts")).survey(call, (asked) => this.paths(asked, closing), closing);
   }
 
   #isHung({ manifest }: LoadedAgent): boolean {

@@ -32,7 +32,7 @@ import {
 import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
-import { observationSchema } from "../peer/readiness.ts";
+import { observationSchema, surveyRequest, surveyResponse } from "../peer/readiness.ts";
 import { BACKUP_METHODS } from "./backup.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
@@ -198,6 +198,12 @@ export const API = {
     }),
     result: closed({ problems: Type.Array(problemSchema) }),
     access: { role: "readOnly", acl: "custom" },
+  },
+  /** Feature level 7. Tells where the data of these resources would lie on each member. They need not be configured. */
+  survey: {
+    params: closed(surveyRequest),
+    result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...surveyResponse })) }),
+    access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
   },
   /**
    * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts

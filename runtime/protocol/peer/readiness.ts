@@ -2,9 +2,11 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { surveySchema } from "../../model/preflight/survey.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { closed } from "../../model/values/schema.ts";
-import type { Infer } from "../../services/wire/fields.ts";
+import { cibName, type Infer, parameters, value } from "../../services/wire/fields.ts";
+import { resourceSchema } from "../../services/wire/operations.ts";
 import { versionSchema } from "./kernel.ts";
 
 /** What only the node itself knows. */
@@ -34,3 +36,15 @@ export const publicationSchema = closed({
   readiness: ReadinessSchema,
 });
 export type Publication = Static<typeof publicationSchema>;
+
+/** For all surveys of one request. A command waits for them, and an agent's process may have to start. */
+export const SURVEY_TIMEOUT_MS = 3_000;
+
+export const surveyCallSchema = closed({
+  resource: resourceSchema,
+  parameters,
+  isCloned: Type.Boolean(),
+  mount: Type.Optional(closed({ directory: value, device: Type.Optional(value) })),
+});
+export const surveyRequest = { calls: Type.Array(surveyCallSchema, { maxItems: 256 }) };
+export const surveyResponse = { surveys: Type.Array(closed({ id: cibName, survey: surveySchema })) };

@@ -22,7 +22,13 @@ import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
-import { ownObservationSchema, publicationSchema } from "./readiness.ts";
+import {
+  ownObservationSchema,
+  publicationSchema,
+  SURVEY_TIMEOUT_MS,
+  surveyRequest,
+  surveyResponse,
+} from "./readiness.ts";
 import { revisionSchema, SECRETS_PER_RESPONSE, secretSchema, storedNameSchema } from "./secrets.ts";
 import { settingsStepSchema } from "./settings.ts";
 
@@ -142,6 +148,8 @@ const METHODS = {
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
+  /** Feature level 7. Tells where the data of resources would lie. */
+  survey: { params: surveyRequest, result: surveyResponse, timeoutMs: SURVEY_TIMEOUT_MS + 500, isDiagnostic: true },
   /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. */

@@ -5,11 +5,13 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { surveySchema } from "../../model/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, parameters, text, value } from "../../services/wire/fields.ts";
 import { resourceSchema } from "../../services/wire/operations.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
+import { surveyCallSchema } from "../peer/readiness.ts";
 
 /** Of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
@@ -105,6 +107,7 @@ const METHODS = {
       paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
     },
   },
+  survey: { params: surveyCallSchema.properties, result: { survey: Type.Optional(surveySchema) } },
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 

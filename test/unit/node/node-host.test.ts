@@ -66,6 +66,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     },
     preflight: async () => ({ result: "ready", paths: [] }),
     paths: async () => undefined,
+    survey: async () => undefined,
     cutsOff: () => Promise.resolve(undefined),
     output: { read: async () => undefined, numberedInstances: async () => [] },
     expireOutput: () => Promise.resolve(),

@@ -69,6 +69,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
       return new Set(["key"]);
     },
     isIdle: ({ type }) => node.idleAgents.includes(type),
+    survey: async ({ resource: { id } }) => cluster.survey?.(id),
     async preflight({ resource: { id } }) {
       node.checked.push(id);
       atOnce += 1;
@@ -84,7 +85,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
     plugins,
     machine: node,
     onError: assert.ifError,
-    secrets: { redact: (text) => text },
+    secrets: { redact: (text) => text.replace("hunter22", "") },
     timers: { after, nowMs: () => nowMs },
     moment: () => MOMENT,
   });
@@ -319,4 +320,30 @@ test("a burst of changes of a large configuration is read a few times, and its l
 
   assert.equal(node.state("app"), "ready");
   assert.ok(node.configurationsRead <= 4, `read ${node.configurationsRead} times`);
+});
+
+test("data paths are surveyed after a start, in each full round and on request, and published without secrets", async () => {
+  const surveyed = [];
+  let realPath = "/srv/first";
+  const survey = (id) => {
+    surveyed.push(id);
+    return { data: [{ path: "/data", realPath, mountPoint: "/", storage: "local" }] };
+  };
+  const node = start({ resources: primitive("db") + primitive("stateless", "dummy"), survey });
+  await node.pass();
+  node.change({ running: ["db"] });
+  await node.pass((IDLE_ROUNDS - 1) * ROUND_MS);
+  assert.deepEqual(surveyed, ["db", "db"]);
+
+  await node.pass(ROUND_MS);
+  assert.deepEqual([surveyed.length, node.writes.length], [3, 1]);
+  assert.match(node.writes[0], /first/);
+
+  realPath = "/srv/hunter22";
+  await Promise.all([node.preflights.refresh(), node.pass()]);
+  assert.doesNotMatch(node.writes.at(-1), /first|hunter22/);
+
+  node.change({ properties: '<nvpair id="m" name="maintenance-mode" value="true"/>' });
+  await node.pass(IDLE_ROUNDS * ROUND_MS);
+  assert.equal(surveyed.length, 4);
 });

@@ -1,0 +1,85 @@
+// Warns of the local data of the resources that a change creates, or whose parameters it changes.
+
+import { type Element, sameElement } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import {
+  agentOf,
+  isDisabled,
+  isResource,
+  primitivesOf,
+  readParameters,
+  readResource,
+} from "../../model/cib/resources.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
+import { prerequisitesOf } from "../../model/dependencies.ts";
+import { allNodes } from "../../model/edits/plan.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
+import { isPromotable, presencesIn, surveyCall } from "../../model/preflight/targets.ts";
+import { SystoleError } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { Connection } from "../connection.ts";
+import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
+import type { CibPair } from "./types.ts";
+
+/** The others are left to the assessment. */
+const MAX_RESOURCES = 100;
+
+/** Reads only the outermost resources that the other CIB does not have alike. */
+function differingCalls(cib: Element, other: Element) {
+  const others = new Map(configSection(other, "resources")?.children.map((top) => [idOf(top), top]));
+  const tops = (configSection(cib, "resources")?.children ?? []).filter((top) => {
+    const counterpart = others.get(idOf(top));
+    return isResource(top) && (counterpart === undefined || !sameElement(top, counterpart));
+  });
+
+  const configuration = configurationAt(cib, momentNow());
+  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+  return primitives.flatMap((resource) => {
+    const parameters = readParameters(resource, configuration.input);
+    const call = surveyCall({ resource, parameters, traits: traitsOf(agentOf(resource), cib) }, cib);
+    return call === undefined || isPromotable(resource) ? [] : { resource, call };
+  });
+}
+
+export async function dataWarnings(connection: Connection, { before, after }: CibPair): Promise<string[]> {
+  const names = allNodes(after).map(({ name }) => name);
+  const known = new Set(differingCalls(before, after).map(({ call }) => JSON.stringify(call)));
+  const changed = differingCalls(after, before)
+    .filter(({ call }) => !known.has(JSON.stringify(call)))
+    .slice(0, MAX_RESOURCES);
+  if (changed.length === 0 || names.length < 2) return [];
+
+  // An older node, or a user who may not run agents, must not fail the change.
+  const params = { calls: changed.map(({ call }) => call) };
+  const { nodes } = await connection
+    .call("survey", params, { timeoutMs: CHECKUP_TIMEOUT_MS })
+    .catch((error: unknown) => {
+      if (error instanceof SystoleError) return { nodes: [] };
+      throw error;
+    });
+  if (nodes.length === 0) return [];
+
+  // Its schemas are slow to load.
+  const { LocalData } = await import("../../model/preflight/local-data.ts");
+  const surveysOn = new Map(nodes.map(({ node, surveys }) => [node, surveys]));
+  const data = new LocalData(
+    after,
+    momentNow(),
+    (id, node) => surveysOn.get(node)?.find((entry) => entry.id === id)?.survey,
+  );
+  const members = nodes.map(({ node }) => ({ node, presences: presencesIn(findNodeState(after, node)) }));
+
+  return changed.flatMap(({ resource }) => {
+    // Only the node that has its file systems can resolve its paths.
+    const anchors = [resource.id, ...prerequisitesOf(after, resource.id, "anchors")];
+    const allowed = members.filter(({ node }) => data.mayRun(resource, node));
+    const active = anchors.flatMap((id) => allowed.filter(({ presences }) => presences.get(id) === "running"));
+    const source = active[0] ?? allowed[0];
+    const risk = source && data.worstRisk(resource, source.node, names);
+
+    // A resource is created disabled so that its constraints can follow.
+    return risk?.command === undefined || (risk.code === "mount-not-tied" && isDisabled(resource)) ? [] : risk.text;
+  });
+}

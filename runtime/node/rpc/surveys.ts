@@ -1,0 +1,41 @@
+// Surveys resources that are not configured yet, on all members, for the warnings of a command.
+
+import { FEATURES } from "../../kernel/release.ts";
+import type { SurveyCall } from "../../model/preflight/targets.ts";
+import { nodeName } from "../../model/values/wording.ts";
+import { nowMs } from "../../os/clock.ts";
+import { resultWithin } from "../../os/deadline.ts";
+import type { PluginHost } from "../../plugin-host/contracts.ts";
+import type { ApiResult } from "../../protocol/control/schema.ts";
+import { SURVEY_TIMEOUT_MS } from "../../protocol/peer/readiness.ts";
+import type { NodeConfig } from "../config/config.ts";
+import type { NodeHost } from "../node-host.ts";
+
+/** One at a time, so that at most one call is left hanging. What is late is left to the assessment. */
+export async function surveyHere(plugins: Pick<PluginHost, "survey">, calls: readonly SurveyCall[]) {
+  const endMs = nowMs() + SURVEY_TIMEOUT_MS;
+  const surveys = [];
+  for (const call of calls) {
+    const survey = nowMs() < endMs ? await resultWithin(endMs - nowMs(), plugins.survey(call)) : undefined;
+    if (survey !== undefined) surveys.push({ id: call.resource.id, survey });
+  }
+  return { surveys };
+}
+
+/** Most resources have no data, and then no peer has to start their agents. */
+export async function collectSurveys(
+  { rpc, standing }: NodeHost,
+  { nodes }: NodeConfig,
+  calls: readonly SurveyCall[],
+): Promise<ApiResult<"survey">> {
+  const ask = async (id: number) => ({
+    node: nodeName(nodes, id),
+    surveys: (await rpc.call(id, "survey", { calls }))?.surveys ?? [],
+  });
+  const local = await ask(rpc.self);
+  if (local.surveys.length === 0) return { nodes: [] };
+
+  const members = standing?.view.members ?? [];
+  const peers = members.filter(({ id, featureLevel }) => id !== rpc.self && featureLevel >= FEATURES.surveys);
+  return { nodes: [local, ...(await Promise.all(peers.map(({ id }) => ask(id))))] };
+}
