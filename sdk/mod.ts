@@ -106,7 +106,7 @@ export {
   terminateProcess,
 } from "./processes/control.ts";
 export { findCopies, isStoppableCopy, stopCopy } from "./processes/copies.ts";
-export type { CopyOptions, DaemonCopy, ListenAddress, LiveProcess } from "./processes/types.ts";
+export type { CopyCriteria, CopyOptions, DaemonCopy, ListenAddress, LiveProcess } from "./processes/types.ts";
 export { quotedOutput } from "./quoted-output.ts";
 export {
   type AgentTimeouts,

@@ -7,13 +7,15 @@
 import { checkAll, defineDaemon, type PreflightResult, type ReadFiles, type Run, Type } from "systole/sdk";
 import { type Bind, checkPorts, haproxyBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
+import { servingUrl } from "./shared/http.ts";
+import { ANY_FILE, haproxyPaths } from "./shared/web-files.ts";
 import {
   refusal,
   refusedConfiguration,
   reloadServer,
   serverParameters,
   startServer,
-  stopServer,
+  stopsWith,
   untilServing,
   WEB_SERVER,
 } from "./shared/web-server.ts";
@@ -65,10 +67,13 @@ export default defineDaemon({
   ),
   permissions: {
     run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
-    read: [NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: [ANY_FILE, NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -W -db -f {configuration}"],
   },
   command: ({ params }) => ({ program: params.program, args: [...AS_MASTER, "-f", params.configuration] }),
+  unit: "haproxy",
+  copies: ({ params }) => ({ ...servingUrl(params.url), configuredBy: { option: "-f" } }),
+  paths: ({ fs, params }) => haproxyPaths(fs, params.configuration),
   async preflight(ctx, standard) {
     const { fs, params, run } = ctx;
     const binds = (await readBinds(fs, params.configuration)) ?? [];
@@ -87,7 +92,7 @@ export default defineDaemon({
     }
     await untilServing(ctx, standard);
   },
-  stop: (ctx) => stopServer(ctx, "SIGUSR1"),
+  ...stopsWith("SIGUSR1"),
   async reload(ctx, standard) {
     const { fs, params, run } = ctx;
     await checkConfiguration(run, params, "reload");

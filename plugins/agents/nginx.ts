@@ -6,13 +6,15 @@
 import { AgentError, checkAll, defineDaemon, type PreflightResult, type Run, Type } from "systole/sdk";
 import { checkPorts, nginxBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
+import { servingUrl } from "./shared/http.ts";
+import { ANY_FILE, nginxPaths } from "./shared/web-files.ts";
 import {
   refusal,
   refusedConfiguration,
   reloadServer,
   serverParameters,
   startServer,
-  stopServer,
+  stopsWith,
   untilServing,
   WEB_SERVER,
 } from "./shared/web-server.ts";
@@ -95,10 +97,16 @@ export default defineDaemon({
       WORKER_PERMISSIONS.run,
       CLIENTS_COMMAND,
     ],
-    read: [WORKER_PERMISSIONS.read, ...WORKER_FILES],
+    read: [ANY_FILE, WORKER_PERMISSIONS.read, ...WORKER_FILES],
     daemon: ["{program} -c {configuration}", "{program} -c {configuration} -g *"],
   },
   command: ({ params }) => ({ program: params.program, args: ["-c", params.configuration] }),
+  unit: "nginx",
+  copies: ({ params }) => ({
+    ...servingUrl(params.url),
+    configuredBy: { option: "-c", defaults: { "/usr/sbin/nginx": "/etc/nginx/nginx.conf" } },
+  }),
+  paths: ({ fs, params }) => nginxPaths(fs, params.configuration),
   preflight: ({ params, run }, standard) => checkAll(standard.preflight, () => testConfiguration(run, params)),
   async start(ctx, standard) {
     const { daemon, params, run } = ctx;
@@ -106,7 +114,7 @@ export default defineDaemon({
       await startServer(ctx, await checkConfiguration(run, params, "start"));
     await untilServing(ctx, standard);
   },
-  stop: (ctx) => stopServer(ctx, "SIGQUIT"),
+  ...stopsWith("SIGQUIT"),
   async reload(ctx, standard) {
     const { params, run } = ctx;
     const args = await checkConfiguration(run, params, "reload");

@@ -16,8 +16,9 @@ import {
   Words,
 } from "systole/sdk";
 import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
-import { ReadyUrl } from "./shared/http.ts";
+import { portOf, ReadyUrl, servingUrl } from "./shared/http.ts";
 
+const ABSOLUTE_PATH = { pattern: "^/", title: "an absolute path" };
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
 
 function readLimits(text: string): ProcessLimits {
@@ -62,6 +63,10 @@ const parameters = Type.Object({
       description: "File to append the output to; by default its end is kept in the node's state directory",
     }),
   ),
+  configurationFiles: Type.Optional(Words("Files that configure the program", { each: ABSOLUTE_PATH })),
+  dataPaths: Type.Optional(
+    Words("Files and directories with its data, which no other instance may write", { each: ABSOLUTE_PATH }),
+  ),
 });
 
 function commandOf(params: Static<typeof parameters>): DaemonCommand {
@@ -78,17 +83,11 @@ function commandOf(params: Static<typeof parameters>): DaemonCommand {
   };
 }
 
-function portsOf(url: string | undefined): string[] {
-  if (url === undefined) return [];
-  const { port, protocol } = new URL(url);
-  return [port || (protocol === "https:" ? "443" : "80")];
-}
-
 export default defineDaemon({
   name: "process",
   summary: "Runs a program in the foreground and monitors it",
   parameters,
-  reloadable: ["readyUrl", "stopSignal", "killAfter"],
+  reloadable: ["readyUrl", "stopSignal", "killAfter", "configurationFiles"],
   permissions: {
     run: [CLIENTS_COMMAND],
     daemon: ["{program}"],
@@ -101,11 +100,17 @@ export default defineDaemon({
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   command: ({ params }) => commandOf(params),
   // The command can be anything, so an equal one does not prove the same service.
-  ignoresCopies: true,
+  copies: ({ params }) => (params.dataPaths?.length ? {} : servingUrl(params.readyUrl)),
+  configuration: "{configurationFiles}",
+  data: "{dataPaths}",
+  paths: ({ params: { configurationFiles, dataPaths } }) =>
+    (configurationFiles ?? dataPaths) === undefined
+      ? { incomplete: "The files of a program are not known. Set configurationFiles and dataPaths." }
+      : { configuration: configurationFiles ?? [], data: dataPaths ?? [] },
   health: "{readyUrl}",
   // Nothing tells a program that leaves connections waiting from one that hangs.
   isFull: async ({ params, run }, symptom) =>
-    symptom === "dropped" && (await hasClients(run, portsOf(params.readyUrl))),
+    symptom === "dropped" && params.readyUrl !== undefined && (await hasClients(run, [portOf(params.readyUrl)])),
   shutdown: ({ params: { stopSignal: signal, killAfter } }) =>
     killAfter === undefined ? { signal } : { signal, graceMs: killAfter },
 });

@@ -4,11 +4,11 @@ import type { DaemonStop } from "../context.ts";
 import { AgentError, isAgentError } from "../errors.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import { findCopies, isStoppableCopy, stopCopy } from "../processes/copies.ts";
-import type { DaemonCopy, ListenAddress } from "../processes/types.ts";
+import type { CopyCriteria, DaemonCopy, ListenAddress } from "../processes/types.ts";
 import { addressesOf, commandOf, fill, formatAddress, unitTemplate } from "./declarations.ts";
 import { checkTimeMs, problemOf, whyNotServing } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
-import type { AnyDaemonSpec, DaemonContext } from "./spec.ts";
+import type { AnyDaemonSpec, DaemonCommand, DaemonContext } from "./spec.ts";
 
 /** An unrelated program may never answer, and must not delay each probe for its whole timeout. */
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -19,29 +19,45 @@ const MAX_STOP_ROUNDS = 3;
 const LOCAL_HOST = /^(127\.[\d.]+|0\.0\.0\.0|localhost|\[?::1?\]?)$/;
 const REMEDY = "Stop it, and disable its systemd unit if it has one.";
 
-/** A node of 0.2.0 cannot search. */
-function canSearch(spec: AnyDaemonSpec, ctx: DaemonContext): boolean {
-  return spec.ignoresCopies !== true && ctx.daemon.findCopies !== undefined;
+/** Undefined if there is no search, as on a node of 0.2.0. */
+function criteriaOf(spec: AnyDaemonSpec, ctx: DaemonContext): CopyCriteria | undefined {
+  if (ctx.daemon.findCopies === undefined) return undefined;
+  return spec.copies === undefined ? {} : spec.copies(ctx);
+}
+
+/** Parameters that give no command fail the start. They must not fail the stop too. */
+function validCommand(spec: AnyDaemonSpec, ctx: DaemonContext): DaemonCommand | undefined {
+  try {
+    return commandOf(spec, ctx);
+  } catch (error) {
+    if (isAgentError(error) && error.code === "not-configured") return undefined;
+    throw error;
+  }
 }
 
 async function search(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<readonly DaemonCopy[]> {
-  if (!canSearch(spec, ctx)) return [];
+  const criteria = criteriaOf(spec, ctx);
+  const command = criteria && validCommand(spec, ctx);
+  if (command === undefined) return [];
 
-  const { program, args, env, directory, user } = commandOf(spec, ctx);
-  const paths = [...fill(ctx, spec.configuration), ...fill(ctx, spec.data)].filter((path) => path.startsWith("/"));
+  const { program, args, env, directory, user } = command;
+  const data = fill(ctx, spec.data);
+  const paths = [...fill(ctx, spec.configuration), ...data].filter((path) => path.startsWith("/"));
   return await findCopies(ctx, program, args, addressesOf(spec, ctx), {
+    ...criteria,
     ...(env && { env }),
     ...(directory && { directory }),
     ...(user && { user }),
-    ...(paths.length > 0 && { paths }),
+    ...(paths.length > 0 && { paths, data }),
   });
 }
 
-function describe({ identity, name = "A process", unit, startedBy, addresses, bound }: DaemonCopy): string {
+function describe({ identity, name = "A process", unit, startedBy, match, addresses, bound }: DaemonCopy): string {
   const address = bound ?? addresses[0];
   const subject =
     identity === undefined ? name : `${name} (pid ${identity.pid}${unit === undefined ? "" : ` of ${unit}`})`;
-  const activity = address === undefined ? "runs the same command" : `listens on ${formatAddress(address)}`;
+  const likeness = match === "program" ? "uses the same files" : "runs the same command";
+  const activity = address === undefined ? likeness : `listens on ${formatAddress(address)}`;
   return `${subject} ${activity}, but ${startedBy === "cluster" ? "belongs to another resource" : "the cluster did not start it"}.`;
 }
 
@@ -49,17 +65,28 @@ function isLocal(address: ListenAddress): boolean {
   return address.protocol === "unix" || LOCAL_HOST.test(address.host);
 }
 
+function hasExactAddress({ identity, addresses: [address], bound }: DaemonCopy): boolean {
+  return (
+    identity !== undefined &&
+    address !== undefined &&
+    bound !== undefined &&
+    formatAddress(bound) === formatAddress(address)
+  );
+}
+
 /**
- * A listener that may be a copy and passes the health check, as behind a wrapper script. At a virtual
- * IP, the answer could be that of another node.
+ * A possible copy that passes the health check. At a virtual IP, the answer could be that of another node. There, and
+ * without a check, it is one that has bound exactly the declared address.
  */
 async function suspectAmong(spec: AnyDaemonSpec, ctx: DaemonContext, found: readonly DaemonCopy[]) {
-  const listener = found.find(
+  const possible = found.filter(
     ({ startedBy, match }) => match === "possible" && ["other", "unknown"].includes(startedBy),
   );
+  const [listener] = possible;
   const check = listener && healthCheckOf(spec, ctx);
-  if (check === undefined || !addressesOf(spec, ctx).every(isLocal)) return undefined;
-  if (typeof spec.health === "string" && !LOCAL_HOST.test(new URL(check.subject).hostname)) return undefined;
+  const isRemoteUrl = check && typeof spec.health === "string" && !LOCAL_HOST.test(new URL(check.subject).hostname);
+  if (check === undefined || isRemoteUrl || !addressesOf(spec, ctx).every(isLocal))
+    return possible.find(hasExactAddress);
 
   try {
     const finding = await check.run(Math.min(ANSWER_TIMEOUT_MS, checkTimeMs(ctx.remainingMs())));
@@ -90,7 +117,7 @@ export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Pro
 /** Undefined if the daemon has all its addresses. Without root, the holder of a socket may be invisible. */
 export async function whyNotListening(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
   const wanted = addressesOf(spec, ctx).map(formatAddress);
-  if (wanted.length === 0 || !canSearch(spec, ctx)) return undefined;
+  if (wanted.length === 0 || criteriaOf(spec, ctx) === undefined) return undefined;
 
   const holders = (await search(spec, ctx)).filter(({ startedBy }) => ["instance", "unknown"].includes(startedBy));
   const bound = holders.flatMap(({ addresses }) => addresses.map(formatAddress));

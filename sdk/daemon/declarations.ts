@@ -46,7 +46,7 @@ function addressTemplates({ address, health }: AnyDaemonSpec): string[] {
 
 export function unitTemplate(spec: AnyDaemonSpec): string | undefined {
   const program = /(?:^|\/)([\w.-]+)$/.exec(wordsOf(spec)[0] ?? "")?.[1];
-  const hasDefault = program !== undefined && addressTemplates(spec).length > 0 && spec.ignoresCopies !== true;
+  const hasDefault = program !== undefined && addressTemplates(spec).length > 0;
   return spec.unit?.replace(/(\.service)?$/, ".service") ?? (hasDefault ? `${program}.service` : undefined);
 }
 

@@ -23,7 +23,7 @@ type KnownPlaceholders<Schema extends TObject, Used extends string> = {
 /** The members that an agent has too. */
 function withoutDeclarations(spec: AnyDaemonSpec): object {
   const declarations =
-    /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|unit|ignoresCopies)$/;
+    /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|unit|copies)$/;
   return Object.fromEntries(Object.entries(spec).filter(([name]) => !declarations.test(name)));
 }
 

@@ -4,6 +4,7 @@ import type { Static, TObject } from "typebox";
 import type { Context, DaemonOptions, DaemonStop } from "../context.ts";
 import type { Permissions } from "../permissions.ts";
 import type { PreflightResult } from "../preflight-result.ts";
+import type { CopyCriteria } from "../processes/types.ts";
 import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
 
 /** A computed command, with its options. */
@@ -88,8 +89,8 @@ export interface DaemonSpec<
    * address and a fixed program.
    */
   readonly unit?: string;
-  /** Never searches for other processes with its command or address, and so neither reports nor stops them. */
-  readonly ignoresCopies?: boolean;
+  /** Further conditions for a copy. Undefined if nothing identifies one, so that none is searched. */
+  copies?(ctx: Ctx): CopyCriteria | undefined;
   monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport>;
   preflight?(ctx: Ctx, standard: StandardVerbs): Promise<PreflightResult>;
   start?(ctx: Ctx, standard: StandardVerbs): Promise<void>;

@@ -25,13 +25,26 @@ export type ListenAddress =
   | { readonly protocol: "tcp" | "udp"; readonly host: string; readonly port: number }
   | { readonly protocol: "unix"; readonly path: string };
 
+/** Further conditions for a copy of a daemon whose addresses are not known. */
+export interface CopyCriteria {
+  /** A copy or one of its descendants listens there. Other listeners are ignored. A host name stands for any address. */
+  readonly listener?: ListenAddress;
+  /**
+   * A copy listens on TCP, and has the first declared path after this option, whatever its other arguments. `defaults`:
+   * by executable, the file that it reads without the option.
+   */
+  readonly configuredBy?: { readonly option: string; readonly defaults?: Readonly<Record<string, string>> };
+}
+
 /** What identifies a daemon, besides its program, arguments and addresses. */
-export interface CopyOptions {
+export interface CopyOptions extends CopyCriteria {
   readonly env?: Readonly<Record<string, string>>;
   readonly directory?: string;
   readonly user?: string;
   /** The absolute paths of its configuration and data. Those outside `permissions.read` are ignored. */
   readonly paths?: readonly string[];
+  /** Those of `paths` that only this daemon may write. */
+  readonly data?: readonly string[];
 }
 
 /** A process that runs a daemon's command, or listens on one of its addresses. */
@@ -48,8 +61,8 @@ export interface DaemonCopy {
    */
   readonly startedBy: "instance" | "cluster" | "other" | "unknown";
   /**
-   * `command`: it has the same program and arguments. `program`: the same code provides the same service at one of
-   * the addresses. `possible`: that is neither proven nor ruled out. `address`: something else occupies one.
+   * `command`: it has the same program and arguments. `program`: its files or addresses prove the same service.
+   * `possible`: that is neither proven nor ruled out. `address`: something else occupies an address.
    */
   readonly match: "command" | "program" | "possible" | "address";
   /** Those of the given addresses that it occupies. */

@@ -125,11 +125,12 @@ const SITUATIONS: Readonly<Record<string, Scenario>> = {
   "nginx was started outside the cluster": {
     async play(stage) {
       const configuration = configure(stage.directory, "return 200 one;");
-      await foreignServer(stage.t, "nginx", "-c", configuration, "-g", "daemon off;");
+      // The limit on file locks marks what the plugin host of this test has started.
+      await foreignServer(stage.t, "prlimit", "--locks=1024", "nginx", "-c", configuration, "-g", "daemon off;");
       const nginx = stage.resource({ configuration, url: URL });
       return [await nginx("monitor"), await nginx("start"), answer()];
     },
-    ours: ["stopped", "error", "one"],
+    ours: ["error", "error", "one"],
     theirs: ["ok", "ok", "one"],
   },
 };

@@ -21,6 +21,7 @@ import { LAB } from "./fence-harness.ts";
 const skip = requires("namespaces", "overlays", "../shared/lab", {
   python3: "python3",
   nginx: "nginx-light",
+  memcached: "memcached",
   curl: "curl",
   arping: "iputils-arping",
 });
@@ -66,7 +67,7 @@ function adapt(script: string, token: string): string {
 function runOn(cluster: Cluster, machine: string, script: string): Promise<string> {
   if (machine === "client") return cluster.sh("client", script);
   const node = cluster.node(machine);
-  const quoted = `'${`hostname ${machine}\n${script}`.replaceAll("'", `'\\''`)}'`;
+  const quoted = `'${`hostname ${machine}\ncd ${node.directory}\n${script}`.replaceAll("'", `'\\''`)}'`;
   // The variable lets the harness find and kill the node when the test ends.
   const environment = `env -u SYSTOLE_SOCKET SYSTOLE_POWER_DOMAIN=${cluster.directory}/${machine}`;
   return cluster.sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
@@ -95,7 +96,7 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
     }
   }
 
-  assert.match(responses.join(", "), /^Served by n2, Served by n[13]$/);
+  assert.match(responses.join(", "), /^Served by n2, Served by n[13], VERSION \S+\s*$/);
   assert.deepEqual(
     ["n1", "n2", "n3"].filter((node) => POWER_OFF.test(bmcLog(node))),
     ["n2"],

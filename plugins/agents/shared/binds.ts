@@ -44,17 +44,22 @@ function nginxListen([address = "", ...options]: readonly string[]): readonly Bi
   return [bindOf(host === "[::]" && options.includes("ipv6only=off") ? "*" : hostOf(host), ports)];
 }
 
+/** `end`: a semicolon or a brace. */
+export function* nginxStatements(text: string): Generator<{ words: readonly string[]; end: string }> {
+  let words: string[] = [];
+  for (const [token] of text.matchAll(/#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|[^\s;{}])+/g)) {
+    if (/^[;{}]$/.test(token)) {
+      yield { words, end: token };
+      words = [];
+    } else if (!token.startsWith("#")) words.push(token.replace(/^["']|["']$/g, ""));
+  }
+}
+
 /** From the output of `nginx -T`. */
 export function nginxBinds(dump: string): readonly Bind[] {
   const binds: Bind[] = [];
   const blocks: { readonly name: string | undefined; listens: boolean }[] = [];
-  let args: string[] = [];
-  for (const [token] of dump.matchAll(/#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|[^\s;{}]+/g)) {
-    if (token.startsWith("#")) continue;
-    if (!/^[;{}]$/.test(token)) {
-      args.push(token.replace(/^["']|["']$/g, ""));
-      continue;
-    }
+  for (const { words: args, end: token } of nginxStatements(dump)) {
     const block = token === "}" ? blocks.pop() : blocks.at(-1);
     if (token === "{") blocks.push({ name: args[0], listens: false });
     // A server block without `listen` has a default port.
@@ -64,7 +69,6 @@ export function nginxBinds(dump: string): readonly Bind[] {
       binds.push(...nginxListen(args.slice(1)));
       if (block !== undefined) block.listens = true;
     }
-    args = [];
   }
   return binds;
 }

@@ -84,9 +84,20 @@ export async function startServer({ daemon, params, state }: Service, args: read
 /**
  * Lets open connections drain first, unless the master has died: the service is then down until this stop has ended.
  */
-export async function stopServer({ daemon, params }: Service, signal: string): Promise<void> {
+async function stopServer({ daemon, params }: Service, signal: string): Promise<void> {
   const { identity } = await daemon.adopt();
   await daemon.stop({ signal, to: "leader", graceMs: identity === undefined ? 0 : params.finishWithin });
+}
+
+/** The declarations of a stop, which also ends a copy. `signal`: for a graceful one. */
+export function stopsWith(signal: string) {
+  return {
+    shutdown: ({ params }: Service) => ({ signal, graceMs: params.finishWithin }),
+    async stop(service: Service, standard: StandardVerbs): Promise<void> {
+      await stopServer(service, signal);
+      await standard.stop();
+    },
+  };
 }
 
 /** The error for a configuration that fails the server's own check. */
@@ -181,12 +192,6 @@ export const WEB_SERVER = {
   timeouts: { monitor: "20s", start: "40s", stop: "60s" },
   reloadable: ["configuration", "url", "finishWithin", "revision", "program"],
   configuration: "{configuration}",
-  paths: ({ params }: Pick<Service, "params">) => ({
-    configuration: [params.configuration],
-    incomplete: "The files that the configuration names are not listed.",
-  }),
-  // Their addresses are in their files. `start` and `preflight` look for another server there.
-  ignoresCopies: true,
   health: "{url}",
   isFull: areWorkersFull,
   monitor: monitorServer,

@@ -89,3 +89,10 @@ export async function findListeners(addresses: readonly ListenAddress[]): Promis
     found.push(...(await (address.protocol === "unix" ? unixListeners(address) : ipListeners(address))));
   return found;
 }
+
+/** All TCP sockets that listen. */
+export async function listeningSockets(): Promise<Pick<Listener, "socket">[]> {
+  const row = new RegExp(`^ *\\d+: \\S+ \\S+ ${STATES.tcp}(?: +\\S+){5} +(\\d+)`, "gm");
+  const table = `${await readTable("tcp")}${await readTable("tcp6")}`;
+  return [...table.matchAll(row)].map(([, inode]) => ({ socket: `socket:[${inode}]` }));
+}

@@ -1,52 +1,83 @@
 // `ctx.daemon.findCopies` and `stopCopy`: processes that run a daemon's command, or occupy its addresses.
 
+import { isIP } from "node:net";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
-import { AgentError, type DaemonCopy, type DaemonStop, type ProcessIdentity } from "../../../sdk/mod.ts";
+import {
+  AgentError,
+  type DaemonCopy,
+  type DaemonStop,
+  type ListenAddress,
+  type LiveProcess,
+  type ProcessIdentity,
+} from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { markerOf, SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/processes/find.ts";
-import { liveProcess, liveThread } from "../../os/processes/inspect.ts";
-import { findListeners, type Listener } from "../../os/processes/listeners.ts";
+import { liveProcess, liveThread, openFilesOf } from "../../os/processes/inspect.ts";
+import { findListeners, type Listener, listeningSockets } from "../../os/processes/listeners.ts";
 import { markOf } from "../../os/processes/marks.ts";
-import {
-  allPids,
-  childrenOf,
-  descriptorsOf,
-  isAlive,
-  processFacts,
-  procLink,
-  procText,
-  threadsOf,
-} from "../../os/processes/proc.ts";
+import { allPids, childrenOf, isAlive, processFacts, procText, threadsOf } from "../../os/processes/proc.ts";
 import { TOKEN_NAME } from "../../os/processes/service-search.ts";
-import { type DeclaredCommand, matchOf, mayRun, resolveTarget, type Target } from "./copy-evidence.ts";
+import { candidateOf, evidenceOf, hasConfiguration, mayRun } from "./copies/evidence.ts";
+import { matchOf } from "./copies/rule.ts";
+import { type DeclaredCommand, Files, resolveTargets, type Target } from "./copies/target.ts";
 import type { HostDaemon } from "./daemons.ts";
 import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 import { stopSignal } from "./signals.ts";
 
 const MAX_POLL_MS = 100;
 
-async function heldBy(pid: number, listeners: readonly Listener[]): Promise<Listener[]> {
-  if (listeners.length === 0) return [];
+/** The strongest first. */
+const MATCHES = ["command", "program", "possible"] as const;
 
-  const thread = liveThread(pid);
-  const links = new Set<string | undefined>();
-  for (const [index, descriptor] of descriptorsOf(thread).entries()) {
-    if (index % SCAN_SLICE === 0) await nextTurn();
-    links.add(procLink(`${thread}/fd/${descriptor}`));
+interface Scan {
+  readonly targets: readonly Target[];
+  readonly files: Files;
+  /** At the declared addresses. */
+  readonly listeners: readonly Listener[];
+  /** At `CopyOptions.listener`. */
+  readonly required: readonly Listener[] | undefined;
+}
+
+async function heldBy<Held extends { socket: string }>(pids: readonly number[], sockets: readonly Held[]) {
+  const links = new Set<string>();
+  for (const pid of sockets.length === 0 ? [] : pids)
+    for (const { link } of await openFilesOf(liveThread(pid))) links.add(link);
+  return sockets.filter(({ socket }) => links.has(socket));
+}
+
+async function judge({ identity, command = [] }: LiveProcess, held: readonly Listener[], scan: Scan) {
+  const { targets, files, listeners, required } = scan;
+  const candidate = await candidateOf(identity.pid, command, files);
+  const family = () => withDescendants([identity]).map(({ pid }) => pid);
+  const served = () => heldBy(family(), required ?? listeners);
+
+  const matches: (DaemonCopy["match"] | undefined)[] = [];
+  for (const target of targets) {
+    if (target.configuredBy === undefined) {
+      const evidence = await evidenceOf(candidate, held, served, target, files);
+      matches.push(evidence && matchOf(evidence));
+    } else if (await hasConfiguration(candidate, target, files)) {
+      // Otherwise it only tests the file, or signals the server.
+      if ((await heldBy(family(), await listeningSockets())).length > 0) matches.push("program");
+    }
   }
-  return listeners.filter(({ socket }) => links.has(socket));
+
+  const match = MATCHES.find((strength) => matches.includes(strength));
+  if (match !== undefined && (required === undefined || (match !== "possible" && (await served()).length > 0)))
+    return match;
+  return held.length > 0 ? "address" : undefined;
 }
 
 function addressesOf(listeners: readonly Listener[]): Pick<DaemonCopy, "addresses" | "bound"> {
   return { addresses: [...new Set(listeners.map(({ address }) => address))], ...given({ bound: listeners[0]?.bound }) };
 }
 
-async function copyOf(pid: number, held: readonly Listener[], target: Target): Promise<DaemonCopy | undefined> {
+async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promise<DaemonCopy | undefined> {
   const live = await liveProcess(pid);
   if (live === undefined) return undefined;
 
-  const match = await matchOf(pid, live.command ?? [], held, target);
+  const match = await judge(live, held, scan);
   if (match === undefined) return undefined;
 
   const name = procText(`${pid}/comm`)?.trim();
@@ -56,21 +87,32 @@ async function copyOf(pid: number, held: readonly Listener[], target: Target): P
   return { identity: live.identity, ...given({ name, unit }), startedBy, match, ...addressesOf(held) };
 }
 
+/** No grant covers this address, so its name must not reach DNS. */
+function withoutName(address: ListenAddress): ListenAddress {
+  if (address.protocol === "unix" || address.host === "localhost" || isIP(address.host) !== 0) return address;
+  return { ...address, host: "::" };
+}
+
 export async function findCopies(
   search: DeclaredCommand,
   daemon: HostDaemon,
   signal: AbortSignal,
 ): Promise<DaemonCopy[]> {
-  const target = await resolveTarget(search);
+  const required = search.listener && (await findListeners([withoutName(search.listener)]));
   const listeners = await findListeners(search.addresses);
+  if (required?.length === 0 && listeners.length === 0) return [];
+
+  const files = new Files();
+  const targets = await resolveTargets(search, files);
+  const scan = { targets, files, listeners, required };
   const unheld = new Set(listeners.map(({ socket }) => socket));
 
   const examined: Promise<DaemonCopy | undefined>[] = [];
   for (const [index, pid] of allPids().entries()) {
     if (index % SCAN_SLICE === 0) await nextTurn(undefined, { signal });
-    const held = await heldBy(pid, listeners);
+    const held = await heldBy([pid], listeners);
     for (const { socket } of held) unheld.delete(socket);
-    if (held.length > 0 || mayRun(pid, target)) examined.push(copyOf(pid, held, target));
+    if (held.length > 0 || targets.some((target) => mayRun(pid, target))) examined.push(copyOf(pid, held, scan));
   }
   const found = (await Promise.all(examined)).filter((copy) => copy !== undefined);
 

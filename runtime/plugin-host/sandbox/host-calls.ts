@@ -70,7 +70,15 @@ const copySearch = Form({
   program: Text(),
   args: stringList,
   addresses: List(listenAddress, { maxItems: 64 }),
-  options: Optional(closed({ ...daemonOptions.properties, paths: Optional(stringList) })),
+  options: Optional(
+    closed({
+      ...daemonOptions.properties,
+      paths: Optional(stringList),
+      data: Optional(stringList),
+      listener: Optional(listenAddress),
+      configuredBy: Optional(closed({ option: Text(), defaults: Optional(Dictionary(Text(), Text())) })),
+    }),
+  ),
 });
 const processSignal = Type.Enum(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGCONT"]);
 const attributeOptions = closed({ dampeningMs: Optional(Integer({ minimum: 0, maximum: 2_147_483_647 })) });

@@ -24,7 +24,6 @@ const SERVER = ["busy-is-not-failed", "frozen-is-failed", "stops-a-hung-service"
 const HTTP = ["errors-are-not-stopped", "sees-http-errors"];
 const FILES = ["probes-without-software", "stop-needs-no-file"];
 const COPIES = "sees-a-foreign-copy";
-const IGNORES_COPIES = { [COPIES]: "the agent declares ignoresCopies" };
 const PROMOTION = ["promote-works", "demote-works", "restarts-unpromoted"];
 
 function template(path: string): string {
@@ -41,8 +40,8 @@ http { access_log off; server { listen 127.0.0.1:$port; return 200; } }`);
 
 function webServer(setup: string): RealAgent {
   const instance = (port: number) => ({ configuration: `/tmp/${port}.conf`, url: `http://127.0.0.1:${port}/` });
-  const keeps = [...SERVER, ...HTTP, ...FILES, "sees-what-is-left", "reload-keeps-it-running"];
-  return { setup, parameters: instance(7001), sibling: instance(7002), keeps, skip: IGNORES_COPIES };
+  const keeps = [...SERVER, ...HTTP, ...FILES, COPIES, "sees-what-is-left", "reload-keeps-it-running"];
+  return { setup, parameters: instance(7001), sibling: instance(7002), keeps };
 }
 
 function daemon(name: string, debianPackage = name): RealAgent {
@@ -82,8 +81,7 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
     setup: "mkdir /tmp/site; echo hello >/tmp/site/index.html",
     parameters: { program: "busybox", ...httpd(7001) },
     sibling: httpd(7002),
-    skip: IGNORES_COPIES,
-    keeps: [...SERVER, ...HTTP, ...FILES],
+    keeps: [...SERVER, ...HTTP, ...FILES, COPIES],
   },
   "http-check": {
     requires: [{ nginx: "nginx" }],

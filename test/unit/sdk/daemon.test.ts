@@ -119,6 +119,20 @@ test("the daemon of another resource is left alone, and only its address prevent
   await define({ address: [] }).start(context());
 });
 
+test("without a health check, a possible copy fails the monitor only at the exact address", async () => {
+  for (const [host, state] of [
+    ["127.0.0.1", "failed"],
+    ["0.0.0.0", "stopped"],
+  ] as const) {
+    const ctx = reporting(worldWith("hidden"), { match: "possible", bound: { protocol: "tcp", host, port: 80 } });
+    assert.equal(await stateOf(define().monitor(ctx)), state);
+  }
+});
+
+test("parameters that give no command do not fail a stop", async () => {
+  await define({ command: "{log}" }).stop(createFakeWorld().context(params));
+});
+
 test("a refusal names the address that is bound", async () => {
   const ctx = reporting(worldWith("other"), { bound: { protocol: "tcp", host: "0.0.0.0", port: 80 } });
   await assert.rejects(define().start(ctx), /0\.0\.0\.0:80/);

@@ -1,11 +1,11 @@
 // What a strict plugin in the sandbox learns about real processes, which it may stop, and how its results are checked.
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, type SpawnOptionsWithoutStdio, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { processFacts, threadsOf } from "../../../../runtime/os/processes/proc.ts";
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
@@ -25,8 +25,8 @@ export default defineResourceAgent({
   name: "probe", summary: "Probes", strict: true,
   parameters: Type.Object({ input: Type.String(), word: Secret("A secret", { default: "hush-hush" }) }),
   permissions: {
-    daemon: ["sleep", "${process.execPath}", "${directory}/*"], processes: ["pid *"], user: ["daemon", "absent"], unix: ["${directory}/**"],
-    net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "/srv/absent"],
+    daemon: ["sleep", "${process.execPath}", "${directory}/*", "${directory}/*/*"], processes: ["pid *"], user: ["daemon", "absent"], unix: ["${directory}/**"],
+    net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "${directory}/var/*", "/srv/absent"],
   },
   async monitor() {
     const figures = { kept: 1, big: 1n, nan: NaN, get thrown() { throw new Error("oops"); } };
@@ -91,8 +91,8 @@ async function act(action: string, input: unknown[], resource?: string): Promise
 }
 
 /** Waits for its first output. */
-async function startByHand(program: string, args: string[]) {
-  const child = spawn(program, args);
+async function startByHand(program: string, args: string[], options: SpawnOptionsWithoutStdio = {}) {
+  const child = spawn(program, args, options);
   children.push(child);
   const [output] = await once(child.stdout, "data");
   return { pid: child.pid ?? 0, printed: Number(String(output)) };
@@ -151,7 +151,7 @@ test("the same program with other arguments is a copy only at the exact address"
   assert.equal(await act("find", ["sshd", []]), "privileges");
 });
 
-test("a listener on a wildcard is a proven copy only with the same code and the same files or arguments", async () => {
+test("a listener on a wildcard is a proven copy only with the declared files, or the same code if there are none", async () => {
   const script = join(directory, "wide.cjs");
   const unrelated = join(directory, "unrelated.cjs");
   const wrapper = join(directory, "wrapper");
@@ -164,7 +164,9 @@ test("a listener on a wildcard is a proven copy only with the same code and the 
   for (const [program, args, paths, match] of [
     [script, ["-C", used], [used], "program"],
     [script, ["-C", unused], [unused], "address"],
-    [script, [], [], "possible"],
+    [script, [], [], "program"],
+    [script, [], [unused], "possible"],
+    [wrapper, [], [used], "program"],
     [unrelated, [], [], "address"],
     [wrapper, [], [], "possible"],
     ["sleep", [], [], "address"],
@@ -187,6 +189,107 @@ test("a script is the same however its path is spelled, but not in another envir
   const { pid } = await startByHand(process.execPath, [`${directory}/./worker.cjs`]);
 
   assert.deepEqual(await act("find", [process.execPath, [script]]), [[pid, "other", "command"]]);
+});
+
+function writeScript(name: string, text: string): string {
+  const path = join(directory, name);
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text, { mode: 0o755 });
+  return path;
+}
+
+const IDLE = "#!/bin/sh\necho 1\nread line\n";
+
+test("in another mount namespace or root, only the same files make a copy", {
+  skip: requires("root", "namespaces"),
+}, async () => {
+  const script = writeScript("ours/idle", IDLE);
+  const data = dirname(writeScript("var/mounted/file", ""));
+  const theirs = dirname(writeScript("theirs/idle", IDLE));
+  const startAfter = (mounts: string, launcher = "") =>
+    startByHand("unshare", ["--mount", "sh", "-ec", `${mounts}; exec ${launcher} ${script}`]);
+
+  await startAfter(`mount --bind ${theirs} ${dirname(script)}`);
+  await startAfter(`mount --bind ${theirs} ${data}`);
+  await startAfter(`mount --bind ${data} ${data}; mount -t tmpfs none ${dirname(data)}`);
+  await startAfter(`mount --rbind / ${data}; mount --bind ${theirs} ${data}${dirname(script)}`, `chroot ${data}`);
+  const { pid } = await startAfter(`mount -t tmpfs none ${theirs}; mount --bind -o ro ${data} ${data}`);
+
+  assert.deepEqual(await act("find", [script, [], [], { paths: [data] }]), [[pid, "other", "command"]]);
+});
+
+test("a copy is found behind a wrapper that calls exec, and behind a shim", async () => {
+  const script = writeScript("wrapped", IDLE);
+  const wrapperOf = (shard: number) =>
+    writeScript(
+      `shard-${shard}`,
+      `#!/bin/sh\nset -e\ncd ${directory}\nexport SHARD=${shard}\nexec nice -n 1 ${script} "$@" 2>&1\n`,
+    );
+  const wrapper = wrapperOf(1);
+  const { pid } = await startByHand(wrapper, ["mail"]);
+  await startByHand(wrapperOf(2), ["mail"]);
+  assert.deepEqual(await act("find", [wrapper, ["mail"]]), [[pid, "other", "command"]]);
+
+  const shim = writeScript("shims/node", `#!/bin/sh\nreal=${process.execPath}\nexec "$real" "$@"\n`);
+  const code = writeScript("shimmed.cjs", LISTEN);
+  const shimmed = await startByHand(shim, [code]);
+  await startByHand(script, [code]);
+  assert.deepEqual(await act("find", [shim, [code]]), [[shimmed.pid, "other", "command"]]);
+});
+
+test("the program is a copy if it writes the data, whatever its arguments and variables", async () => {
+  const file = writeScript("var/queue/log", "");
+  const text = IDLE.replace("echo", `eval "exec $1${file}"\necho`);
+  const script = writeScript("writer", text);
+  const { pid } = await startByHand(script, ["3>>"], { env: { MODE: "debug" } });
+  for (const redirection of ["3<", "2>>"]) await startByHand(script, [redirection]);
+  await startByHand(writeScript("restore", text), ["3>>"]);
+
+  const options = { env: { MODE: "live" }, paths: [dirname(file)], data: [dirname(file)] };
+  assert.deepEqual(await act("find", [script, [], [], options]), [[pid, "other", "program"]]);
+});
+
+test("a relative path counts after the daemon has left its directory", async () => {
+  const script = writeScript("leaver.cjs", `#!${process.execPath}\nprocess.chdir("/");${LISTEN}`);
+  const file = writeScript("var/d.conf", "");
+  const { pid, printed: port } = await startByHand(script, ["-v", "-C", "d.conf"], { env: { PWD: dirname(file) } });
+
+  const search = [script, ["-C", file], [{ protocol: "tcp", host: "127.0.0.1", port }], { paths: [file] }];
+  assert.deepEqual(await act("find", search), [[pid, "other", "program"]]);
+});
+
+test("of equal commands, only the one with the required listener is a copy", async () => {
+  const script = writeScript("pool.cjs", `#!${process.execPath}\n${LISTEN}`);
+  await startByHand(script, []);
+  const { pid, printed: port } = await startByHand(script, []);
+
+  const listener = { protocol: "tcp", host: "127.0.0.1", port };
+  assert.deepEqual(await act("find", [script, [], [], { listener }]), [[pid, "other", "command"]]);
+});
+
+test("a stop waits for the last thread of a daemon and of a copy", {
+  skip: requires({ "/usr/bin/python3": "python3" }),
+}, async () => {
+  const script = writeScript(
+    "threads",
+    `#!/usr/bin/python3
+import ctypes, signal, threading, time
+signal.signal(signal.SIGTERM, signal.SIG_IGN)
+threading.Thread(target=time.sleep, args=[300]).start()
+print(1, flush=True)
+ctypes.CDLL(None).pthread_exit(0)`,
+  );
+  // After the first launch, the children of this process carry the mark of a node.
+  for (const stop of ["end", "halt"]) {
+    const pid = stop === "halt" ? Number(await act("launch", [script, []])) : (await startByHand(script, [])).pid;
+    await eventually(() => processFacts(pid)?.hasMemory === false, "the main thread has exited");
+
+    assert.equal(await act(stop, [script, []]), null);
+    assert.deepEqual(
+      threadsOf(pid).filter((thread) => thread !== pid),
+      [],
+    );
+  }
 });
 
 test("the daemon of a resource is not stopped as a copy", async (t) => {

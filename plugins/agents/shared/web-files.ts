@@ -1,0 +1,214 @@
+// Lists the files that a configuration of nginx or HAProxy names. The servers are not asked: their checks fail without
+// the virtual IP, and `nginx -T` creates files. Documents, caches and logs are neither configuration nor data.
+
+import type { FileReader, ResourcePaths } from "systole/sdk";
+import { nginxStatements } from "./binds.ts";
+
+/** A configuration can name a file anywhere. */
+export const ANY_FILE = "/**";
+
+/** More than the node accepts. It also ends a loop of includes. */
+const MAX_READS = 2_000;
+const NGINX_FILE =
+  /^((\w+_)?ssl_(certificate(_key)?|(client|trusted)_certificate|crl|dhparam|password_file|session_ticket_key|stapling_file)|auth_basic_user_file|auth_jwt_key_file|js_import|modsecurity_rules_file|geoip(2|_country|_city|_org))$/;
+const NGINX_TABLE = /^(map|geo|types|split_clients)$/;
+const HAPROXY_AUTHORITY = /^(ca-file|ca-verify-file|ca-sign-file|crl-file)$/;
+const HAPROXY_FILE = /^(-f|file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
+/** HAProxy loads these beside a certificate. An OCSP response is left out, because each node renews its own. */
+const CERTIFICATE_EXTRAS = [".key", ".issuer", ".sctl", ".rsa", ".ecdsa", ".dsa"];
+
+function parentOf(path: string): string {
+  return path.replace(/\/[^/]*$/, "");
+}
+
+function resolve(directory: string, path: string): string {
+  return path.startsWith("/") ? path : `${directory.replace(/\/$/, "")}/${path}`;
+}
+
+class Listing {
+  readonly #fs: FileReader;
+  readonly #files = new Set<string>();
+  #reads = 0;
+  #incomplete: string | undefined;
+
+  constructor(fs: FileReader) {
+    this.#fs = fs;
+  }
+
+  add(path: string): void {
+    if (path.startsWith("/") && !path.includes("$")) this.#files.add(path);
+    else this.#incomplete ??= `Only the running server can resolve ${path}.`;
+  }
+
+  async read(path: string): Promise<string> {
+    this.add(path);
+    this.#reads += 1;
+    const text = this.#reads > MAX_READS ? undefined : await this.#fs.readText(path).catch(() => undefined);
+    if (text === undefined) this.#incomplete ??= `${path} cannot be read on this node now.`;
+    return text ?? "";
+  }
+
+  async typeOf(path: string): Promise<string | undefined> {
+    return (await this.#fs.stat(path).catch(() => undefined))?.type;
+  }
+
+  /** As glob(3). */
+  async expand(pattern: string): Promise<string[]> {
+    const [, directory, name, rest = ""] = /^([^*?[]*\/)([^/]*[*?[][^/]*)(.*)$/.exec(pattern) ?? [];
+    if (directory === undefined || name === undefined) return [pattern];
+
+    const source = name
+      .replace(/[.+${}()|\\]/g, "\\$&")
+      .replaceAll("*", ".*")
+      .replaceAll("?", ".")
+      .replaceAll("[!", "[^");
+    const matcher = new RegExp(`^${name.startsWith(".") ? "" : "(?!\\.)"}${source}$`);
+    const entries = (await this.typeOf(directory)) === "directory" ? await this.#fs.list(directory) : [];
+
+    const found: string[] = [];
+    for (const entry of (entries ?? []).filter((candidate) => matcher.test(candidate.name))) {
+      const paths = rest === "" ? [directory + entry.name] : await this.expand(directory + entry.name + rest);
+      for (const path of paths) if ((await this.typeOf(path)) === "file") found.push(path);
+    }
+    return found;
+  }
+
+  /** The path itself, unless it is a directory. */
+  async filesAt(path: string, pattern = "*"): Promise<string[]> {
+    return (await this.typeOf(path)) === "directory" ? await this.expand(resolve(path, pattern)) : [path];
+  }
+
+  result(): ResourcePaths {
+    return { configuration: [...this.#files], ...(this.#incomplete && { incomplete: this.#incomplete }) };
+  }
+}
+
+interface Directive {
+  readonly name: string;
+  readonly args: readonly string[];
+  readonly block: Directive[];
+}
+
+/** With the included files in their places. `base`: the directory of the main file. */
+async function readNginx(listing: Listing, path: string, base: string): Promise<Directive[]> {
+  const top: Directive[] = [];
+  const open = [top];
+  for (const { words, end } of nginxStatements(await listing.read(path))) {
+    const [name = "", ...args] = words;
+    const block: Directive[] = [];
+    if (end === "}") open.pop();
+    else if (name !== "include") open.at(-1)?.push({ name, args, block });
+    else
+      for (const file of await listing.expand(resolve(base, args[0] ?? "")))
+        for (const directive of await readNginx(listing, file, base)) open.at(-1)?.push(directive);
+    if (end === "{") open.push(block);
+  }
+  return top;
+}
+
+function argumentOf(block: readonly Directive[], wanted: string): string | undefined {
+  return block.find(({ name }) => name === wanted)?.args[0];
+}
+
+/** The file that an exact location or the longest prefix gives for a URI. Undefined if the response is no file. */
+function documentOf(uri: string, server: readonly Directive[], root: string): string | undefined {
+  const rank = ({ args: [first = "", path = first] }: Directive) => {
+    if (first === "=") return path === uri ? Number.MAX_SAFE_INTEGER : 0;
+    return !first.startsWith("~") && uri.startsWith(path) ? path.length : 0;
+  };
+  const locations = server.filter((directive) => directive.name === "location" && rank(directive) > 0);
+  const { args = [], block = [] } = locations.sort((a, b) => rank(b) - rank(a))[0] ?? {};
+  if (block.some(({ name }) => /_pass$|^return$/.test(name))) return undefined;
+
+  const alias = argumentOf(block, "alias");
+  return alias === undefined ? (argumentOf(block, "root") ?? root) + uri : alias + uri.slice(args.at(-1)?.length);
+}
+
+function withNested(block: readonly Directive[]): Directive[] {
+  return block.flatMap((directive) =>
+    NGINX_TABLE.test(directive.name) ? [] : [directive, ...withNested(directive.block)],
+  );
+}
+
+function errorPages(http: readonly Directive[]): string[] {
+  const urisIn = (block: readonly Directive[]) =>
+    block.flatMap(({ name, args }) => (name === "error_page" ? args.slice(-1) : []));
+
+  return http
+    .filter(({ name }) => name === "server")
+    .flatMap(({ block }) => {
+      const uris = [...(urisIn(block).length === 0 ? urisIn(http) : []), ...urisIn(withNested(block))];
+      const root = argumentOf(block, "root") ?? argumentOf(http, "root") ?? "html";
+      return uris.filter((uri) => /^\/[^?]*[^/]$/.test(uri)).flatMap((uri) => documentOf(uri, block, root) ?? []);
+    });
+}
+
+export async function nginxPaths(fs: FileReader, configuration: string): Promise<ResourcePaths> {
+  const listing = new Listing(fs);
+  const base = parentOf(configuration);
+
+  for (const { name, args, block } of withNested(await readNginx(listing, configuration, base))) {
+    const file = args.at(name === "js_import" ? -1 : 0) ?? "";
+    if (NGINX_FILE.test(name) && !/^(off$|data:|engine:|store:|$)/.test(file)) listing.add(resolve(base, file));
+    if (name.endsWith("_by_lua_file")) listing.add(file);
+    if (name === "http") for (const page of errorPages(block)) listing.add(page);
+  }
+  return listing.result();
+}
+
+function haproxyLines(text: string): string[][] {
+  return text.split("\n").map((line) => {
+    const words: readonly string[] = line.match(/#.*|(?:"[^"]*"|'[^']*'|\\.|[^\s#])+/g) ?? [];
+    return words.filter((word) => !word.startsWith("#")).map((word) => word.replace(/["']|\\(?= )/g, ""));
+  });
+}
+
+/** By the directive that sets it, the directory of relative paths. */
+type Bases = Record<"default-path" | "crt-base" | "ca-base", string>;
+
+async function addCertificate(listing: Listing, path: string): Promise<void> {
+  for (const file of await listing.filesAt(path)) if (!file.endsWith(".ocsp")) listing.add(file);
+
+  const extras = [...CERTIFICATE_EXTRAS.map((ending) => path + ending), path.replace(/\.crt$/, ".key")];
+  for (const extra of extras) if ((await listing.typeOf(extra)) === "file") listing.add(extra);
+}
+
+async function addHaproxyLine(listing: Listing, words: readonly string[], bases: Bases): Promise<void> {
+  for (const [index, word] of words.entries()) {
+    for (const [, map = ""] of word.matchAll(/\bmap(?:_\w+)?\(([^,)@]+)[,)]/g))
+      listing.add(resolve(bases["default-path"], map));
+
+    // The directive errorfile has a status first, unlike the option. A second word is a name, as that of an ACL.
+    const value = words[index === 0 && word === "errorfile" ? 2 : index + 1];
+    if (value === undefined || value.startsWith("@") || (index === 1 && words[0] !== "default-server")) continue;
+    const below = (base = "") => resolve(resolve(bases["default-path"], base), value);
+
+    if (HAPROXY_FILE.test(word)) listing.add(below());
+    if (HAPROXY_AUTHORITY.test(word))
+      for (const file of await listing.filesAt(below(bases["ca-base"]))) listing.add(file);
+    if (word === "crt") await addCertificate(listing, below(bases["crt-base"]));
+    if (word === "crt-list")
+      for (const entry of haproxyLines((await listing.read(below())).replace(/[[\]]/g, " ")))
+        await addHaproxyLine(listing, ["crt", ...entry], bases);
+  }
+}
+
+export async function haproxyPaths(fs: FileReader, configuration: string): Promise<ResourcePaths> {
+  const listing = new Listing(fs);
+  const bases: Bases = { "default-path": "/", "crt-base": "", "ca-base": "" };
+  let defaultPath: readonly string[] = [];
+
+  for (const file of await listing.filesAt(configuration, "*.cfg")) {
+    for (const words of haproxyLines(await listing.read(file))) {
+      const [keyword, value = ""] = words;
+      if (keyword === "crt-base" || keyword === "ca-base") bases[keyword] = value;
+      if (keyword === "default-path") defaultPath = words;
+
+      const [, mode, origin = "/"] = defaultPath;
+      bases["default-path"] =
+        mode === "config" ? parentOf(file) : mode === "parent" ? parentOf(parentOf(file)) : origin;
+      await addHaproxyLine(listing, words, bases);
+    }
+  }
+  return listing.result();
+}

@@ -1,0 +1,245 @@
+// Collects what a process has in common with a daemon. rule.ts draws the conclusion.
+
+import { basename, dirname, extname, join, resolve } from "node:path";
+import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
+import { fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
+import { ancestryOf, liveThread, openFilesOf } from "../../../os/processes/inspect.ts";
+import type { Listener } from "../../../os/processes/listeners.ts";
+import { readMemoryFile } from "../../../os/processes/memory-files.ts";
+import { procLink, procText } from "../../../os/processes/proc.ts";
+import { placesOf } from "../../../os/programs/find-program.ts";
+import { findAccount } from "../../../os/programs/user.ts";
+import type { Evidence } from "./rule.ts";
+import { type Argument, type Files, RUNTIME, splitOptions, type Target } from "./target.ts";
+
+const CODE_FILE = /\.([cm]?[jt]s|py|pl|rb|php|lua|tcl|sh|[jw]ar|dll|exe)$/;
+const LOOPBACK = /^(127\.[\d.]+|localhost|\[?::1\]?)$/;
+/** O_WRONLY or O_RDWR, in the last octal digit. */
+const WRITE_FLAGS = /^flags:\s+\d*[12]$/m;
+/** The length to which the kernel cuts the name of a process. */
+const NAME_CHARACTERS = 15;
+
+export type Candidate = Awaited<ReturnType<typeof candidateOf>>;
+
+/** An upgrade deletes the executable. That of another user's process is visible only to root. */
+function executableOf(thread: number): string | undefined {
+  return procLink(`${thread}/exe`)?.replace(/ \(deleted\)$/, "");
+}
+
+function hasOwnNamespace(thread: number, kind: string): boolean {
+  return ![undefined, procLink(`self/ns/${kind}`)].includes(procLink(`${thread}/ns/${kind}`));
+}
+
+/** Rules out most processes without reading their command lines. */
+export function mayRun(pid: number, { names, isScript, isOpaque }: Target): boolean {
+  const name = basename(executableOf(pid) ?? "");
+  return name === "" || isOpaque || (isScript ? isInterpreter(name) : names.includes(name));
+}
+
+export async function candidateOf(pid: number, command: readonly string[], files: Files) {
+  const thread = liveThread(pid);
+  const environment = (await readMemoryFile(pid, "environ", thread)).split("\0");
+  const variable = (name: string) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+
+  // A daemon that has locked itself into a chroot has read its files outside of it.
+  const executable = executableOf(thread);
+  const jail = procLink(`${thread}/root`) ?? "/";
+  const hasJailedItself = !isWithin(jail, executable ?? jail);
+  const root = hasJailedItself ? "/" : jail;
+  const view = root === "/" && !hasOwnNamespace(thread, "mnt") ? files.view : fileViewOf(thread);
+  const inRoot = (link: string) => join("/", link.slice(root.length));
+
+  // One that has changed to its root directory still has its first directory in PWD.
+  const current = procLink(`${thread}/cwd`) ?? jail;
+  const directory = inRoot(current);
+  const origin = current === jail ? variable("PWD") : directory;
+
+  const [title = "", ...rest] = command;
+  const hasTitle = title.includes(" ") && title !== executable && rest.every((word) => word === "");
+  return {
+    pid,
+    thread,
+    title,
+    hasTitle,
+    /** A title overwrites the environment too, and is cut at its end. */
+    isTitleCut: hasTitle && environment.at(-2) !== "",
+    words: hasTitle ? title.trim().split(/\s+/).slice(1) : rest,
+    executable: executable && inRoot(executable),
+    directory,
+    origin,
+    variable,
+    isInContainer: hasOwnNamespace(thread, "pid") || hasOwnNamespace(thread, "net"),
+    identify: (path: string) => files.identify(resolve("/", origin ?? "", path), view),
+    identifyLink: (link: string) => view(inRoot(link)),
+  };
+}
+
+/** The arguments after the target's program; undefined if the process runs another program. */
+async function argumentsOf(candidate: Candidate, target: Target, files: Files): Promise<readonly string[] | undefined> {
+  const { title, words, executable, directory, identify } = candidate;
+  if (target.isScript) {
+    const at = words.findIndex((word) => !word.startsWith("-"));
+    const runsScript = isInterpreter(basename(title)) && target.programs.includes(await identify(words[at] ?? ""));
+    return runsScript ? words.slice(at + 1) : undefined;
+  }
+  if (executable === undefined) return title === target.program ? words : undefined;
+
+  // After a link was switched to a new release, only the path by which it was called still leads to the program.
+  const spellings = [executable, ...(title.startsWith("/") && basename(title) === basename(executable) ? [title] : [])];
+  if (!(await Promise.all(spellings.map(identify))).some((file) => target.programs.includes(file))) return undefined;
+  if (!target.names.some((name) => RUNTIME.test(name))) return words;
+
+  // Virtual environments share one executable, which takes its libraries from where it was called.
+  const called = await files.first(placesOf({ program: title, directory, path: candidate.variable("PATH") }));
+  return called === undefined || (await identify(dirname(called))) === target.home ? words : undefined;
+}
+
+function isSame(wanted: Argument, found: Argument | undefined): boolean {
+  return wanted.file === undefined ? wanted.word === found?.word : wanted.file === found?.file;
+}
+
+function identifyAll({ identify }: Candidate, words: readonly string[]): Promise<Argument[]> {
+  return Promise.all(splitOptions(words).map(async (word) => ({ word, file: await identify(word) })));
+}
+
+/** Whether the process or an ancestor is named after the program, as with another build or `npm start`. */
+function hasNameInAncestry(pid: number, { names }: Target): boolean {
+  const shown = ancestryOf(pid).map((ancestor) => procText(`${ancestor}/comm`)?.split(/[\s:]/)[0]);
+  return names.some((name) => shown.includes(name.slice(0, NAME_CHARACTERS)));
+}
+
+function commandEvidence(
+  { pid, title, hasTitle, executable = "", isInContainer }: Candidate,
+  found: readonly Argument[],
+  hasProgram: boolean,
+  target: Target,
+): Pick<Evidence, "program" | "hasArguments"> {
+  const { words, names, isGeneric, isOpaque, isScript } = target;
+  const operands = words.filter(({ word }) => !word.startsWith("-"));
+  const shared = operands.filter((wanted) => found.some((argument) => isSame(wanted, argument)));
+  const hasScript = shared.some(({ word }) => CODE_FILE.test(word));
+  const endsAlike = words.every((wanted, index) => isSame(wanted, found.at(index - words.length)));
+
+  // One executable can be several programs, by the name under which it is called.
+  const hasName = names.includes(basename(title));
+  const hasArguments = endsAlike && found.length === words.length && !hasTitle && (hasName || isScript);
+  const hasCode = !isGeneric || hasArguments || (operands.length > 0 && shared.length === operands.length);
+  const isBehindShim = isOpaque && hasName && hasArguments && words.some(({ file }) => file !== undefined);
+  if (!isInContainer && ((hasProgram && hasCode) || isBehindShim)) return { program: "same", hasArguments };
+
+  const isRuntime = RUNTIME.test(basename(executable));
+  const passesArguments = isOpaque && endsAlike && words.length > 1;
+  if (!isInContainer && ((isRuntime && hasScript) || passesArguments)) return { program: "similar", hasArguments };
+
+  const hidesScript = (isScript || hasProgram) && isRuntime && !RUNTIME.test(basename(title));
+  const isRelated = isGeneric ? operands.length > 0 && hasCode : hasNameInAncestry(pid, target);
+  return { program: isOpaque || hidesScript || isRelated ? "unknown" : "other", hasArguments };
+}
+
+async function settingsOf(candidate: Candidate, target: Target, files: Files): Promise<Evidence["settings"]> {
+  const { env = {}, directory, user } = target;
+  const uid = Number(/^Uid:\s+(\d+)/m.exec(procText(`${candidate.thread}/status`) ?? "")?.[1]);
+  // Without a declared user, the daemon may change to any.
+  const hasUser = user === undefined || uid === findAccount(user)?.uid;
+  const differing = Object.keys(env).filter((name) => candidate.variable(name) !== env[name]);
+  if ((!hasUser && uid !== 0) || differing.some((name) => candidate.variable(name) !== undefined)) return "other";
+
+  const hasDirectory =
+    directory === undefined || (await candidate.identify(candidate.directory)) === (await files.identify(directory));
+  // Unless its command names a file, it may take its code or its configuration from there.
+  if (!hasDirectory && directory !== "/" && target.words.every(({ file }) => file === undefined)) return "other";
+  return hasUser && hasDirectory && differing.length === 0 ? "same" : "partial";
+}
+
+/** Whether the declared paths name the same files for it as for the node. */
+async function sharesPaths({ identify }: Candidate, { paths = [], words }: Target, files: Files): Promise<boolean> {
+  const named = words.map(({ word }) => word).filter((word) => word.startsWith("/"));
+  for (const path of ["/", ...paths, ...named])
+    if ((await identify(path)) !== (await files.identify(path))) return false;
+  return true;
+}
+
+function filesOf(candidate: Candidate, found: readonly Argument[], declared: readonly string[], { words }: Target) {
+  const isDeclared = ({ file }: Argument) => file !== undefined && declared.includes(file);
+  const mayMean = (path: string, { word }: Argument) =>
+    candidate.origin === undefined && !word.startsWith("/") && basename(word) === basename(path);
+  const isReplaced = (wanted: Argument, option = "") =>
+    !found.some((argument) => isSame(wanted, argument) || mayMean(wanted.word, argument)) &&
+    found.some(({ word }) =>
+      word.startsWith("-") ? word === option : extname(word) === (extname(wanted.word) || "/"),
+    );
+
+  if (words.some((wanted, index) => isDeclared(wanted) && isReplaced(wanted, words[index - 1]?.word))) return "other";
+  if (found.some(isDeclared)) return "same";
+  return declared.length === 0 ? "undeclared" : "unknown";
+}
+
+/** Output that a shell has redirected there does not count. */
+async function writesData({ thread, identifyLink }: Candidate, { data = [], paths = [] }: Target, files: Files) {
+  const declared = await Promise.all(data.filter((path) => paths.includes(path)).map((path) => files.identify(path)));
+  if (declared.length === 0) return false;
+
+  return (await openFilesOf(thread)).some(
+    ({ descriptor, link }) =>
+      descriptor > 2 &&
+      link.startsWith("/") &&
+      declared.some((path) => isWithin(path, identifyLink(link) ?? "")) &&
+      WRITE_FLAGS.test(procText(`${thread}/fdinfo/${descriptor}`) ?? ""),
+  );
+}
+
+function addressOf(held: readonly Listener[], { addresses }: Target): Evidence["address"] {
+  const isMeant = ({ overlap, address }: Listener) =>
+    overlap === "exact" || (overlap === "wider" && "host" in address && LOOPBACK.test(address.host));
+  if (held.some(isMeant)) return "same";
+  if (held.some(({ overlap }) => overlap === "wider")) return "wider";
+  if (held.length > 0) return "narrower";
+  return addresses.length === 0 ? "undeclared" : "absent";
+}
+
+/** `held`: its sockets at the daemon's addresses. `served`: with those of its descendants. */
+export async function evidenceOf(
+  candidate: Candidate,
+  held: readonly Listener[],
+  served: () => Promise<readonly Listener[]>,
+  target: Target,
+  files: Files,
+): Promise<Evidence | undefined> {
+  const args = await argumentsOf(candidate, target, files);
+  const endsAlike = basename(candidate.words.at(-1) ?? "") === basename(target.args.at(-1) ?? "");
+  if (args === undefined && held.length === 0 && !endsAlike) return undefined;
+
+  const found = await identifyAll(candidate, args ?? candidate.words);
+  const command = commandEvidence(candidate, found, args !== undefined, target);
+  if (command.program === "other") return undefined;
+
+  const declared = await Promise.all((target.paths ?? []).map((path) => files.identify(path)));
+  const isInPath = command.program === "same" && declared.includes(await candidate.identify(candidate.directory));
+  const named = (await sharesPaths(candidate, target, files)) ? filesOf(candidate, found, declared, target) : "other";
+  return {
+    ...command,
+    settings: await settingsOf(candidate, target, files),
+    // A container that the daemon's wrapper has started may have the files under any name.
+    files: candidate.isInContainer ? "unknown" : named === "unknown" && isInPath ? "same" : named,
+    address: addressOf(command.program === "same" && command.hasArguments ? await served() : held, target),
+    usesData:
+      !candidate.isInContainer && ((candidate.hasTitle && isInPath) || (await writesData(candidate, target, files))),
+  };
+}
+
+/** For a server that its configuration file identifies. A title counts only if it repeats the command. */
+export async function hasConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
+  const { configuredBy, paths: [path] = [], names } = target;
+  const { hasTitle, isTitleCut, isInContainer, executable = "", identify } = candidate;
+  const args = isInContainer ? undefined : await argumentsOf(candidate, target, files);
+  if (configuredBy === undefined || path === undefined || args === undefined) return false;
+  if (hasTitle && !args.some((word) => names.includes(basename(word)))) return false;
+
+  const { option, defaults = {} } = configuredBy;
+  const words = splitOptions(args);
+  const mayHaveOption = isTitleCut || words.some((word) => word.startsWith("-") && word.includes(option.slice(1)));
+  const used = mayHaveOption
+    ? words.filter((_, index) => words[index - 1] === option)
+    : [defaults[executable] ?? []].flat();
+  return (await Promise.all(used.map(identify))).includes(await files.identify(path));
+}
