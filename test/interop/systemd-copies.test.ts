@@ -27,6 +27,7 @@ const SERVICES = [
 
 const SET_UP = `printf 'frontend web\\n bind 127.0.0.1:82\\n' >>/etc/haproxy/haproxy.cfg
   mkdir -p /run/haproxy
+  touch /dev/log
   echo 'pid /run/bystander.pid; events {} http { server { listen 127.0.0.1:81; } }' >/etc/bystander.conf
   nginx -c /etc/bystander.conf 2>/dev/null`;
 
