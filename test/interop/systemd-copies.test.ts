@@ -1,4 +1,4 @@
-// Tests the stop of a service that systemd has started, with the units of Debian's packages.
+// Tests the stop of a service that systemd has started. nginx and HAProxy have the units of Debian's packages.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -16,7 +16,6 @@ const skip = requires(...SYSTEMD, "overlays", { nginx: "nginx-light", haproxy: "
 const SERVICES = [
   { unit: "nginx", agent: "nginx", port: 80, others: ["configuration=/etc/other.conf", "url=http://127.0.0.1:81/"] },
   { unit: "haproxy", agent: "haproxy", port: 82, others: ["configuration=/etc/other.cfg"] },
-  // Its unit has PrivateTmp, ProtectSystem and Restart=always.
   {
     unit: "memcached",
     agent: join(import.meta.dirname, "real-service/daemons/memcached.ts"),
@@ -24,6 +23,13 @@ const SERVICES = [
     others: ["port=81"],
   },
 ];
+
+/** It has its own mount namespace, and listens on a wildcard. */
+const MEMCACHED_UNIT = `[Service]
+ExecStart=/usr/bin/memcached -u memcache
+PrivateTmp=true
+ProtectSystem=full
+Restart=always`;
 
 const SET_UP = `printf 'frontend web\\n bind 127.0.0.1:82\\n' >>/etc/haproxy/haproxy.cfg
   mkdir -p /run/haproxy
@@ -35,7 +41,8 @@ test("a copy is stopped together with its unit, and other servers are left alone
   const cluster = await Cluster.create(t, { nodes: 1, networks: true, machines: systemdHosts });
   const node = cluster.node("n1");
   const machine = cluster.machine(node);
-  for (const { unit } of SERVICES)
+  machine.unit("memcached.service", MEMCACHED_UNIT);
+  for (const unit of ["nginx", "haproxy"])
     machine.unit(`${unit}.service`, readFileSync(`/lib/systemd/system/${unit}.service`, "utf8"));
   cluster.start(node);
   await eventually(() => succeeds(() => machine.run("systemctl", "is-active", "multi-user.target")), "systemd runs");
