@@ -2,11 +2,11 @@
 // addresses, and updates a neighbour's stale cache entry, also after a link loss.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { requires } from "../lab/requires.ts";
 import { AgentHarness } from "./agent-harness.ts";
@@ -26,12 +26,29 @@ function ip(...args: readonly string[]): string {
 function programsInside(): string {
   const directory = mkdtempSync(join(tmpdir(), "systole-ip-"));
   const path = (program: string) => spawnSync("which", [program], { encoding: "utf8" }).stdout.trim();
-  for (const program of ["ip", "arping", "sysctl"]) {
+  for (const program of ["ip", "arping", "ss", "sysctl"]) {
     const text = `#!/bin/sh\nexec ${path("ip")} netns exec ${HERE} ${path(program)} "$@"\n`;
     writeFileSync(join(directory, program), text);
     chmodSync(join(directory, program), 0o755);
   }
   return directory;
+}
+
+/** Runs a script until the test ends. */
+function runIn(t: TestContext, namespace: string, script: string): void {
+  const child = spawn("ip", ["netns", "exec", namespace, process.execPath, "-e", script], { stdio: "ignore" });
+  t.after(() => child.kill("SIGKILL"));
+}
+
+/** It never sends, and reconnects at once. */
+function subscriberScript(host: string, port: number): string {
+  return `(function connect() { net.connect(${port}, "${host}").on("error", () => {}).on("close", connect); })();`;
+}
+
+/** The neighbour's connections, each as its two addresses. */
+function connections(port: number): string[] {
+  const shown = ip("netns", "exec", THERE, "ss", "-Htn", "state", "established", "dport", `:${port}`);
+  return [...shown.matchAll(/(\S+:\d+) +(\S+):\d+/g)].map(([, from, to]) => `${from} ${to}`).sort();
 }
 
 const skip = requires("namespaces", { arping: "iputils-arping" });
@@ -83,6 +100,35 @@ describe("ip-address with the real ip", { skip }, () => {
       await resource.does("stop");
       await resource.does("stop");
       assert.equal(await resource.state(), "stopped");
+    });
+  }
+
+  for (const [port, keepConnections] of [
+    [7001, false],
+    [7002, true],
+  ] as const) {
+    test(`a stop ${keepConnections ? "can keep" : "resets"} the connections of its addresses, and spares others`, async (t) => {
+      ip("-n", HERE, "address", "add", "2001:db8::1/64", "dev", DEVICE, "nodad");
+      t.after(() => ip("-n", HERE, "address", "del", "2001:db8::1/64", "dev", DEVICE));
+      const params = {
+        address: "192.0.2.80/24 2001:db8::80/64",
+        device: DEVICE,
+        keepConnections: `${keepConnections}`,
+      };
+      const resource = agents.resource("ip-address", params, `clients-${port}`);
+      await resource.does("start");
+
+      const hosts = ["192.0.2.1", "192.0.2.80", "2001:db8::80"];
+      runIn(t, HERE, `net.createServer((socket) => socket.on("error", () => {})).listen(${port}, "::");`);
+      runIn(t, THERE, hosts.map((host) => subscriberScript(host, port)).join(""));
+      await eventually(() => connections(port).length === hosts.length, "all clients are connected");
+      const kept = connections(port).filter((connection) => keepConnections || connection.endsWith(" 192.0.2.1"));
+
+      // As after a long silence.
+      ip("-n", HERE, "neigh", "flush", "dev", DEVICE);
+      await resource.does("stop");
+      await eventually(() => connections(port).length <= kept.length, "the resets arrive", { timeoutMs: 10_000 });
+      assert.deepEqual(connections(port), kept);
     });
   }
 

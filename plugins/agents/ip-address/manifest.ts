@@ -29,6 +29,9 @@ export const parameters = Type.Object({
       "Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface",
     default: false,
   }),
+  keepConnections: Type.Optional(
+    Type.Boolean({ description: "Leave the TCP connections of the address open at a stop, instead of resetting them" }),
+  ),
   announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 0 }),
 });
 
@@ -38,6 +41,9 @@ export const permissions = {
     "ip -j -s -s address show dev *",
     "ip address replace * dev * ...",
     "ip address del * dev *",
+    "ip -4 route del local * dev *",
+    "ss -HKtn src *",
+    "ss -Htn src *",
     "ip -4 route show dev *",
     "ip -4 route replace ...",
     "ip -6 route show dev *",

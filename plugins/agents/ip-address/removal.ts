@@ -2,23 +2,25 @@
 // ones of that network unless `promote_secondaries` is set. They may belong to other resources or to the node.
 
 import type { Address } from "./addresses.ts";
+import { removeWithConnections } from "./connections.ts";
 import { add, type Interface, isSame, type Present, readInterface, remove, sysctl, sysctlName } from "./interface.ts";
 import type { Ctx } from "./manifest.ts";
 
 /** Ignores their configured prefix lengths. */
-export async function removeAddresses(
-  { run, log, params: { device } }: Ctx,
-  found: Interface,
-  addresses: readonly Address[],
-): Promise<void> {
+export async function removeAddresses(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
+  const { run, log } = ctx;
+  const { device, keepConnections } = ctx.params;
   const isOwn = (present: Present): boolean => addresses.some((address) => isSame(present, address));
   // The kernel lists an address before those that depend on it.
   const own = found.addresses.filter(isOwn).reverse();
   const hasPrimary = own.some(({ local, secondary }) => !local.includes(":") && !secondary);
   // The setting stays: another resource may be stopping at the same time.
   const problem = hasPrimary ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
-  for (const present of own) await remove(run, present, device);
+
+  for (const present of own)
+    await (keepConnections ? remove(run, present, device) : removeWithConnections(ctx, present));
   if (problem === undefined) return;
+
   const left = (await readInterface(run, device))?.addresses ?? [];
   const lost = found.addresses.filter((one) => one.secondary && !isOwn(one) && !left.some((kept) => isSame(kept, one)));
   for (const present of lost) {
