@@ -51,7 +51,7 @@ export class Campaign {
     await this.#strike(round, random, kinds);
     if (!(await this.recover())) return false;
 
-    await this.#audit(round);
+    await this.audit();
     await round.check();
     return true;
   }
@@ -106,7 +106,7 @@ export class Campaign {
   }
 
   /** Compares the primary's data with all that was ever acknowledged. */
-  async #audit(round: Round): Promise<void> {
+  async audit(): Promise<void> {
     const { database, journal } = this.#rig;
     const acknowledged = [...this.#writer.acknowledged];
     const listed = await eventually(async () => {
@@ -118,7 +118,7 @@ export class Campaign {
     for (const { number } of lost) this.lost.add(number);
     if (lost.length > 0) journal.note(`${lost.length} acknowledged writes are lost`);
     const forbidden = forbiddenLosses(lost, this.#crashesMs, this.#installation.kind.isAsynchronous);
-    if (forbidden.length === 0 || round.hasAcceptedLoss) return;
+    if (forbidden.length === 0 || this.#round?.hasAcceptedLoss) return;
     const [from, to] = [forbidden.at(0), forbidden.at(-1)].map((write) =>
       new Date(performance.timeOrigin + (write?.atMs ?? 0)).toISOString(),
     );

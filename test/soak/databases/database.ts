@@ -6,6 +6,7 @@ import type { Session } from "../../lab/session.ts";
 export const VIRTUAL_IP = "192.0.2.10";
 export const POSTGRESQL_BIN = "/usr/lib/postgresql/15/bin";
 export const PASSWORD = "my-password";
+export const CONSUMER_SLOT = "consumer";
 export const PGDATA = "/var/lib/postgresql/15/main";
 
 /** Overrides what an installation may have set for the server or the role. A standby refuses `serializable`. */

@@ -20,14 +20,16 @@ import { type Installation, KINDS, type Kind } from "./kinds.ts";
 import { Observer } from "./observer.ts";
 import { DETECTION_MS, Rig } from "./rig.ts";
 import { chooseSettings, drawSettings } from "./settings.ts";
+import { Switchovers } from "./switchovers.ts";
 
-const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS).join("|")}] [--prefix DIRECTORY] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--settings NAME,...] [--detection-ms N] [--keep]`;
+const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS)}] [--prefix DIRECTORY] [--switchovers N] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--settings NAME,...] [--detection-ms N] [--keep]`;
 const WRITE_TIMEOUT_MS = 3_000;
 const WRITE_PAUSE_MS = 50;
 const MAX_SETUPS = 3;
 
 interface Plan {
   readonly installation: Installation;
+  readonly switchovers: number;
   readonly minutes: number;
   readonly seed: number;
   readonly firstRound: number;
@@ -35,12 +37,12 @@ interface Plan {
   readonly detectionMs: number;
 }
 
-/** Runs the campaign for one kind, or for each in turn. Returns true if it found no violation. */
+/** Runs the campaign for each wanted kind in turn. Returns true if it found no violation. */
 export async function databases(options: readonly string[]): Promise<boolean> {
-  const wanted = textOption(options, "kind");
-  const kinds = Object.entries(KINDS).filter(([name]) => name === (wanted ?? name));
+  const wanted = textOption(options, "kind")?.split(",") ?? Object.keys(KINDS);
+  const kinds = Object.entries(KINDS).filter(([name]) => wanted.includes(name));
   const faults = textOption(options, "faults")?.split(",") ?? Object.keys(FAULTS);
-  if (kinds.length === 0 || !faults.every(isFaultKind)) return refuse(USAGE);
+  if (kinds.length < wanted.length || !faults.every(isFaultKind)) return refuse(USAGE);
 
   const seed = numberOption(options, "seed", 1);
   const installations = new Map<string, Installation>();
@@ -57,6 +59,7 @@ export async function databases(options: readonly string[]): Promise<boolean> {
   for (const [name, installation] of installations) {
     const journal = await soak(`${name}, seed ${seed}`, {
       installation,
+      switchovers: numberOption(options, "switchovers", 3),
       minutes,
       seed,
       firstRound,
@@ -116,7 +119,8 @@ async function soak(title: string, plan: Plan): Promise<Journal> {
 
 /** Resolves with the run's statistics; undefined if it has to start over. */
 async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boolean): Promise<string | undefined> {
-  const { database, backup } = plan.installation.kind;
+  const { database } = plan.installation.kind;
+  const backup = plan.minutes > 0 ? plan.installation.kind.backup : undefined;
   const rig = await Rig.create(scope, database, journal, plan.detectionMs);
   scope.after(() => saveLogs(rig, journal));
   let hasLostNode = false;
@@ -146,6 +150,9 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
   let isWhole = await campaign.recover();
   if (isWhole) await backup?.take(rig, await eventually(() => observer.primary(), "a primary"));
 
+  const switchovers = new Switchovers(rig, observer, plan.installation.settings);
+  if (isWhole && plan.switchovers > 0) isWhole = await switchovers.play(plan.switchovers, campaign);
+
   const endMs = performance.now() + plan.minutes * 60_000;
   for (let round = plan.firstRound; isWhole && performance.now() < endMs; round += 1) {
     journal.round = round;
@@ -159,6 +166,7 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
   const restored = isWhole && backup !== undefined ? [`${await checkRestore(rig, backup, kept)} restored`] : [];
   return [
     `version ${version}`,
+    ...switchovers.figures(),
     `faults ${JSON.stringify(Object.fromEntries(campaign.faults))}`,
     `${writer.acknowledged.length} writes acknowledged`,
     `${campaign.lost.size} lost`,

@@ -5,7 +5,15 @@ import { readPage } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
 import { openingScript, overlayScript, shareDirectory } from "../../lab/mounts.ts";
 import { ARCHIVING } from "./archive.ts";
-import { adminCommand, PASSWORD, PGDATA, POSTGRESQL, POSTGRESQL_BIN, requestScript } from "./database.ts";
+import {
+  adminCommand,
+  CONSUMER_SLOT,
+  PASSWORD,
+  PGDATA,
+  POSTGRESQL,
+  POSTGRESQL_BIN,
+  requestScript,
+} from "./database.ts";
 import type { Rig } from "./rig.ts";
 import type { Asset, Setting, Topic } from "./settings.ts";
 
@@ -85,7 +93,16 @@ const LOGICAL_SLOT: Asset = {
   survives: (_event, crashes) => crashes <= 1,
 };
 
+const LOGICAL_CONSUMER: Setting = {
+  name: "logical-consumer",
+  configuration: ["wal_level = logical"],
+  clients: ["logical-consumer"],
+  afterClients: `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '${CONSUMER_SLOT}';`,
+};
+
 export const POSTGRESQL_TOPICS: Readonly<Record<string, Topic>> = {
+  application: [{ name: "application", clients: ["pg-pool", "pg-subscriber"] }],
+  consumer: [LOGICAL_CONSUMER, undefined],
   archiving: ARCHIVING,
   messages: [undefined, GERMAN],
   log: [undefined, { name: "logging-collector", configuration: ["logging_collector = on"] }],

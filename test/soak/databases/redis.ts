@@ -10,7 +10,13 @@ const CLI = adminCommand(REDIS, "127.0.0.1");
 const CLIENT_LIMITS = [40, 500];
 
 export const REDIS_TOPICS: Readonly<Record<string, Topic>> = {
-  application: [{ name: "application-user", configuration: [`user application on >${PASSWORD} ~* &* +@all`] }],
+  application: [
+    {
+      name: "application-user",
+      configuration: [`user application on >${PASSWORD} ~* &* +@all`],
+      clients: ["redis-pool", "redis-subscriber", "redis-blocked-reader"],
+    },
+  ],
   persistence: [
     undefined,
     { name: "appendfsync-always", configuration: ["appendfsync always"] },

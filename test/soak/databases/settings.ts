@@ -3,6 +3,7 @@
 import type { Random } from "../../../runtime/sim/random.ts";
 import { eventually } from "../../eventually.ts";
 import type { Cluster } from "../../lab/cluster.ts";
+import type { ClientName } from "./application.ts";
 import { type Database, requestScript, VIRTUAL_IP } from "./database.ts";
 import type { FaultKind } from "./faults.ts";
 import type { Rig } from "./rig.ts";
@@ -32,6 +33,10 @@ export interface Setting {
   readonly script?: string;
   /** Of the resource. */
   readonly parameters?: Readonly<Record<string, string>>;
+  /** Long-lived clients for the planned switchovers. */
+  readonly clients?: readonly ClientName[];
+  /** Requests for a server that those clients have left. */
+  readonly afterClients?: string;
   readonly asset?: Asset;
   /** A server that crashes loses what it has not saved. */
   readonly isVolatile?: boolean;
