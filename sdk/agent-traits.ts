@@ -150,6 +150,7 @@ const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>>
     unitParameter: "parameter",
     containerParameter: "parameter",
     pingParameter: "parameter",
+    siteDefaultsParameter: "parameter",
   } satisfies Record<keyof ResourceTraits, TraitType>,
   "fence-device": {
     switchTime: "duration",

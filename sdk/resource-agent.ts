@@ -106,6 +106,11 @@ export interface ResourceTraits {
   readonly containerParameter?: string;
   /** The node attribute in which the agent publishes the node's connectivity. */
   readonly pingParameter?: string;
+  /**
+   * A boolean that is false by default, and that commands set to true in a new resource. With it, the service's own
+   * configuration replaces the defaults that older resources rely on.
+   */
+  readonly siteDefaultsParameter?: string;
 }
 
 /** The result of `paths`: at most 256 absolute paths of each kind, within `permissions.read`. They need not exist. */

@@ -39,6 +39,7 @@ export const traitsSchema = Type.Object({
   unitParameter: Type.Optional(Type.String()),
   containerParameter: Type.Optional(Type.String()),
   pingParameter: Type.Optional(Type.String()),
+  siteDefaultsParameter: Type.Optional(Type.String()),
   switchTime: Type.Optional(Type.String()),
   failsWith: Type.Optional(Type.Enum(["nothing", "power", "host", "zone"])),
 } satisfies Record<keyof Traits, Type.TSchema>);
