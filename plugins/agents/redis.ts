@@ -2,20 +2,31 @@
 //
 // Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
 
-import { AgentError, defineResourceAgent, pollUntil, type ResourceReport, type ResourceState } from "systole/sdk";
-import { cpuTicks, isHung, monitorBusy, recordUnblocked } from "./shared/redis/busy.ts";
+import {
+  AgentError,
+  defineResourceAgent,
+  pollUntil,
+  type ResourceReport,
+  type ResourceState,
+  requireReady,
+} from "systole/sdk";
+import type { HungDisk } from "./shared/disks.ts";
+import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./shared/redis/busy.ts";
 import { type Connection, errorCode, isNotListening, Unavailable } from "./shared/redis/client.ts";
-import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
+import { accessProblem } from "./shared/redis/clients.ts";
+import { lastWarnings, seedAppendOnlyFile, setDamagedDataAside } from "./shared/redis/files.ts";
+import { withDefaults } from "./shared/redis/installation.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
+import { checkDisks, paths, recordDirectories } from "./shared/redis/paths.ts";
 import { isInPhase, recordPhase } from "./shared/redis/phase.ts";
 import { currentPosition } from "./shared/redis/position.ts";
 import { preflight } from "./shared/redis/preflight.ts";
 import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./shared/redis/replica.ts";
-import { launch, type Reading, read, withServer } from "./shared/redis/server.ts";
+import { DAY_MS, isAlive, launch, type Reading, read, withServer, withServerBriefly } from "./shared/redis/server.ts";
 import { vetoStop } from "./shared/redis/stop-veto.ts";
-import { refuseHeldPort, stopStrayServer, strayServer } from "./shared/redis/stray.ts";
+import { checkPort, stopStrayServer, strayServer } from "./shared/redis/stray.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
@@ -34,14 +45,8 @@ const REPORTING_MS = 3_000;
 const REPORTING_SHARE = 0.15;
 /** A server that takes longer to log the agent in and describe itself is degraded. */
 const SLOW_MS = 2_000;
-/** A server that is silent for this long at a stop gets no time to wait for its replicas. */
-const PING_TIMEOUT_MS = 2_000;
-/** For a call without a deadline. */
-const DAY_MS = 86_400_000;
-
-async function isAlive({ daemon }: Ctx): Promise<boolean> {
-  return (await daemon.adopt()).identity !== undefined;
-}
+/** On a hung disk, silence is expected. This leaves time to measure the replicas. */
+const HUNG_DISK_WAIT_MS = 5_000;
 
 /** Rejects if the server exits, as it does with an invalid configuration, or if it refuses the agent. */
 async function untilResponding(ctx: Ctx): Promise<void> {
@@ -71,7 +76,11 @@ async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promi
   return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
 }
 
-async function monitorServer(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+async function monitorServer(
+  ctx: Ctx,
+  pid: number,
+  disk: HungDisk | undefined,
+): Promise<ResourceState | ResourceReport> {
   const reserveMs = Math.min(REPORTING_MS, ctx.remainingMs() * REPORTING_SHARE);
   const beganMs = performance.now();
   const check = async (redis: Connection): Promise<ResourceState | ResourceReport> => {
@@ -79,6 +88,10 @@ async function monitorServer(ctx: Ctx): Promise<ResourceState | ResourceReport> 
     const tookMs = performance.now() - beganMs;
     await recordPhase(ctx, reading.isPrimary ? "primary" : reading.loadedPercent === undefined ? "replica" : "loading");
     await recordUnblocked(ctx);
+    await recordDirectories(ctx, redis, pid);
+    // As the primary, it would block at its first write.
+    if (disk !== undefined && !reading.isPrimary && reading.appendOnlyFile !== undefined)
+      return await monitorHungDisk(ctx, disk, false);
 
     const state = reading.isPrimary ? "promoted" : "running";
     const report = await monitorRole(ctx, redis, reading).catch(async (error: unknown): Promise<ResourceReport> => {
@@ -86,27 +99,41 @@ async function monitorServer(ctx: Ctx): Promise<ResourceState | ResourceReport> 
       await ctx.schedule.recheck(RETRY_MS);
       return { state, degraded: error.message };
     });
+
+    const problem = disk?.problem ?? (reading.isPrimary ? await accessProblem(ctx, redis, reading) : undefined);
+    if (problem !== undefined) {
+      const known: ResourceReport = typeof report === "string" ? { state } : report;
+      return { ...known, degraded: `${problem} ${known.degraded ?? ""}`.trim() };
+    }
     if (tookMs < SLOW_MS || typeof report === "string") return report;
     return { degraded: "Redis answers slowly. Look for long commands with SLOWLOG GET.", ...report };
   };
-  return await withServer(ctx, check, () => ctx.remainingMs() - reserveMs);
+
+  const endMs = disk === undefined ? Number.POSITIVE_INFINITY : beganMs + HUNG_DISK_WAIT_MS;
+  return await withServer(ctx, check, () => Math.min(ctx.remainingMs() - reserveMs, endMs - performance.now()));
 }
 
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   if (identity === undefined) {
     if (leftBehind.length > 0) return { failed: `${ended ?? "Redis exited"}, and left processes behind` };
-    const pid = await strayServer(ctx);
+    const pid = (await strayServer(ctx))?.identity?.pid;
     return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
   }
 
-  const ticksBefore = await cpuTicks(ctx, identity.pid);
+  const { pid } = identity;
+  const disk = await checkDisks(ctx, pid);
+  const before = await readActivity(ctx, pid);
   try {
-    return await monitorServer(ctx);
+    return await monitorServer(ctx, pid, disk);
   } catch (error) {
     // An exit breaks the connection too.
     if (!(error instanceof Unavailable) || !(await isAlive(ctx))) throw error;
-    return await monitorBusy(ctx, error, (await cpuTicks(ctx, identity.pid)) - ticksBefore);
+
+    const { cpuTicks, waitsForDisk } = await readActivity(ctx, pid);
+    const hungDisk = disk ?? (waitsForDisk ? await checkDisks(ctx, pid, true) : undefined);
+    if (hungDisk !== undefined) return await monitorHungDisk(ctx, hungDisk, error.kind === "silent");
+    return await monitorBusy(ctx, error, cpuTicks - before.cpuTicks);
   }
 }
 
@@ -119,8 +146,7 @@ async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
   if (!(await isInPhase(ctx, "primary").catch(() => false))) return {};
 
   const allMs = Math.floor(Math.min(ctx.remainingMs(), DAY_MS));
-  const timeLeftMs = () => ctx.remainingMs() - allMs + PING_TIMEOUT_MS;
-  const answers = await withServer(ctx, (redis) => redis.attempt("PING"), timeLeftMs).then(
+  const answers = await withServerBriefly(ctx, (redis) => redis.attempt("PING")).then(
     (reply) => errorCode(reply) !== "BUSY",
     (error: unknown) => error instanceof Unavailable && (error.kind === "login" || error.kind === "refused"),
   );
@@ -130,21 +156,19 @@ async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
 export default defineResourceAgent({
   name: "redis",
   summary: "Redis with one primary and replicas",
-  traits: { supplies: "service" },
+  traits: { supplies: "service", siteDefaultsParameter: "siteDefaults" },
   parameters,
   permissions,
   reloadable: ["maxLag", "maxLagBytes", "takeDataOf", "password", "replicationPassword", "killAfter"],
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
-  monitor,
-  preflight,
-  paths: ({ params }) => ({
-    configuration: [params.configuration, params.tlsCa ?? []].flat(),
-    incomplete: "The data directory and the files that the configuration names are not listed.",
-  }),
-  async start(ctx) {
+  monitor: withDefaults(monitor),
+  preflight: withDefaults(preflight),
+  paths: withDefaults(paths),
+  start: withDefaults(async (ctx) => {
     if (!(await isAlive(ctx))) {
-      await refuseHeldPort(ctx);
+      requireReady(await checkPort(ctx));
+      await seedAppendOnlyFile(ctx);
       // A long load fails after the start has returned.
       if (await isInPhase(ctx, "unloadable")) await setDamagedDataAside(ctx);
       await recordUnblocked(ctx);
@@ -156,17 +180,17 @@ export default defineResourceAgent({
       await untilResponding(ctx);
     });
     await monitor(ctx);
-  },
-  async stop(ctx) {
+  }),
+  stop: withDefaults(async (ctx) => {
     const isRunning = await isAlive(ctx);
     if (!isRunning && (await isInPhase(ctx, "loading"))) await recordPhase(ctx, "unloadable");
 
     await ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
     await stopStrayServer(ctx);
     await withdraw(ctx);
-  },
+  }),
   promotion: {
-    async promote(ctx) {
+    promote: withDefaults(async (ctx) => {
       if (!(await isAlive(ctx))) throw new AgentError("generic", "Not promoted: Redis does not run here.");
       await withServer(ctx, async (redis) => {
         const reading = await undoManualPromotion(ctx, redis, await read(redis));
@@ -174,8 +198,8 @@ export default defineResourceAgent({
         const detached = await detach(ctx, redis, reading);
         await promote(ctx, redis, detached, await positionToPromote(ctx, detached));
       });
-    },
-    async demote(ctx) {
+    }),
+    demote: withDefaults(async (ctx) => {
       // It would not answer, and the failover would wait for this operation's timeout.
       if (await isHung(ctx)) await ctx.daemon.stop({ graceMs: 0 });
       if (!(await isAlive(ctx))) {
@@ -188,17 +212,17 @@ export default defineResourceAgent({
         await demote(ctx, redis, reading);
         await monitorCandidate(ctx, await read(redis), false);
       });
-    },
-    async veto(ctx, { target }) {
+    }),
+    veto: withDefaults(async (ctx, { target }) => {
       // A restart in place hands nothing over.
       if (target === ctx.node) return undefined;
       return await withServer(ctx, async (redis) =>
         switchoverProblem(await measurePrimary(ctx, redis, await read(redis)), target),
       );
-    },
-    vetoStop,
+    }),
+    vetoStop: withDefaults(vetoStop),
   },
-  async notify(ctx, notification) {
+  notify: withDefaults(async (ctx, notification) => {
     const { type, operation, promoting } = notification;
     if (type === "pre" && operation === "demote") await checkCutOff(ctx, notification);
     await ctx.schedule.recheck(100);
@@ -212,12 +236,12 @@ export default defineResourceAgent({
       if (chosen?.isPromoted === true || chosen?.notice?.role === "primary")
         await monitorFollower(ctx, redis, reading, chosen);
     });
-  },
+  }),
   actions: {
     reinit: {
       summary: "Copy a replica again from the primary",
       warning: "The replica's data is replaced. A snapshot of it is kept in its data directory.",
-      run: reinit,
+      run: withDefaults(reinit),
     },
     "accept-loss": {
       summary: "Allow the promotion of this copy although it lacks writes",

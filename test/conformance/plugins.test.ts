@@ -123,7 +123,7 @@ const webServer = (program: string) => ({
 testResourceAgent(nginx, webServer("nginx"));
 testResourceAgent(haproxy, webServer("haproxy"));
 
-testResourceAgent(redis, { world: redisService });
+testResourceAgent(redis, { edition: 2, world: redisService });
 
 testResourceAgent(postgresql, {
   edition: 2,

@@ -6,6 +6,9 @@ import { createFakeWorld, type FakeWorld, type FakeWorldOptions, type TruthfulSe
 export interface FakeRedis {
   /** Host and port; undefined for a primary. */
   upstream: string | undefined;
+  /** Known only for a server that the cluster has not started. */
+  pid?: number | undefined;
+  configuration?: string | undefined;
   isStreaming: boolean;
   silenceSeconds: number;
   isLoading: boolean;
@@ -49,6 +52,9 @@ function info(redis: FakeRedis): string {
     ([address, offset], index) => `slave${index}:ip=${address},port=6379,state=online,offset=${offset},lag=0`,
   );
   return [
+    "redis_version:7.0.15",
+    `process_id:${redis.pid}`,
+    `config_file:${redis.configuration}`,
     `loading:${Number(redis.isLoading)}`,
     "loading_loaded_perc:42.50",
     `role:${host === undefined ? "master" : "slave"}`,
@@ -117,6 +123,8 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
     if (daemon === undefined) throw new AgentError("generic", "ECONNREFUSED", { systemCode: "ECONNREFUSED" });
     if (daemon !== running) Object.assign(redis, { upstream: daemon.args.slice(-2).join(" "), isStreaming: false });
     running = daemon;
+    redis.pid = world.processes[0]?.identity.pid;
+    redis.configuration = daemon.args[0];
     const commands = new TextDecoder().decode(bytes).split(/\*\d+\r\n/);
     return commands.slice(1).map((command) => {
       const words = [...command.matchAll(/\$\d+\r\n([^\r]*)\r\n/g)].map(([, word = ""]) => word);

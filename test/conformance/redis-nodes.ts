@@ -2,13 +2,14 @@
 
 import type { TestContext } from "node:test";
 import agent from "../../plugins/agents/redis.ts";
-import type { Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
+import type { Installation, Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
 import { newReplicationId, redisWorld } from "./redis-fake.ts";
 
 export const { spec } = agent;
-export const PARAMS: Parameters = {
+export const PARAMS: Parameters & Installation = {
   configuration: "/etc/redis/redis.conf",
   port: 6379,
+  siteDefaults: false,
   user: "redis",
   program: "redis-server",
   password: "secret",

@@ -63,7 +63,10 @@ test("a switchover to a replica that lacks writes is vetoed; if it is forced, on
   one.redis.commands.splice(0);
   await spec.promotion?.demote(one.context());
   const steps = one.redis.commands.map((command) => /^(CLIENT \w+|\w+)/.exec(command)?.[0]);
-  assert.equal(steps.join(), "CLIENT PAUSE,CLIENT UNPAUSE,FUNCTION,CLIENT PAUSE,WAIT,REPLICAOF,CLIENT UNPAUSE");
+  assert.equal(
+    steps.join(),
+    "CLIENT PAUSE,CLIENT UNPAUSE,FUNCTION,CLIENT PAUSE,WAIT,CLIENT KILL,CLIENT KILL,REPLICAOF,CLIENT UNPAUSE",
+  );
   setPrimary();
   await one.restart();
   assert.deepEqual([await one.isEligible(), await two.isEligible()], [true, false]);

@@ -117,12 +117,12 @@ export const REAL_AGENTS: Readonly<Record<string, RealAgent>> = {
   },
   "systemd-unit": { requires: [{ systemctl: "systemd" }], parameters: { unit: "cron.service" }, needs: "systemd" },
   redis: {
-    skip: { [COPIES]: "a server counts as a copy only on a node that has replicated" },
+    edition: 2,
     requires: [REDIS],
     setup: `${configurations("dir /tmp/$port\nbind 127.0.0.1")}chown redis /tmp/7001 /tmp/7002`,
     parameters: { configuration: "/tmp/7001.conf", port: 7001 },
     sibling: { configuration: "/tmp/7002.conf", port: 7002 },
-    keeps: [...SERVER, ...FILES, ...PROMOTION, "reads-whole-replies"],
+    keeps: [...SERVER, ...FILES, ...PROMOTION, COPIES, "reads-whole-replies"],
   },
   postgresql: {
     requires: [{ [`${POSTGRESQL}/initdb`]: "postgresql-15" }],

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
-import pg from "pg";
+import { Client, Pool } from "pg";
 import { CONSUMER_SLOT, PASSWORD, POSTGRESQL_BIN, VIRTUAL_IP } from "./database.ts";
 
 const WORK_PAUSE_MS = 25;
@@ -32,14 +32,14 @@ function connectRedis(): Redis {
 /** The pool writes what the other clients wait for. */
 const CLIENTS = {
   async "pg-pool"(report) {
-    const pool = new pg.Pool(LOGIN).on("error", ignore);
+    const pool = new Pool(LOGIN).on("error", ignore);
     const write = () => pool.query("SELECT pg_logical_emit_message(true, 'news', ''), pg_notify('news', '')");
     await repeat(WORK_PAUSE_MS, () => useAll(Array.from({ length: POOL_SIZE }, write), report));
   },
 
   "pg-subscriber": (report) =>
     repeat(RESTART_MS, async () => {
-      const client = new pg.Client(LOGIN).on("error", ignore).on("notification", report);
+      const client = new Client(LOGIN).on("error", ignore).on("notification", report);
       await client.connect();
       await Promise.all([client.query("LISTEN news"), once(client, "end")]);
     }),

@@ -3,7 +3,7 @@
 // bound of what the primary wrote since: only pings and acknowledgements are not in the file.
 
 import type { Position } from "../replication/record.ts";
-import { appendOnlyPaths } from "./files.ts";
+import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 
 /**
@@ -38,9 +38,7 @@ export async function recordFileSize(ctx: Ctx, server: Server, marker: Position,
 
 /** A rewrite changes the size, and the manifest. True if that is not known. */
 async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean> {
-  const manifest = (await appendOnlyPaths(ctx))?.manifest;
-  if (manifest === undefined) return true;
-
+  const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
   const { code, stdout } = await ctx.run("stat", ["-c", "%Y", manifest], { user: ctx.params.user, allowFailure: true });
   return code !== 0 || Number(stdout) >= epochSeconds;
 }

@@ -1,9 +1,11 @@
 // Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing,
-// so only a frozen server fails.
+// so only a frozen server fails, or a primary that a hung disk has blocked for long.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
+import type { HungDisk } from "../disks.ts";
 import { publishPosition, SCORES } from "../replication/election.ts";
-import { publish } from "../replication/peers.ts";
+import { publish, readPeers } from "../replication/peers.ts";
+import { readRecord } from "../replication/record.ts";
 import type { Unavailability, Unavailable } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { isInPhase } from "./phase.ts";
@@ -27,14 +29,12 @@ const ADVICE: Readonly<Record<Unavailability, string>> = {
   silent: BLOCKED_ADVICE,
 };
 
-/** The CPU time that a process has used; 0 if it is unknown. */
-export async function cpuTicks({ fs }: Ctx, pid: number): Promise<number> {
+/** `cpuTicks` is 0 if it is unknown. */
+export async function readActivity({ fs }: Ctx, pid: number): Promise<{ cpuTicks: number; waitsForDisk: boolean }> {
   const stat = (await fs.readText(`/proc/${pid}/stat`)) ?? "";
-  const [user = 0, system = 0] = stat
-    .slice(stat.lastIndexOf(")") + 2)
-    .split(" ")
-    .slice(11, 13);
-  return Number(user) + Number(system);
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  const [user = 0, system = 0] = fields.slice(11, 13);
+  return { cpuTicks: Number(user) + Number(system), waitsForDisk: fields[0] === "D" };
 }
 
 export async function recordUnblocked({ state }: Ctx): Promise<void> {
@@ -56,6 +56,44 @@ async function isBlockedTooLong({ state }: Ctx): Promise<boolean> {
   return since !== undefined && Math.abs(Date.now() - Number(since)) > MAX_BLOCKED_MINUTES * 60_000;
 }
 
+async function keepRole(ctx: Ctx, isBlocked: boolean): Promise<ResourceReport["state"]> {
+  if (await isHung(ctx)) await ctx.state.remove(HUNG);
+  const isPrimary = await isInPhase(ctx, "primary");
+  if (!isPrimary) {
+    // The agent could not promote it.
+    await ctx.promotionScore(SCORES.never);
+    await publishPosition(ctx, undefined);
+  } else if ((await ctx.schedule.intervalMs()) > 0) {
+    await ctx.promotionScore(SCORES.primary);
+    // A blocked primary acknowledges no writes, so its replicas do not fall behind.
+    await publish(ctx, { role: "primary", isUnmonitored: !isBlocked });
+  }
+
+  await ctx.schedule.recheck(RECHECK_MS);
+  return isPrimary ? "promoted" : "running";
+}
+
+/** Only a replica that follows publishes no term. One that is busy, or whose own disk hangs, does. */
+async function hasSuccessor(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record?.primary !== ctx.node) return false;
+  return (await readPeers(ctx)).some(
+    ({ node, notice }) => record.inSync.includes(node) && notice?.role === "replica" && notice.term === undefined,
+  );
+}
+
+/** A stop would hang too, and get the node fenced. Only a failover is worth that. */
+export async function monitorHungDisk(
+  ctx: Ctx,
+  { problem, isOverdue }: HungDisk,
+  isBlocked: boolean,
+): Promise<ResourceState | ResourceReport> {
+  if (isBlocked && isOverdue && (await hasSuccessor(ctx))) return await giveUp(ctx, problem);
+
+  const state = await keepRole(ctx, isBlocked);
+  return { state, detail: "disk hangs", degraded: problem, ...(isBlocked && { unavailable: problem }) };
+}
+
 /** `workTicks`: the CPU time that the server has used during this monitor. */
 export async function monitorBusy(
   ctx: Ctx,
@@ -70,25 +108,7 @@ export async function monitorBusy(
   else if (await isBlockedTooLong(ctx))
     return await giveUp(ctx, `${message} It has been blocked for more than ${MAX_BLOCKED_MINUTES} minutes.`);
 
-  if (await isHung(ctx)) await ctx.state.remove(HUNG);
-  const isPrimary = await isInPhase(ctx, "primary");
-  if (!isPrimary) {
-    // The agent could not promote it.
-    await ctx.promotionScore(SCORES.never);
-    await publishPosition(ctx, undefined);
-  } else if ((await ctx.schedule.intervalMs()) > 0) {
-    await ctx.promotionScore(SCORES.primary);
-    // A blocked primary acknowledges no writes, so its replicas do not fall behind.
-    await publish(ctx, { role: "primary", isUnmonitored: !isBlocked });
-  }
-
-  await ctx.schedule.recheck(RECHECK_MS);
+  const state = await keepRole(ctx, isBlocked);
   const detail = kind === "login" ? "login refused" : "busy";
-  const degraded = `${message} ${ADVICE[kind]}`;
-  return {
-    state: isPrimary ? "promoted" : "running",
-    detail,
-    degraded,
-    ...(isBlocked ? { unavailable: message } : {}),
-  };
+  return { state, detail, degraded: `${message} ${ADVICE[kind]}`, ...(isBlocked && { unavailable: message }) };
 }

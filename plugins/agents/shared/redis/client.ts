@@ -91,12 +91,11 @@ function decode(input: string, start: number, count: number): { replies: Reply[]
 
 async function exchange(socket: TcpSocket, commands: readonly Command[]): Promise<readonly Reply[]> {
   await socket.write(new TextEncoder().encode(commands.map(encode).join("")));
-  const decoder = new TextDecoder("latin1");
   for (let input = ""; ; ) {
     const bytes = await socket.read();
     if (bytes === undefined)
       throw new Unavailable("refused", `Redis closed the connection instead of answering ${commands[0]?.[0]}.`);
-    input += decoder.decode(bytes);
+    for (const byte of bytes) input += String.fromCharCode(byte);
     const decoded = decode(input, 0, commands.length);
     if (decoded !== undefined) return decoded.replies;
   }

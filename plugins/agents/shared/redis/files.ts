@@ -1,25 +1,16 @@
-// The files of a Redis server that is down: its configuration, its log, its runtime directory, and a damaged
-// append-only file.
+// The files of a Redis server that is down: its log, its runtime directory, and a missing or damaged append-only file.
 
 import { AgentError } from "systole/sdk";
 import { recordHighWater } from "../replication/follower.ts";
+import { dataFiles, readConfiguration, resolvePath } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 import { primaryToCopy } from "./upstream.ts";
 
 /** The exit code of `redis-check-aof` and `redis-check-rdb` for an invalid file. */
 const INVALID = 1;
 
-/** The last value of a setting in the configuration file. */
-export async function configured({ fs, params }: Ctx, name: string): Promise<string | undefined> {
-  const file = (await fs.readText(params.configuration)) ?? "";
-  return [...file.matchAll(new RegExp(`^\\s*${name}\\s+["']?(.*?)["']?\\s*$`, "gim"))].at(-1)?.[1];
-}
-
-/** Undefined unless the configuration file names an absolute `dir`. */
-export async function appendOnlyPaths(ctx: Ctx): Promise<{ directory: string; manifest: string } | undefined> {
-  const directory = `${await configured(ctx, "dir")}/${(await configured(ctx, "appenddirname")) ?? "appendonlydir"}`;
-  const manifest = `${directory}/${(await configured(ctx, "appendfilename")) ?? "appendonly.aof"}.manifest`;
-  return directory.startsWith("/") ? { directory, manifest } : undefined;
+export async function exists({ run }: Ctx, path: string, options: { readonly user?: string } = {}): Promise<boolean> {
+  return (await run("stat", ["-c", "%Y", path], { ...options, allowFailure: true })).code === 0;
 }
 
 export function keptName(path: string, time: Date): string {
@@ -28,8 +19,11 @@ export function keptName(path: string, time: Date): string {
 
 /** The last warnings in the log file. A server with a log file prints nothing. */
 export async function lastWarnings(ctx: Ctx): Promise<string> {
-  const file = await configured(ctx, "logfile");
-  if (!file?.startsWith("/")) return "";
+  const { directory, settings } = await readConfiguration(ctx, ctx.params.configuration);
+  const name = settings.get("logfile");
+  if (!name) return "";
+
+  const file = resolvePath(directory, name);
   const { stdout } = await ctx.run("tail", ["-n", "2", file], { user: ctx.params.user, allowFailure: true });
   const warnings = [...stdout.matchAll(/^\d+:\w .*? # (.*)$/gm)].map(([, text]) => text);
   return warnings.length === 0 ? "" : `${file} ends with: ${warnings.join(" ")}`;
@@ -40,14 +34,35 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
  * unit, which makes them, is disabled.
  */
 export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
+  const { settings } = await readConfiguration(ctx, ctx.params.configuration);
   for (const setting of ["unixsocket", "pidfile"]) {
-    const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec((await configured(ctx, setting)) ?? "") ?? [];
+    const [, directory] = /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec(settings.get(setting) ?? "") ?? [];
     if (directory === undefined) continue;
 
-    const exists = (await ctx.run("stat", ["-c", "%Y", directory], { allowFailure: true })).code === 0;
     // If this fails and the server needs the directory, its own error says so.
-    if (!exists) await ctx.run("install", ["-d", "-o", ctx.params.user, directory], { allowFailure: true });
+    if (!(await exists(ctx, directory)))
+      await ctx.run("install", ["-d", "-o", ctx.params.user, directory], { allowFailure: true });
   }
+}
+
+/**
+ * With `appendonly yes` but no such file yet, Redis starts empty, and later overwrites its snapshot. A snapshot is a
+ * valid append-only file, so a copy of it becomes the first one.
+ */
+export async function seedAppendOnlyFile(ctx: Ctx): Promise<void> {
+  const found = await readConfiguration(ctx, ctx.params.configuration);
+  const { isAppendOnly, manifest, singleFile, snapshot } = dataFiles(found);
+  if (!isAppendOnly || found.unreadable.length > 0) return;
+
+  const options = { user: ctx.params.user };
+  const has = (path: string) => exists(ctx, path, options);
+  if ((await has(manifest)) || (await has(singleFile)) || !(await has(snapshot))) return;
+
+  const seed = `${singleFile}.seed`;
+  await ctx.run("cp", ["-T", snapshot, seed], options);
+  await ctx.run("sync", ["--", seed], options);
+  await ctx.run("mv", ["-nT", seed, singleFile], options);
+  ctx.log.info(`Starting from the snapshot ${snapshot}, because there is no append-only file yet.`);
 }
 
 /**
@@ -75,10 +90,9 @@ async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise
  */
 export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
   const primary = await primaryToCopy(ctx);
-  const paths = await appendOnlyPaths(ctx);
-  if (primary === undefined || paths === undefined) return false;
+  if (primary === undefined) return false;
 
-  const { directory: path, manifest } = paths;
+  const { appendDirectory: path, manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
   const options = { user: ctx.params.user, allowFailure: true };
   const size = await ctx.run("du", ["-sb", path], options);
   if (size.code !== 0 || !(await isDamaged(ctx, path, manifest))) return false;

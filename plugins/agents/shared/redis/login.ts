@@ -6,7 +6,8 @@ import type { Ctx } from "./parameters.ts";
 /** Empty if it is not set, or cannot be read. */
 export async function liveSetting(redis: Connection, name: string): Promise<string> {
   const { isError, text } = await redis.attempt("CONFIG", "GET", name);
-  return isError ? "" : (text.split("\n")[1] ?? "");
+  const bytes = isError ? "" : (text.split("\n")[1] ?? "");
+  return new TextDecoder().decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
 }
 
 /**

@@ -1,22 +1,28 @@
 // Parameters and permissions of the Redis agent.
 
 import { type Context, Duration, Secret, type Static, Type } from "systole/sdk";
+import { DISK_PERMISSIONS } from "../disks.ts";
 import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS } from "../replication/peers.ts";
+import { SiteDefaults } from "../site-defaults.ts";
 
 function AclUser(description: string) {
   return Type.Optional(Type.String({ description, title: "the name of an ACL user", pattern: "^\\S+$" }));
 }
 
 export const parameters = Type.Object({
-  configuration: Type.String({
-    description: "Configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
-    title: "an absolute path, such as /etc/redis/redis.conf",
-    pattern: "^/\\S*$",
-    default: "/etc/redis/redis.conf",
-  }),
-  port: Type.Integer({ description: "TCP port", default: 6379, minimum: 1, maximum: 65_535 }),
+  configuration: Type.Optional(
+    Type.String({
+      description:
+        "Configuration file; without it, /etc/redis/redis.conf or the site's. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
+      title: "an absolute path, such as /etc/redis/redis.conf",
+      pattern: "^/\\S*$",
+    }),
+  ),
+  port: Type.Optional(
+    Type.Integer({ description: "TCP port; without it, 6379 or the site's", minimum: 1, maximum: 65_535 }),
+  ),
   addresses: addressParameter(),
   maxLag: Duration("A replica that may lack writes older than this is not promoted", { defaultMs: 20_000 }),
   maxLagBytes: Type.Integer({
@@ -38,24 +44,43 @@ export const parameters = Type.Object({
       pattern: "^/\\S*$",
     }),
   ),
-  user: Type.String({
-    description: "User to run as",
-    title: "the name of a user",
-    pattern: "^[A-Za-z_][\\w.-]*$",
-    default: "redis",
-  }),
+  user: Type.Optional(
+    Type.String({
+      description: "User to run as; without it, `redis` or the site's",
+      title: "the name of a user",
+      pattern: "^[A-Za-z_][\\w.-]*$",
+    }),
+  ),
   killAfter: Type.Optional(
     Duration(
       "Time after which a stopping server is killed, even while it saves. Without it, a save may take most of the stop's timeout",
     ),
   ),
-  program: Type.String({
-    description: "The program: its name in PATH or its absolute path",
-    title: "a program, such as redis-server or /opt/redis/bin/redis-server",
-    pattern: "^[^\\s-]\\S*$",
-    default: "redis-server",
-  }),
+  program: Type.Optional(
+    Type.String({
+      description: "The program: its name in PATH or its absolute path; without it, `redis-server` or the site's",
+      title: "a program, such as redis-server or /opt/redis/bin/redis-server",
+      pattern: "^[^\\s-]\\S*$",
+    }),
+  ),
+  siteDefaults: SiteDefaults("`configuration`, `port`, `user` and `program`"),
 });
+
+/** The parameters whose defaults depend on the site. */
+export const Installation = Type.Object({
+  configuration: Type.String(),
+  port: Type.Integer(),
+  user: Type.String(),
+  program: Type.String(),
+});
+export type Installation = Static<typeof Installation>;
+
+export const PROGRAM_FILES = ["/usr/local/bin/redis-server", "/usr/bin/redis-server", "/usr/bin/valkey-server"];
+/** The lines of an included file that the agent needs. None holds a password. */
+export const DIRECTIVE_PATTERN =
+  "^(\\s+)?(include|dir|dbfilename|append\\w+|(tls-)?port|(acl|log|pid|tls-\\S+)file|unixsocket|loadmodule)\\s";
+
+const SERVER_OPTIONS = "--daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1";
 
 export const permissions = {
   run: [
@@ -67,21 +92,40 @@ export const permissions = {
     "cat *.manifest",
     "nice *-check-aof *.aof",
     "nice *-check-rdb *.rdb",
-    "install -d -o {user} /run/*",
+    "install -d -o * /run/*",
     "stat -f -c * *",
     "mv -T * *.kept-*",
-    "kill -TERM *",
-    "kill -KILL *",
+    "cp -T * *.seed",
+    "mv -nT *.seed *",
+    `grep -aiE ${DIRECTIVE_PATTERN} *`,
+    "find -L * -maxdepth * -path *",
+    "systemctl stop --no-block redis*",
+    "systemctl stop --no-block valkey*",
+    ...DISK_PERMISSIONS.run,
   ],
-  daemon: [
-    "{program} {configuration} --port {port} --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",
-    "{program} {configuration} --port 0 --tls-port {port} --tls-replication yes --daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1",
+  daemon: ["{program}", "redis-server", "valkey-server"].flatMap((program) => [
+    `${program} * --port * ${SERVER_OPTIONS}`,
+    `${program} * --port 0 --tls-port * --tls-replication yes ${SERVER_OPTIONS}`,
+  ]),
+  user: ["{user}", "redis", "valkey"],
+  net: ["127.0.0.1:*/tcp"],
+  read: [
+    "{configuration}",
+    "{tlsCa}",
+    "/etc/redis.conf",
+    "/etc/redis/**",
+    "/etc/valkey/**",
+    "/usr/lib*/redis/**",
+    "/usr/lib*/valkey/**",
+    ...PROGRAM_FILES,
+    "/proc/*/stat",
   ],
-  user: ["{user}"],
-  net: ["127.0.0.1:{port}/tcp"],
-  read: ["{configuration}", "{tlsCa}", "/proc/*/stat"],
+  processes: ["pid *"],
   ...REPLICATION_PERMISSIONS,
 } as const;
 
 export type Parameters = Static<typeof parameters>;
-export type Ctx = Context<Parameters, typeof permissions>;
+/** The context as configured. */
+export type Configured = Context<Parameters, typeof permissions>;
+/** The context with all defaults filled in. */
+export type Ctx = Context<Parameters & Installation, typeof permissions>;

@@ -2,27 +2,20 @@
 // the files are checked.
 
 import { checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
-import { configured } from "./files.ts";
+import { readConfiguration } from "./configuration.ts";
+import { exists } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { serverArguments } from "./server.ts";
-import { respondingServer } from "./stray.ts";
+import { checkPort } from "./stray.ts";
 
-async function checkDataDirectory(ctx: Ctx): Promise<PreflightResult> {
-  const path = await configured(ctx, "dir");
+async function checkNamedFiles(ctx: Ctx): Promise<PreflightResult> {
+  const { directory: path, unreadable } = await readConfiguration(ctx, ctx.params.configuration);
+  const [file] = unreadable;
+  if (file !== undefined) return { notReady: `${file} cannot be read.`, cause: "file", path: file };
+
   // The start creates the runtime directories.
-  if (path === undefined || !path.startsWith("/") || /^(\/var)?\/run\//.test(path)) return "ready";
-
-  const { code } = await ctx.run("stat", ["-c", "%Y", path], { allowFailure: true });
-  return code === 0 ? "ready" : { notReady: `The data directory ${path} does not exist.`, cause: "file", path };
-}
-
-async function checkPort(ctx: Ctx): Promise<PreflightResult> {
-  const server = await respondingServer(ctx);
-  if (server === undefined) return "ready";
-  return {
-    notReady: `Another server (pid ${server.pid}) holds port ${ctx.params.port}. Stop it, and disable its unit.`,
-    cause: "local",
-  };
+  if (path === "/" || /^(\/var)?\/run\//.test(path) || (await exists(ctx, path))) return "ready";
+  return { notReady: `The data directory ${path} does not exist.`, cause: "file", path };
 }
 
 export function preflight(ctx: Ctx): Promise<PreflightResult> {
@@ -31,7 +24,7 @@ export function preflight(ctx: Ctx): Promise<PreflightResult> {
     () => checkDaemon(ctx, program, serverArguments(ctx), { user }),
     () => checkFile(ctx, configuration),
     async () => (tlsCa === undefined ? "ready" : await checkFile(ctx, tlsCa)),
-    () => checkDataDirectory(ctx),
+    () => checkNamedFiles(ctx),
     () => checkPort(ctx),
   );
 }

@@ -17,6 +17,7 @@ import {
 import { type Position, readRecord, updateRecord } from "../replication/record.ts";
 import { recordFileSize } from "./append-only.ts";
 import { type Command, type Connection, errorCode } from "./client.ts";
+import { detachFromClients } from "./clients.ts";
 import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
@@ -236,7 +237,7 @@ async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<
   const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
   if (!isCutOff) await measurePrimary(ctx, redis, await read(redis));
 
-  await redis.call(...replicaOf(ctx, undefined));
+  await detachFromClients(ctx, redis);
   await recordPhase(ctx, "replica");
   await redis.call("CLIENT", "UNPAUSE");
   if (isCutOff) await recordCutOff(ctx);

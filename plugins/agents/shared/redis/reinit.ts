@@ -4,22 +4,18 @@ import { AgentError } from "systole/sdk";
 import { SCORES } from "../replication/election.ts";
 import { recordHighWater } from "../replication/follower.ts";
 import type { Connection } from "./client.ts";
-import { configured, keptName } from "./files.ts";
+import { dataFiles } from "./configuration.ts";
+import { keptName } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { liveConfiguration } from "./paths.ts";
 import { follow } from "./replica.ts";
 import { read, withServer } from "./server.ts";
 import { primaryToCopy } from "./upstream.ts";
 
-/** From the server, or from its configuration file where CONFIG is renamed. */
-async function setting(ctx: Ctx, redis: Connection, name: string): Promise<string | undefined> {
-  const { isError, text } = await redis.attempt("CONFIG", "GET", name);
-  return isError ? await configured(ctx, name) : text.split("\n")[1];
-}
-
 /** Resolves with the name of the kept file. A hard link suffices, because Redis replaces its snapshot by renaming. */
 async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
   const { user } = ctx.params;
-  const file = `${(await setting(ctx, redis, "dir")) ?? ""}/${(await setting(ctx, redis, "dbfilename")) ?? "dump.rdb"}`;
+  const file = dataFiles(await liveConfiguration(ctx, redis)).snapshot;
   const begin = new Date();
   const { isError, text } = await redis.attempt("SAVE");
   if (isError)

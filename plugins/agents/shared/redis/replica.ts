@@ -27,6 +27,7 @@ import { type Peer, publish, readPeers, resourceId } from "../replication/peers.
 import { type Position, readRecord } from "../replication/record.ts";
 import type { Refusal } from "../replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
+import { closeRemainingClients } from "./clients.ts";
 import { setReplicationLogin } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
@@ -88,6 +89,7 @@ export async function monitorFollower(
   if (isNew && isUnverified(await readRecord(ctx.record), primary))
     return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
   if (isNew) {
+    await closeRemainingClients(ctx, redis);
     const degraded = await obstacle(ctx, reading, primary);
     if (degraded !== undefined) {
       await redis.call(...replicaOf(ctx, undefined));

@@ -7,6 +7,7 @@ import { type Position, readRecord } from "../replication/record.ts";
 import { type AppendOnlyFile, positionAfter } from "./append-only.ts";
 import { type Command, type Connection, errorCode, expectSuccess, withConnection } from "./client.ts";
 import { createRuntimeDirectories } from "./files.ts";
+import { recordInstallation } from "./installation.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./position.ts";
@@ -17,8 +18,13 @@ import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./positio
 const NO_UPSTREAM = ["127.0.0.1", "1"] as const;
 /** State key: whether the local copy had a marker when it last replicated. */
 const MARKED = "marked";
+/** An idle server answers within milliseconds. */
+const BRIEF_MS = 2_000;
+/** For a call without a deadline. */
+export const DAY_MS = 86_400_000;
 
 export interface Reading extends Data {
+  readonly majorVersion: number;
   readonly isPrimary: boolean;
   /** Defined while it loads its data from disk, when it refuses most commands. */
   readonly loadedPercent: number | undefined;
@@ -51,8 +57,13 @@ export function serverArguments({ params, node }: Ctx): string[] {
   return [configuration, "--port", ...ports, ...foreground, ...replica];
 }
 
+export async function isAlive({ daemon }: Ctx): Promise<boolean> {
+  return (await daemon.adopt()).identity !== undefined;
+}
+
 export async function launch(ctx: Ctx): Promise<void> {
   await createRuntimeDirectories(ctx);
+  await recordInstallation(ctx);
   await recordRestart(ctx);
   await recordPhase(ctx, "loading");
   await ctx.daemon.start(ctx.params.program, serverArguments(ctx), { user: ctx.params.user });
@@ -69,6 +80,12 @@ export async function withServer<Result>(
   if (tlsCa !== undefined && ca === undefined) throw new AgentError("not-installed", `tlsCa: ${tlsCa} does not exist.`);
   const peer = { host: "127.0.0.1", port, ...(ca === undefined ? {} : { tls: { ca } }) };
   return await withConnection(ctx, { peer, aclUser, password, timeLeftMs }, work);
+}
+
+/** For a caller that can do without an answer. */
+export function withServerBriefly<Result>(ctx: Ctx, work: (redis: Connection) => Promise<Result>): Promise<Result> {
+  const allMs = Math.min(ctx.remainingMs(), DAY_MS);
+  return withServer(ctx, work, () => ctx.remainingMs() - allMs + Math.min(BRIEF_MS, allMs / 2));
 }
 
 async function readMarker(redis: Connection): Promise<Position | undefined> {
@@ -101,6 +118,7 @@ export async function read(redis: Connection): Promise<Reading> {
   const replicas = [...info.matchAll(/^slave\d+:ip=([^,]*),.*state=online,offset=([1-9]\d*)/gm)];
 
   return {
+    majorVersion: Number.parseInt(value("redis_version"), 10),
     isPrimary,
     replicationId: value("master_replid"),
     // A replica without replication state reports 1.

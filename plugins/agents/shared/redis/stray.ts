@@ -1,56 +1,87 @@
 // Detects and stops a Redis server that the cluster did not start, such as the distribution's unit. It could accept
-// writes beside the primary.
+// writes beside the primary. All this is valid only while the instance has no server of its own.
 
-import { AgentError, pollUntil } from "systole/sdk";
-import { READ_BACKOFF } from "../replication/peers.ts";
+import {
+  AgentError,
+  type DaemonCopy,
+  findCopies,
+  gracePeriodMs,
+  inspectProcess,
+  isStoppableCopy,
+  type PreflightResult,
+  stopCopy,
+  terminateProcess,
+} from "systole/sdk";
+import { isNotListening, Unavailable } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
-import { hasBeenMember, infoValue, withServer } from "./server.ts";
+import { hasBeenMember, infoValue, serverArguments, withServer, withServerBriefly } from "./server.ts";
 
-/** A process that survives SIGKILL for this long is stuck in the kernel. */
-const KILL_TIMEOUT_MS = 5_000;
-/** Counts only the time in which the server answers. It does not while it saves. */
-const GRACE_MS = 10_000;
+const REMEDY = "Stop it, and disable its unit.";
 
-/** Valid only while the instance has no server of its own. */
-export async function respondingServer(ctx: Ctx): Promise<{ pid: string; configuration: string } | undefined> {
-  const info = await withServer(ctx, (redis) => redis.call("INFO")).catch(() => undefined);
-  if (info === undefined) return undefined;
-  return { pid: infoValue(info, "process_id"), configuration: infoValue(info, "config_file") };
+/** The process on the agent's port. `isStray`: it is this resource's server, and not an unrelated one. */
+async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readonly isStray: boolean } | undefined> {
+  const { program, port, configuration } = ctx.params;
+  const answer = await withServerBriefly(ctx, (redis) => redis.call("INFO")).catch((error: unknown) => error);
+  if (isNotListening(answer)) return undefined;
+
+  const copies = await findCopies(ctx, program, serverArguments(ctx), [{ protocol: "tcp", host: "127.0.0.1", port }]);
+  const copy = copies.find(({ addresses }) => addresses.length > 0);
+  if (copy === undefined) return undefined;
+
+  const isMember = await hasBeenMember(ctx);
+  if (typeof answer !== "string") {
+    const hasOtherLogin = answer instanceof Unavailable && answer.kind === "login";
+    return { copy, isStray: isMember && !hasOtherLogin && isStoppableCopy(copy) };
+  }
+
+  // In a container, the server has another pid, and the same path is another file.
+  const isSame =
+    infoValue(answer, "config_file") === configuration && infoValue(answer, "process_id") === `${copy.identity?.pid}`;
+  return { copy, isStray: isSame && (isMember || copy.startedBy === "other") };
 }
 
-/**
- * The pid of a stray server. One with another configuration file, or on a node that never replicated, does not belong
- * to this resource.
- */
-export async function strayServer(ctx: Ctx): Promise<string | undefined> {
-  const server = (await hasBeenMember(ctx)) ? await respondingServer(ctx) : undefined;
-  return server?.configuration === ctx.params.configuration ? server.pid : undefined;
+export async function strayServer(ctx: Ctx): Promise<DaemonCopy | undefined> {
+  const holder = await portHolder(ctx);
+  return holder?.isStray ? holder.copy : undefined;
 }
 
-/** The agent would mistake that server's replies for those of its own. */
-export async function refuseHeldPort(ctx: Ctx): Promise<void> {
-  const server = await respondingServer(ctx);
-  if (server === undefined) return;
-  const what = `a server that the cluster has not started (pid ${server.pid}) holds port ${ctx.params.port}`;
-  throw new AgentError("generic", `Redis was not started: ${what}. Stop it, and disable its unit.`);
+/** The agent would mistake another server's replies for those of its own. */
+export async function checkPort(ctx: Ctx): Promise<PreflightResult> {
+  const holder = await portHolder(ctx);
+  if (holder === undefined) return "ready";
+
+  const pid = holder.copy.identity?.pid ?? "unknown";
+  return { notReady: `Another server (pid ${pid}) holds port ${ctx.params.port}. ${REMEDY}`, cause: "local" };
 }
 
-/** Rejects if a stray server does not exit. */
+/** Rejects unless all its threads exit. */
 export async function stopStrayServer(ctx: Ctx): Promise<void> {
-  const pid = await strayServer(ctx);
-  if (pid === undefined) return;
-  const { user, killAfter = GRACE_MS } = ctx.params;
-  ctx.log.warn(`Stopping a Redis server (pid ${pid}) that the cluster has not started.`);
-  const isGone = async (): Promise<boolean> => (await strayServer(ctx)) === undefined;
-  // The pid is only the server's claim, so signals are sent without root privileges. SHUTDOWN also stops another user's
-  // server, unless it is renamed.
-  const { code } = await ctx.run("kill", ["-TERM", pid], { user, allowFailure: true });
-  if (code !== 0) await withServer(ctx, (redis) => redis.attempt("SHUTDOWN")).catch(() => undefined);
-  if (await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: killAfter }, isGone)) return;
-  await ctx.run("kill", ["-KILL", pid], { user, allowFailure: true });
-  if (!(await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: KILL_TIMEOUT_MS }, isGone)))
-    throw new AgentError(
-      "generic",
-      `The Redis server that the cluster has not started (pid ${pid}) does not terminate.`,
-    );
+  const copy = await strayServer(ctx);
+  if (copy?.identity === undefined) return;
+  const { identity, unit = "" } = copy;
+  const { killAfter } = ctx.params;
+  ctx.log.warn(`Stopping a Redis server (pid ${identity.pid}) that the cluster has not started.`);
+
+  // Its memory may hold the only copy of its data.
+  if (!(await hasBeenMember(ctx))) {
+    const reserveMs = ctx.remainingMs() / 2;
+    await withServer(
+      ctx,
+      (redis) => redis.call("SAVE"),
+      () => ctx.remainingMs() - reserveMs,
+    ).catch((error: unknown) => ctx.log.warn(String(error)));
+  }
+  // Otherwise systemd restarts it.
+  if (/^(redis|valkey)/.test(unit)) await ctx.run("systemctl", ["stop", "--no-block", unit], { allowFailure: true });
+
+  if (isStoppableCopy(copy)) await stopCopy(ctx, identity, killAfter === undefined ? {} : { graceMs: killAfter });
+  else {
+    // Such as another build: only its answer shows that it is this server.
+    const live = await inspectProcess(ctx, identity.pid);
+    if (live?.identity.startTicks === identity.startTicks)
+      await terminateProcess(ctx, live, gracePeriodMs(ctx, killAfter));
+  }
+
+  if ((await strayServer(ctx)) !== undefined)
+    throw new AgentError("generic", `Something outside the cluster restarts Redis. ${REMEDY}`);
 }

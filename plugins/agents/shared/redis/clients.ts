@@ -1,0 +1,57 @@
+// The clients of a primary: whether they can reach it, and the end of their connections when it is demoted.
+
+import { addressOf } from "../replication/parameters.ts";
+import { type Connection, expectSuccess } from "./client.ts";
+import { liveSetting } from "./login.ts";
+import type { Ctx } from "./parameters.ts";
+import { type Reading, replicaOf, withServerBriefly } from "./server.ts";
+
+/** State key: the server was demoted, and has followed no primary since. */
+const DEMOTED = "demoted";
+const LOOPBACK = /^-?(127\.[\d.]+|::1|localhost)$/;
+
+async function needsNoPassword(ctx: Ctx): Promise<boolean> {
+  const { aclUser, password, ...params } = ctx.params;
+  if (aclUser === undefined) return password === undefined;
+
+  const reply = await withServerBriefly({ ...ctx, params }, (redis) => redis.attempt("PING")).catch(() => undefined);
+  return reply?.isError === false;
+}
+
+/** Why clients on other machines cannot use a server that serves the agent. */
+export async function accessProblem(ctx: Ctx, redis: Connection, reading: Reading): Promise<string | undefined> {
+  const { addresses, configuration } = ctx.params;
+  if (LOOPBACK.test(addressOf(addresses, ctx.node))) return undefined;
+
+  const bind = await liveSetting(redis, "bind");
+  if (bind.split(" ").every((address) => LOOPBACK.test(address)))
+    return `Clients on other machines cannot connect: Redis listens only on ${bind}. Set \`bind * -::*\` in ${configuration}.`;
+
+  // Before version 7, any `bind` turns the protection off.
+  const isProtected =
+    (reading.majorVersion >= 7 || bind === "") && (await liveSetting(redis, "protected-mode")) === "yes";
+  if (!isProtected || !(await needsNoPassword(ctx))) return undefined;
+  return `Redis refuses clients on other machines: it is in protected mode. Set \`requirepass\` in ${configuration}, and the parameter \`password\`.`;
+}
+
+/** Makes the primary a detached replica, and closes every connection but those of replicas, which may still read. */
+export async function detachFromClients(ctx: Ctx, redis: Connection): Promise<void> {
+  const closes = ["normal", "pubsub"].map((type) => ["CLIENT", "KILL", "TYPE", type]);
+  const replies = await redis.pipeline(...closes, replicaOf(ctx, undefined));
+  expectSuccess("REPLICAOF", replies.slice(closes.length));
+  await ctx.state.set(DEMOTED, "yes", { lazy: true });
+
+  const refusal = replies.find(({ isError }) => isError);
+  if (refusal !== undefined)
+    ctx.log.warn(`Clients stay connected to the former primary: ${refusal.text}. Allow the agent +client|kill.`);
+}
+
+/**
+ * Before a former primary follows its successor. The cluster's replicas have left by now. The rest are foreign replicas,
+ * and clients that have reconnected while there was no primary.
+ */
+export async function closeRemainingClients({ state }: Ctx, redis: Connection): Promise<void> {
+  if ((await state.get(DEMOTED)) !== "yes") return;
+  await redis.attempt("CLIENT", "KILL", "SKIPME", "yes");
+  await state.set(DEMOTED, "no", { lazy: true });
+}

@@ -1,0 +1,90 @@
+// The Redis agent and what surrounds its server: the site's files, its disk and its clients.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { redisWorld } from "./redis-fake.ts";
+import { PARAMS, replicating, spec, useClock } from "./redis-nodes.ts";
+
+type Ctx = Parameters<typeof spec.monitor>[0];
+
+const OPEN_PARAMS = { maxLag: 20_000, maxLagBytes: 1_000, siteDefaults: true };
+
+for (const [program, file] of [
+  ["redis-server", "/etc/redis.conf"],
+  ["valkey-server", "/etc/valkey/valkey.conf"],
+] as const) {
+  test(`only a new resource finds ${file}`, async () => {
+    for (const siteDefaults of [true, false]) {
+      const { world } = redisWorld({ files: { [`/usr/bin/${program}`]: "", [file]: "" } });
+      await spec.start(world.context({ ...OPEN_PARAMS, siteDefaults }));
+
+      const wanted = siteDefaults ? [program, file] : ["redis-server", "/etc/redis/redis.conf"];
+      assert.deepEqual([world.daemon()?.program, world.daemon()?.args[0]], wanted);
+    }
+  });
+}
+
+test("paths follow includes and changes of the directory, and the running server has the last word", async () => {
+  const main = "dir /old\ninclude /site.conf\nAPPENDONLY yes\naclfile users.acl\nloadmodule /a.so x\ntls-key-file ''";
+  const grep = () => ({ stdout: 'dir "/srv/my data"\ndir ../kv\ntls-cert-file /crt\nloadmodule /b.so' });
+  const commands = { grep, stat: () => ({}) };
+  const { world, redis } = redisWorld({ files: { [PARAMS.configuration]: main }, commands });
+  assert.deepEqual(await spec.paths?.(world.context(PARAMS)), {
+    configuration: [PARAMS.configuration, "/site.conf", "/crt", "/srv/kv/users.acl", "/b.so", "/a.so"],
+    replicated: ["/srv/kv", "/srv/kv/appendonlydir"],
+  });
+
+  await spec.start(world.context(PARAMS));
+  Object.assign(redis.settings, { dir: "/moved", appendonly: "no" });
+  assert.deepEqual((await spec.paths?.(world.context(PARAMS)))?.replicated, ["/moved"]);
+});
+
+test("a primary that only local clients can use is degraded", async () => {
+  const { one } = await replicating();
+  const { password: _, ...withoutPassword } = PARAMS;
+  for (const [bind, protection, params, isDegraded] of [
+    ["127.0.0.1 -::1", "no", PARAMS, true],
+    ["127.0.0.1 192.0.2.1", "yes", PARAMS, false],
+    ["*", "yes", withoutPassword, true],
+    ["*", "no", withoutPassword, false],
+  ] as const) {
+    Object.assign(one.redis.settings, { bind, "protected-mode": protection });
+    assert.equal((await spec.monitor(one.world.context(params))) !== "promoted", isDegraded, `${bind} ${protection}`);
+  }
+});
+
+test("a former primary closes the remaining connections once, when it follows its successor", async () => {
+  const { one, two, setPrimary, promote } = await replicating();
+  await spec.promotion?.demote(one.context());
+  setPrimary();
+  two.redis.offset += 1;
+  await promote(two);
+
+  for (const { context } of [one, two, one]) await spec.monitor(context());
+  const closes = [one, two].map(({ redis }) => redis.commands.filter((command) => command.includes("SKIPME")).length);
+  assert.deepEqual(closes, [1, 0]);
+});
+
+/** Neither a probe of the disk nor the server answers. */
+function onHungDisk(ctx: Ctx): Ctx {
+  const never = () => new Promise<never>(() => undefined);
+  const spawn = async () => ({ ...(await ctx.spawn("stat")), wait: never });
+  const readText = async () => "1 (sync) D";
+  return { ...ctx, spawn, tcp: { ...ctx.tcp, connect: never }, fs: { ...ctx.fs, readText } };
+}
+
+test("a primary on a hung disk is degraded, and fails after minutes only if a replica can take over", async (t) => {
+  const pass = useClock(t);
+  for (const isReplicaHung of [false, true]) {
+    const { one, two } = await replicating();
+    const findings: unknown[] = [];
+    for (let round = 0; round < 3; round += 1) {
+      pass(70);
+      await spec.monitor(isReplicaHung ? onHungDisk(two.context()) : two.context());
+      const report = await spec.monitor(onHungDisk(one.context()));
+      assert.ok(typeof report === "object");
+      findings.push("state" in report ? report.detail : "failed");
+    }
+    assert.deepEqual(findings, ["disk hangs", "disk hangs", isReplicaHung ? "disk hangs" : "failed"]);
+  }
+});
