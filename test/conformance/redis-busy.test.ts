@@ -65,6 +65,6 @@ test("a silent server is busy while it computes, but not for ever; one that does
   pass(400);
   assert.equal(await stateOf(silent(100)), "failed");
 
-  await spec.promotion.demote(one.context());
+  await spec.promotion?.demote(one.context());
   assert.equal(await stateOf(one.context()), "stopped", "its demotion does not wait for an answer");
 });

@@ -7,7 +7,7 @@ import { PARAMS, replicating, spec, useClock } from "./redis-nodes.ts";
 
 type Ctx = Parameters<typeof spec.monitor>[0];
 
-const OPEN_PARAMS = { maxLag: 20_000, maxLagBytes: 1_000, siteDefaults: true };
+const OPEN_PARAMS = { maxLag: 20_000, maxLagBytes: 1_000, addresses: [] };
 
 for (const [program, file] of [
   ["redis-server", "/etc/redis.conf"],
@@ -39,12 +39,14 @@ test("paths follow includes and changes of the directory, and the running server
   assert.deepEqual((await spec.paths?.(world.context(PARAMS)))?.replicated, ["/moved"]);
 });
 
-test("a primary that only local clients can use is degraded", async () => {
-  const { one } = await replicating();
+test("a primary that clients cannot reach is degraded", async () => {
+  const { one, route } = await replicating();
+  route.stdout = "2: eth0 inet 192.0.2.10/24 scope global secondary eth0";
   const { password: _, ...withoutPassword } = PARAMS;
   for (const [bind, protection, params, isDegraded] of [
     ["127.0.0.1 -::1", "no", PARAMS, true],
-    ["127.0.0.1 192.0.2.1", "yes", PARAMS, false],
+    ["127.0.0.1 192.0.2.1", "yes", PARAMS, true],
+    ["127.0.0.1 192.0.2.10", "yes", PARAMS, false],
     ["*", "yes", withoutPassword, true],
     ["*", "no", withoutPassword, false],
   ] as const) {

@@ -46,6 +46,7 @@ export class AgentHarness {
       cluster: {
         nodes: () => [{ name: "n1", online: true }],
         instances: () => [],
+        record: () => undefined,
         attribute: (node, name) => (node === "n1" ? this.attributes.get(name) : undefined),
       },
     });

@@ -18,14 +18,23 @@ async function needsNoPassword(ctx: Ctx): Promise<boolean> {
   return reply?.isError === false;
 }
 
+/** A secondary address may be another service's virtual IP, so it counts only while the server has no client. */
+async function missesVirtualIp({ run }: Ctx, bind: string, { hasClients }: Reading): Promise<boolean> {
+  const bound = bind.split(" ").map((address) => address.replace(/^-/, ""));
+  if (hasClients || bound.some((address) => ["", "*", "0.0.0.0"].includes(address))) return false;
+
+  const shown = await run("ip", ["-4", "-o", "address", "show", "secondary"]).catch(() => undefined);
+  return shown?.stdout.match(/(?<=inet )[\d.]+/g)?.every((address) => !bound.includes(address)) === true;
+}
+
 /** Why clients on other machines cannot use a server that serves the agent. */
 export async function accessProblem(ctx: Ctx, redis: Connection, reading: Reading): Promise<string | undefined> {
   const { addresses, configuration } = ctx.params;
   if (LOOPBACK.test(addressOf(addresses, ctx.node))) return undefined;
 
   const bind = await liveSetting(redis, "bind");
-  if (bind.split(" ").every((address) => LOOPBACK.test(address)))
-    return `Clients on other machines cannot connect: Redis listens only on ${bind}. Set \`bind * -::*\` in ${configuration}.`;
+  if (bind.split(" ").every((address) => LOOPBACK.test(address)) || (await missesVirtualIp(ctx, bind, reading)))
+    return `Redis listens only on ${bind}, so clients cannot connect to any other address. Set \`bind * -::*\` in ${configuration}.`;
 
   // Before version 7, any `bind` turns the protection off.
   const isProtected =
