@@ -12,22 +12,27 @@ import {
   type ResourceReport,
   type ResourceState,
 } from "systole/sdk";
-import { monitorBusy } from "./shared/postgresql/busy.ts";
+import { wasDiskHung } from "./shared/disks.ts";
 import { monitorCandidate } from "./shared/postgresql/candidate.ts";
 import { advanceTransfer, reinit, reportTransfer } from "./shared/postgresql/copy.ts";
 import { RESTARTED, repairFailedReplay } from "./shared/postgresql/failed-replay.ts";
 import { hasData, isReady, isStandby, readControl } from "./shared/postgresql/files.ts";
+import { monitorBusy } from "./shared/postgresql/health/busy.ts";
+import { isKnownAsPrimary, monitorDisks } from "./shared/postgresql/health/disks.ts";
+import { withFindings } from "./shared/postgresql/health/findings.ts";
 import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
 import { checkManualPromotion } from "./shared/postgresql/manual-promotion.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
 import { preflight } from "./shared/postgresql/preflight.ts";
 import { monitorPrimary, shutDown } from "./shared/postgresql/primary.ts";
 import { promote, resume } from "./shared/postgresql/promotion.ts";
-import { read, readIfReady } from "./shared/postgresql/reading.ts";
+import { type Reading, read, readIfReady } from "./shared/postgresql/reading.ts";
 import { forgetResumption, RESTING, rest } from "./shared/postgresql/resting.ts";
 import { hasWrittenControl } from "./shared/postgresql/server.ts";
-import { Unavailable } from "./shared/postgresql/session.ts";
+import { HUNG, Unavailable } from "./shared/postgresql/session.ts";
 import { stopWithoutCheckpoint } from "./shared/postgresql/shutdown.ts";
+import { withDefaults } from "./shared/postgresql/site/defaults.ts";
+import { paths } from "./shared/postgresql/site/paths.ts";
 import { monitorFollower } from "./shared/postgresql/standby.ts";
 import { bringUp } from "./shared/postgresql/startup.ts";
 import { hasStrayServer, stopStrayServer } from "./shared/postgresql/stray.ts";
@@ -80,8 +85,7 @@ function ignoreUnavailable(error: unknown): undefined {
   if (!(error instanceof Unavailable)) throw error;
 }
 
-async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
-  const reading = await readIfReady(ctx);
+async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: boolean): Promise<Answer> {
   if (reading?.isPrimary === true) {
     if (isRecurring) return await monitorPrimary(ctx, reading);
     await recordProbedPrimary(ctx, reading.history);
@@ -93,10 +97,19 @@ async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
   return await monitorFollower(ctx, reading, primary, isRecurring);
 }
 
+async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
+  const reading = await readIfReady(ctx);
+  const answer = await monitorRole(ctx, reading, isRecurring);
+  if (reading === undefined || typeof answer === "string" || "failed" in answer) return answer;
+
+  // A repair may have stopped the server.
+  return (await currentJob(ctx)) === undefined ? await withFindings(ctx, answer, reading) : answer;
+}
+
 /** Resolves with undefined once the server has been started. */
 async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<ResourceReport | undefined> {
   if (job === "rewinding" || job === "copying")
-    return isRecurring ? ((await advanceTransfer(ctx, job)) ?? (await bringUp(ctx))) : await reportTransfer(ctx, job);
+    return isRecurring ? await advanceTransfer(ctx, job) : await reportTransfer(ctx, job);
   if (isRecurring) return await bringUp(ctx);
   return job === "resting" ? RESTING : await reportWaiting(ctx);
 }
@@ -105,11 +118,15 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
   // A probe is read-only.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
+  const recordedJob = await currentJob(ctx);
+  const hung = identity !== undefined && recordedJob === undefined ? await monitorDisks(ctx, false) : undefined;
+  if (hung !== undefined) return hung;
+
   // Release 5ee2072 waited for data without recording a job.
-  const job = (await currentJob(ctx)) ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
+  const job = recordedJob ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
   // pg_rewind runs a server of its own.
   const isIdle = job === undefined ? identity === undefined : job === "waiting" || job === "resting";
-  if (isIdle && (await hasStrayServer(ctx)))
+  if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx)))
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
 
   if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
@@ -124,7 +141,8 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
 async function monitorUnavailable(ctx: Ctx, error: Unavailable): Promise<Answer> {
   const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
   const isExiting = await pollUntil(ctx, { interval: POLL_MS, timeoutMs: EXIT_WAIT_MS }, hasExited);
-  return isExiting ? await monitorInstance(ctx) : await monitorBusy(ctx, error);
+  if (isExiting) return await monitorInstance(ctx);
+  return (await monitorDisks(ctx, true)) ?? (await monitorBusy(ctx, error));
 }
 
 async function monitor(ctx: Ctx): Promise<Answer> {
@@ -141,6 +159,10 @@ async function monitor(ctx: Ctx): Promise<Answer> {
   }
 }
 
+async function hasDiskFailed(ctx: Ctx): Promise<boolean> {
+  return (await ctx.state.get(HUNG)) !== undefined && (await wasDiskHung(ctx));
+}
+
 async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void> {
   const { type, operation, promoting, demoting } = notification;
   if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
@@ -151,6 +173,9 @@ async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void
 }
 
 async function demote(ctx: Ctx): Promise<void> {
+  // Waiting for the timeout would only delay the stop, and so the failover.
+  if (await hasDiskFailed(ctx))
+    throw new AgentError("generic", "Not demoted: PostgreSQL cannot restart on a hung disk.");
   if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
   if (await isStandby(ctx)) return;
   await checkManualPromotion(ctx);
@@ -177,6 +202,8 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
     return;
   }
 
+  // Such a standby must not stand for election, and follows the next primary once its disk responds.
+  if ((await wasDiskHung(ctx)) && ((await hasDiskFailed(ctx)) || !(await isKnownAsPrimary(ctx)))) return;
   if (!(await isServing(ctx))) return;
   if (!(await isStandby(ctx))) return await notifyPrimary(ctx, notification);
   if (isImminent) return void (await monitorCandidate(ctx, await readIfReady(ctx).catch(ignoreUnavailable), true));
@@ -186,59 +213,68 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
   if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
 }
 
+async function start(ctx: Ctx): Promise<void> {
+  if ((await ctx.daemon.adopt()).identity !== undefined) return;
+  await clearJob(ctx);
+  await ctx.state.remove(RESTARTED);
+  if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
+}
+
+async function stop(ctx: Ctx): Promise<void> {
+  await shutDown(ctx, false);
+  await clearJob(ctx);
+  await withdraw(ctx);
+}
+
+async function promoteInstance(ctx: Ctx): Promise<void> {
+  if ((await currentJob(ctx)) === "resting") return await resume(ctx);
+  if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
+  const reading = await read(ctx);
+  if (reading.isPrimary && (await checkManualPromotion(ctx)))
+    throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
+  if (reading.isPrimary) return;
+  if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
+  await promote(ctx, reading);
+}
+
+async function copyAgain(ctx: Ctx): Promise<string> {
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined)
+    throw new AgentError(
+      "generic",
+      `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
+    );
+  await reinit(ctx, primary.node);
+  return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
+}
+
 export default defineResourceAgent({
   name: "postgresql",
   summary: "PostgreSQL with one primary and standbys",
-  traits: { supplies: "service" },
+  traits: { supplies: "service", siteDefaultsParameter: "siteDefaults" },
   parameters,
   permissions,
   reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
-  monitor,
-  preflight,
-  async start(ctx) {
-    if ((await ctx.daemon.adopt()).identity !== undefined) return;
-    await clearJob(ctx);
-    await ctx.state.remove(RESTARTED);
-    if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
-  },
-  async stop(ctx) {
-    await shutDown(ctx, false);
-    await clearJob(ctx);
-    await withdraw(ctx);
-  },
+  monitor: withDefaults(monitor, { mayGuess: true }),
+  preflight: withDefaults(preflight, { mayGuess: true }),
+  paths: withDefaults(paths),
+  start: withDefaults(start),
+  stop: withDefaults(stop, { mayGuess: true }),
   promotion: {
-    async promote(ctx) {
-      if ((await currentJob(ctx)) === "resting") return await resume(ctx);
-      if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
-      const reading = await read(ctx);
-      if (reading.isPrimary && (await checkManualPromotion(ctx)))
-        throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
-      if (reading.isPrimary) return;
-      if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
-      await promote(ctx, reading);
-    },
-    demote,
-    veto: vetoSwitchover,
-    vetoStop,
+    promote: withDefaults(promoteInstance),
+    demote: withDefaults(demote, { mayGuess: true }),
+    veto: withDefaults(vetoSwitchover),
+    vetoStop: withDefaults(vetoStop),
   },
-  notify,
+  notify: withDefaults(notify),
   actions: {
     reinit: {
       summary: "Copy a standby again from the primary",
       warning:
         "The standby is out of service until the copy is complete. Its data directory is kept beside the new one.",
-      async run(ctx) {
-        const primary = primaryOf(await readPeers(ctx));
-        if (primary === undefined)
-          throw new AgentError(
-            "generic",
-            `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
-          );
-        await reinit(ctx, primary.node);
-        return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
-      },
+      run: withDefaults(copyAgain),
     },
     "accept-loss": {
       summary: "Allow the promotion of this copy although it lacks writes",

@@ -12,10 +12,10 @@ import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /**
- * The largest, postgresql, has 170 kB, and all of TypeBox would add as much. A plugin that exceeds this has pulled in a
+ * The largest, postgresql, has 200 kB, and all of TypeBox would add 170 kB. A plugin that exceeds this has pulled in a
  * dependency.
  */
-const LARGEST_PLUGIN_BYTES = 200_000;
+const LARGEST_PLUGIN_BYTES = 220_000;
 
 test("every plugin is built, self-contained and small, and matches its name", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",

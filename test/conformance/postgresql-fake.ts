@@ -33,6 +33,9 @@ const READING = {
   hasSlotLimit: false,
   hasSlots: false,
   heldBytes: 0,
+  listenAddresses: "*",
+  clients: 0,
+  maxClients: 97,
 } as const;
 
 /** `find DIRECTORY -maxdepth 1 -name *SUFFIX -printf ...`; any other search finds nothing. */
@@ -48,11 +51,13 @@ function fileCommands(files: () => Map<string, string>) {
     return {};
   };
   return {
-    touch: (paths: readonly string[]) => each(paths, (path) => files().set(path, files().get(path) ?? "")),
+    touch: (paths: readonly string[]) =>
+      each(paths[0] === "-c" ? [] : paths, (path) => files().set(path, files().get(path) ?? "")),
     rm: (args: readonly string[]) => each(args.slice(1), (path) => files().delete(path)),
     dd: ([target = ""]: readonly string[], { input = "" }) =>
       each([target.replace(/^of=|\.new$/g, "")], (path) => files().set(path, input)),
     find: (args: readonly string[]) => find(files(), args),
+    cat: ([path = ""]: readonly string[]) => ({ stdout: files().get(path) ?? "" }),
     mv: () => ({}),
     sync: () => ({}),
     test: ([, path = ""]: readonly string[]) => ({ code: files().has(path) ? 0 : 1 }),
@@ -77,7 +82,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
   let timeline = 1;
   const historyFile = (number: number) => `/data/pg_wal/${historyOf(number)}.history`;
   const reading = (): Reading => ({
-    ...{ ...READING, failoverSlots: [], raised: [], links: [] },
+    ...{ ...READING, failoverSlots: [], unusedSlots: [], tablespaces: [], raised: [], links: [] },
     ...{ isPrimary: !world.files.has(SIGNAL), history: historyOf(timeline), ...server.reading },
   });
 

@@ -45,13 +45,14 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
   await eventually(async () => (await cluster.attempt(one, "systole standby n3 --wait")).code === 0, "n3 in standby");
   await cluster.sh(
     three,
-    `rm -r ${DATA}; runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -N -D ${DATA}; touch ${DATA}/mine`,
+    `rm -r ${DATA}; runuser -u postgres -- /usr/lib/postgresql/15/bin/initdb -N -D ${DATA}; touch ${DATA}/mine; echo n3 > ${DATA}/server.crt`,
   );
   await cluster.sh(one, "systole online n3");
   await shows(one, /resource reinit db --node n3/);
   await cluster.sh(one, "systole resource reinit db --node n3 --yes");
   await promotedOn(cluster, two, 3);
   await cluster.sh(three, `test -f ${DATA}.kept-*/mine`);
+  assert.equal(await cluster.sh(three, `cat ${DATA}/server.crt`), "n3");
 
   // Replication uses the same cable. Only n3 may get the address, because the next step moves it to n2.
   await cluster.sh(one, "systole constraint add db-ip never-on n2 --id not-n2");

@@ -89,12 +89,19 @@ test("PostgreSQL fails over with its data, and the old primary is rewound", { sk
   rmSync(join(dataDirectory, "postmaster.pid"), { force: true });
   const alone = [`${BINARIES}/postgres`, "--single", "-D", dataDirectory, "-c", `config_file=${file}`, "postgres"];
   asPostgres("sh", "-c", `echo "INSERT INTO patients SELECT generate_series(5001, 9000)" | ${alone.join(" ")}`);
+  const inData = (script: string) => asPostgres("sh", "-ec", `cd ${dataDirectory}; ${script}`);
+  inData(`mkdir tls; echo n1 > tls/key; chmod 400 tls/key; ln -s tls/key server.key
+    ln -sf ../hba.conf pg_hba.conf; echo "work_mem = '11MB'" >> postgresql.auto.conf`);
   cluster.start(one);
   await cluster.together(one, two, three);
   await promotedOn(cluster, two, 3);
   await pollUntil("the rows on the old primary", () => sql(one, count), "1001");
   const repairs = cluster.log(one, 10_000).match(/Copying all data|rewound to the history of the primary/g);
   assert.deepEqual(repairs, ["rewound to the history of the primary"]);
+  inData(
+    'test -L pg_hba.conf; test "$(cat server.key) $(stat -c %a tls/key)" = "n1 400"; test ! -e ../*.systole-files',
+  );
+  assert.equal(sql(one, "SHOW work_mem"), "11MB");
 
   assert.equal((await cluster.systole(two, "standby", second.name)).code, 0);
   const third = await promotedOn(cluster, two, 2, (on) => on !== second.name);

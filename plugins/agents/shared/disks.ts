@@ -30,7 +30,7 @@ const POLLING = backoff(2, 100);
 
 const Probe = Type.Object({
   checkedMs: Type.Number(),
-  /** Since when monitors have seen no probe complete. */
+  /** For how long monitors have seen no probe complete. */
   hungMs: Type.Optional(Type.Number()),
   /** A process of the probe that could not be killed. It exits when the disk responds. */
   blockedPid: Type.Optional(Type.Integer()),
@@ -44,6 +44,16 @@ export interface HungDisk {
   readonly problem: string;
   /** It has lasted long enough for a failover. The stop will probably hang too, and get the node fenced. */
   readonly isOverdue: boolean;
+}
+
+async function lastProbe({ state }: Ctx): Promise<Probe> {
+  const stored = parseJson(await state.get(DISK_PROBE));
+  return matchesSchema(Probe, stored) ? stored : { checkedMs: Number.NEGATIVE_INFINITY };
+}
+
+/** The result of the last probe, for a call that has no time for another. */
+export async function wasDiskHung(ctx: Ctx): Promise<boolean> {
+  return (await lastProbe(ctx)).hungMs !== undefined;
 }
 
 /** Undefined if the program exits in time. Even an error is a response of the disk. */
@@ -83,8 +93,7 @@ export async function findHungDisk(
   paths: readonly string[],
   isSuspect = false,
 ): Promise<HungDisk | undefined> {
-  const stored = parseJson(await ctx.state.get(DISK_PROBE));
-  const last: Probe = matchesSchema(Probe, stored) ? stored : { checkedMs: Number.NEGATIVE_INFINITY };
+  const last = await lastProbe(ctx);
   const ageMs = () => Math.abs(Date.now() - last.checkedMs);
   if (paths.length === 0 || (last.hungMs === undefined && !isSuspect && ageMs() < PROBE_INTERVAL_MS)) return undefined;
 

@@ -151,11 +151,11 @@ test("connections to other nodes use the replication role and TLS, and from vers
   assert.match(settings, /^primary_conninfo = 'host=node2 .*user=copier sslmode=verify-full .*dbname=postgres'/m);
 });
 
-test("a former primary drops its logical slot only if the new primary has one of that name", async () => {
+test("a former primary drops its logical slot only if the new primary has taken it over", async () => {
   const { answers, context, monitor, addPeer, ran, changeReading } = instance();
   addPeer("node2", "promoted");
   await spec.start(context());
-  answers.set("WHERE failover", { stdout: "orders\nsynced\n" });
+  answers.set("WHERE failover AND synced", { stdout: "orders\nsynced\n" });
   const failoverSlots = ["orders", "only_here", "synced"].map((name) => ({ name, isSynced: name === "synced" }));
   changeReading({ isStreaming: true, failoverSlots });
   await monitor();

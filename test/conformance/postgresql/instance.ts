@@ -12,8 +12,8 @@ export const { spec } = agent;
 const PARAMS: Parameters = {
   dataDirectory: "/data",
   binaries: "/bin",
-  port: 5432,
   socket: "/run/postgresql",
+  siteDefaults: false,
   addresses: [],
   user: "postgres",
   synchronous: "on",

@@ -12,7 +12,8 @@ import type { Ctx } from "./parameters.ts";
 import { trustData } from "./restored.ts";
 import { configurationFile } from "./server.ts";
 import { keepaliveConnectionTo, sql } from "./session.ts";
-import { createSlotsSql, slotOf } from "./slots.ts";
+import { removeUnwritableFiles, restoreLocalFiles, saveLocalFiles } from "./site/local-files.ts";
+import { createSlotsSql, slotOf, USER_SLOTS } from "./slots.ts";
 import { ensureCheckpoint } from "./upstream.ts";
 
 /** State key for data that is to be replaced by a copy. */
@@ -52,10 +53,16 @@ export async function reinit(ctx: Ctx, primary: string): Promise<void> {
 export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
   const { binaries, dataDirectory, user } = ctx.params;
   await ensureCheckpoint(ctx, primary);
+  await saveLocalFiles(ctx);
+  const slots = await sql(ctx, `SELECT string_agg(slot_name, ', ') FROM ${USER_SLOTS}`);
+  if (slots !== "")
+    ctx.log.warn(`The slots ${slots} do not survive the rewind. Their consumers may have read discarded WAL.`);
+
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
   await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
   await ctx.state.set(HALF_COPIED, "yes");
   await recordHighWater(ctx, undefined);
+  await removeUnwritableFiles(ctx);
 
   const source = `--source-server=${keepaliveConnectionTo(ctx, primary)} dbname=postgres`;
   const args = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
@@ -65,6 +72,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
 
 async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
   const plan = await planCopy(ctx, primary.node);
+  await saveLocalFiles(ctx);
   // The copy advances the slot, which a long one would otherwise lose.
   const slots = primary.notice === undefined ? [] : [slotOf(ctx.node)];
   if (slots.length > 0) await sql(ctx, createSlotsSql(slots), primary.node);
@@ -97,8 +105,15 @@ async function currentPlan({ state }: Ctx): Promise<CopyPlan | undefined> {
   return matchesSchema(CopyPlan, plan) ? plan : undefined;
 }
 
+/** The next monitor starts the server, with the defaults that follow from the new files. */
+async function endTransfer(ctx: Ctx): Promise<ResourceReport> {
+  const report = await wait(ctx, "Its data is complete, and its server is about to start.");
+  await ctx.schedule.recheck(100);
+  return report;
+}
+
 /** pg_basebackup renames the manifest last, after its fsync. */
-async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<undefined> {
+async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<ResourceReport> {
   const plan = await currentPlan(ctx);
   const isComplete = async ({ data }: CopyPlan) =>
     (await ctx.run("test", ["-e", `${data.target}/backup_manifest`], { user: ctx.params.user, allowFailure: true }))
@@ -106,12 +121,16 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<undefine
   if (plan === undefined || !(await isComplete(plan)))
     throw new AgentError("generic", ended ?? "pg_basebackup exited early");
 
+  // They may have changed during a long copy.
+  await saveLocalFiles(ctx);
+  await restoreLocalFiles(ctx, plan.data.target);
   await installCopy(ctx, plan);
   await recordHighWater(ctx, undefined);
   await trustData(ctx);
   await clearManualPromotion(ctx);
   await ctx.state.set(UNPROVEN, "yes");
   for (const key of [HALF_COPIED, REPLACE, PLAN]) await ctx.state.remove(key);
+  return await endTransfer(ctx);
 }
 
 export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport> {
@@ -131,14 +150,15 @@ export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceR
   return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
 }
 
-/** Resolves with undefined once the data is complete. */
-export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport | undefined> {
+export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport> {
   const { identity, ended } = await ctx.daemon.adopt();
   if (identity !== undefined) return await reportTransfer(ctx, job);
   if (job === "copying") return await finishCopy(ctx, ended).catch((error: unknown) => retryLater(ctx, error));
 
+  // Also after a failure, since the copy may need a certificate to connect.
+  await restoreLocalFiles(ctx, ctx.params.dataDirectory);
   if (!(await isStandby(ctx))) return await replaceData(ctx, `pg_rewind failed. ${ended ?? ""}`);
   await ctx.state.remove(HALF_COPIED);
   ctx.log.info("The data was rewound to the history of the primary (pg_rewind).");
-  return undefined;
+  return await endTransfer(ctx);
 }

@@ -42,6 +42,11 @@ export async function hasData(ctx: Ctx): Promise<boolean> {
   return (await ctx.state.get(HALF_COPIED)) === undefined && (await hasFile(ctx, "PG_VERSION"));
 }
 
+/** The major version. */
+export async function dataVersion({ fs, params }: Ctx): Promise<number | undefined> {
+  return Number.parseInt((await fs.readText(`${params.dataDirectory}/PG_VERSION`)) ?? "", 10) || undefined;
+}
+
 export async function isStandby(ctx: Ctx): Promise<boolean> {
   return await hasFile(ctx, "standby.signal");
 }

@@ -41,20 +41,24 @@ function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
-async function lines({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<readonly string[]> {
+export async function lines(
+  { params, run }: Ctx,
+  program: string,
+  ...args: readonly string[]
+): Promise<readonly string[]> {
   const { stdout } = await run(program, args, { user: params.user, env: ENGLISH });
   return stdout.split("\n").filter((line) => line !== "");
 }
 
-async function succeeds({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<boolean> {
+export async function succeeds({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<boolean> {
   return (await run(program, args, { user: params.user, allowFailure: true })).code === 0;
 }
 
-async function entriesOf(ctx: Ctx, path: string): Promise<readonly string[]> {
+export async function entriesOf(ctx: Ctx, path: string): Promise<readonly string[]> {
   return (await succeeds(ctx, "test", "-e", path)) ? await lines(ctx, "ls", "-A", path) : [];
 }
 
-async function realPath(ctx: Ctx, path: string): Promise<string> {
+export async function realPath(ctx: Ctx, path: string): Promise<string> {
   return (await lines(ctx, "realpath", "-m", path))[0] ?? path;
 }
 

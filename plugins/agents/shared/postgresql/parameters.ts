@@ -1,19 +1,48 @@
 // Parameters and permissions of the PostgreSQL agent.
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
+import { DISK_PERMISSIONS } from "../disks.ts";
 import { ROUTE_COMMANDS } from "../replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../replication/parameters.ts";
 import { REPLICATION_PERMISSIONS } from "../replication/peers.ts";
+import { SiteDefaults } from "../site-defaults.ts";
 
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 const USER_NAME = { title: "the name of a user", pattern: "^[A-Za-z_][\\w.-]*$" };
 
-function path(description: string, example: string, preset?: string) {
+/** The parameters whose defaults depend on the node. */
+export const Installation = Type.Object({
+  binaries: Type.String(),
+  configuration: Type.Optional(Type.String()),
+  port: Type.Integer(),
+  socket: Type.String(),
+});
+export type Installation = Static<typeof Installation>;
+
+export const FIXED_DEFAULTS: Installation = {
+  binaries: "/usr/lib/postgresql/15/bin",
+  port: 5432,
+  socket: "/var/run/postgresql",
+};
+
+/** Those of Debian and Ubuntu, and of the PostgreSQL project's RPMs. RHEL's own package uses /usr/bin. */
+export function versionDirectories(version: number | "*"): string[] {
+  return [`/usr/lib/postgresql/${version}/bin`, `/usr/pgsql-${version}/bin`];
+}
+
+const PACKAGE_DIRECTORIES = [...versionDirectories("*"), "/usr/bin"];
+
+function programs(...commands: readonly string[]): string[] {
+  return ["{binaries}", ...PACKAGE_DIRECTORIES].flatMap((directory) =>
+    commands.map((command) => `${directory}/${command}`),
+  );
+}
+
+function path(description: string, example: string) {
   return Type.String({
     description,
     title: `an absolute path, such as ${example}`,
     pattern: "^(/(?!\\.{1,2}(/|$))[^/\\s]+)+$",
-    ...(preset === undefined ? {} : { default: preset }),
   });
 }
 
@@ -28,15 +57,32 @@ export const parameters = Type.Object({
       "/srv/wal/main",
     ),
   ),
-  binaries: path("Directory of the PostgreSQL programs", "/usr/lib/postgresql/15/bin", "/usr/lib/postgresql/15/bin"),
+  binaries: Type.Optional(
+    path(
+      "Directory of the PostgreSQL programs. Without it, that of the package for the version of the data",
+      FIXED_DEFAULTS.binaries,
+    ),
+  ),
   configuration: Type.Optional(
     path(
       "Configuration file, if it is not in the data directory (as on Debian)",
       "/etc/postgresql/15/main/postgresql.conf",
     ),
   ),
-  port: Type.Integer({ description: "TCP port", default: 5432, minimum: 1, maximum: 65_535 }),
-  socket: path("Directory of the Unix socket", "/var/run/postgresql", "/var/run/postgresql"),
+  port: Type.Optional(
+    Type.Integer({
+      description: "TCP port. Without it, see `siteDefaults`, or else 5432",
+      minimum: 1,
+      maximum: 65_535,
+    }),
+  ),
+  socket: Type.Optional(
+    path(
+      "Directory of the Unix socket. Without it, see `siteDefaults`, or else `/var/run/postgresql`",
+      FIXED_DEFAULTS.socket,
+    ),
+  ),
+  siteDefaults: SiteDefaults("`configuration`, `port` and `socket`"),
   addresses: addressParameter(),
   synchronous: Type.Optional(
     Type.Enum(["on", "preferred", "off"], {
@@ -80,10 +126,14 @@ export const parameters = Type.Object({
 
 export const permissions = {
   run: [
-    "{binaries}/psql -XAtq -d * -c *",
-    "{binaries}/pg_isready -q -d * -t *",
-    "{binaries}/pg_controldata {dataDirectory}",
-    "{binaries}/postgres -C * -D {dataDirectory} ...",
+    ...programs(
+      "psql -XAtq -d * -c *",
+      "pg_isready -q -d * -t *",
+      "pg_controldata {dataDirectory}",
+      "pg_ctl stop -D {dataDirectory} -m * -t *",
+      "postgres -C * -D {dataDirectory} ...",
+      "postgres -V",
+    ),
     "touch {dataDirectory}/standby.signal",
     "touch {dataDirectory}/pg_wal/archive_status/* ...",
     "rm -f {dataDirectory}/pg_wal/archive_status/* ...",
@@ -91,7 +141,11 @@ export const permissions = {
     "rm -f {dataDirectory}/pg_wal/*.history",
     "find {dataDirectory}/pg_wal/* -maxdepth 1 -name * -printf *",
     "od -An -tu4 -N4 -j* {dataDirectory}/pg_wal/*",
-    "pgrep -f -P * walsender",
+    "pgrep -f -P * *",
+    "pgrep -x -u {user} postgres|postmaster",
+    "kill -TERM * ...",
+    "kill -KILL * ...",
+    "stat -L -c %d:%i:%n {dataDirectory} ...",
     "rm -f {dataDirectory}/recovery.signal",
     "rm -f {dataDirectory}/standby.signal",
     "dd of={dataDirectory}/postgresql.auto.conf.new conv=fsync status=none",
@@ -101,9 +155,8 @@ export const permissions = {
     "stat -c %i:%W {dataDirectory}/global/pg_control",
     "stat -L -c %d:%i /proc/*/cwd {dataDirectory}",
     "rm -f {dataDirectory}/postmaster.pid",
-    "{binaries}/pg_ctl stop -D {dataDirectory} -m * -t *",
     "find -L {dataDirectory}/pg_tblspc -mindepth 1 -maxdepth 1 ( -type l -o -empty )",
-    "realpath -m *",
+    "realpath -m * ...",
     "mountpoint -q *",
     "test -e *",
     "test -w *",
@@ -116,13 +169,29 @@ export const permissions = {
     "ln -sfT *.kept-* *.kept-*/pg_*",
     "ln -sfT * *.systole-copy/pg_*",
     "sync *",
+    "test * -ef {dataDirectory}",
+    "cat *",
+    "find * -mindepth 1 -maxdepth 1 ( -type l -o -readable ) -printf *",
+    "find * -type f,d",
+    "find {dataDirectory}/* ( -type l -o -type f ! -writable ) -delete",
+    "mkdir -m 700 *.systole-files",
+    "chmod go= *.systole-files/*",
+    "cp -a -t *.systole-files ...",
+    "cp -a -t * *.systole-files/* ...",
+    "rm -rf *.systole-files",
+    "rm -rf *.systole-copy/* ...",
+    "rm -rf {dataDirectory}/* ...",
+    "ss -Hltn sport = :*",
+    "ip -o address show scope global",
+    ...DISK_PERMISSIONS.run,
     ...ROUTE_COMMANDS,
   ],
   daemon: [
-    "{binaries}/postgres -D {dataDirectory} -p {port} ...",
-    "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=*",
-    "{binaries}/pg_rewind -R --target-pgdata={dataDirectory} --source-server=* --config-file={configuration}",
-    "{binaries}/pg_basebackup -d * -X stream -c fast -D *.systole-copy ...",
+    ...programs(
+      "postgres -D {dataDirectory} -p * ...",
+      "pg_rewind -R --target-pgdata={dataDirectory} --source-server=* ...",
+      "pg_basebackup -d * -X stream -c fast -D *.systole-copy ...",
+    ),
     "sleep infinity",
   ],
   user: ["{user}"],
@@ -135,6 +204,15 @@ export const permissions = {
     "{dataDirectory}/*.history",
     "{dataDirectory}/global/pg_control",
     "{dataDirectory}/postmaster.pid",
+    "{dataDirectory}/**",
+    "{configuration}",
+    "{sslrootcert}",
+    "/etc/postgresql/**",
+    "/etc/ssl/certs/*",
+    "/etc/ssl/private/ssl-cert-snakeoil.key",
+    "/etc/pki/tls/certs/*",
+    ...PACKAGE_DIRECTORIES.map((directory) => `${directory}/postgres`),
+    DISK_PERMISSIONS.read,
     "/proc/*/status",
     "/proc/sys/kernel/random/boot_id",
   ],
@@ -142,4 +220,6 @@ export const permissions = {
 } as const;
 
 export type Parameters = Static<typeof parameters>;
-export type Ctx = Context<Parameters, typeof permissions>;
+/** As the node passes it, before site/defaults.ts has completed the parameters. */
+export type GivenCtx = Context<Parameters, typeof permissions>;
+export type Ctx = Context<Parameters & Installation, typeof permissions>;

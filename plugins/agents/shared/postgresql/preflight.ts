@@ -2,7 +2,7 @@
 // primary.
 
 import { checkAll, checkDaemon, type PreflightResult } from "systole/sdk";
-import { hasData } from "./files.ts";
+import { dataVersion, hasData } from "./files.ts";
 import { canWrite } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { querySetting } from "./server.ts";
@@ -18,6 +18,15 @@ async function checkWritable(ctx: Ctx, path: string): Promise<PreflightResult> {
 
 async function checkData(ctx: Ctx): Promise<PreflightResult> {
   if (!(await hasData(ctx))) return await checkWritable(ctx, ctx.params.dataDirectory.replace(/(?!^)\/[^/]+$/, ""));
+
+  const { binaries, user } = ctx.params;
+  const [installed] = /\d+/.exec((await ctx.run(`${binaries}/postgres`, ["-V"], { user })).stdout) ?? [];
+  const needed = await dataVersion(ctx);
+  if (installed !== undefined && Number(installed) !== needed)
+    return {
+      notReady: `The data needs PostgreSQL ${needed}, but ${binaries} has ${installed}. Install that version.`,
+      cause: "local",
+    };
 
   const { code, stderr } = await querySetting(ctx, "port");
   return code === 0 ? "ready" : { notReady: `PostgreSQL rejects its configuration: ${stderr.trim()}`, cause: "file" };

@@ -12,9 +12,10 @@ import { clearManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { confirmPromotion } from "./promotion.ts";
 import { positionOf, type Reading, read, sampleOf } from "./reading.ts";
+import { serverNotice } from "./server.ts";
 import { sql } from "./session.ts";
 import { reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
-import { stopServer } from "./shutdown.ts";
+import { standbySenders, stopServer } from "./shutdown.ts";
 import { dropSlotsBeyondSql } from "./slots.ts";
 import { recordForks } from "./timelines.ts";
 
@@ -47,7 +48,8 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   if (claimed?.primary === ctx.node && claimed.isUnverified) await confirmPromotion(ctx, claimed);
 
   const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
-  const notice = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
+  const archive = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
+  const notice = { ...archive, ...(await serverNotice(ctx)) };
   const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait, notice);
   if (record?.primary !== ctx.node) return report;
 
@@ -71,7 +73,7 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
 export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
   // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasServing = await isServing(ctx).catch(() => false);
-  await stopServer(ctx, isUrgent);
+  await stopServer(ctx, isUrgent, wasServing ? await standbySenders(ctx).catch(() => undefined) : undefined);
   try {
     if (!wasServing || (await readRecord(ctx.record))?.primary !== ctx.node || (await isStandby(ctx))) return;
     const control = await readControl(ctx);

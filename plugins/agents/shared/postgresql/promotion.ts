@@ -16,7 +16,7 @@ import { acksOf, positionOf, type Reading } from "./reading.ts";
 import { replayPinned, untilReplayed, verifyReplay } from "./replay.ts";
 import { recordResumption, resumablePosition } from "./resting.ts";
 import { distrustData, isRestored, trustData } from "./restored.ts";
-import { configuredValue, rejectIfExited, startPrimary, untilReady } from "./server.ts";
+import { configuredValue, rejectIfExited, serverNotice, startPrimary, untilReady } from "./server.ts";
 import { sql, Unavailable, walFileSql } from "./session.ts";
 import { configure, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
@@ -48,7 +48,7 @@ async function announce(ctx: Ctx, { term, floor, inSync }: ReplicationRecord): P
   if (await isRestored(ctx)) await trustData(ctx);
   await publishGeneration(ctx, term, floor);
   await ctx.promotionScore(SCORES.primary);
-  await publish(ctx, { role: "primary" });
+  await publish(ctx, { role: "primary", ...(await serverNotice(ctx)) });
 }
 
 /** Starts a resting primary. As with any promotion, the record names this node first. */

@@ -6,7 +6,10 @@ import type { Position } from "../replication/record.ts";
 import { isStandby } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { HUNG, SEGMENTS, SILENT_SINCE, sql, Unavailable } from "./session.ts";
-import { ARCHIVE_SLOT, STANDBY_SLOTS } from "./slots.ts";
+import { ARCHIVE_SLOT, STANDBY_SLOTS, USER_SLOTS } from "./slots.ts";
+
+/** State key: the tablespaces of the last reading, one on each line. */
+export const TABLESPACES = "tablespaces";
 
 const Names = Type.Array(Type.String());
 
@@ -59,6 +62,14 @@ const Reading = Type.Object({
   heldBytes: Type.Number(),
   /** The logical slots that are meant to survive a failover, if the server synchronizes slots. */
   failoverSlots: Type.Array(Type.Object({ name: Type.String(), isSynced: Type.Boolean() })),
+  /** On a standby: the users' slots without a consumer, and the WAL that each retains, largest first. */
+  unusedSlots: Type.Array(Type.Object({ name: Type.String(), bytes: Type.Number() })),
+  /** Their links in the data directory. */
+  tablespaces: Names,
+  listenAddresses: Type.String(),
+  /** The sessions besides the agent's, and the number at which ordinary roles are refused. */
+  clients: Type.Number(),
+  maxClients: Type.Number(),
   /** The limits that the agent has raised to the primary's. */
   raised: Type.Array(Type.Object({ name: Type.String(), value: Type.Number() })),
   /** Present with `archive_mode = on`. With `always`, each standby archives for itself. */
@@ -110,6 +121,13 @@ SELECT json_strip_nulls(json_build_object('isPrimary', NOT r, 'database', (pg_co
 'heldBytes', coalesce((SELECT max(pg_current_wal_flush_lsn() - restart_lsn) FROM ${STANDBY_SLOTS} AND NOT r AND NOT active), 0),
 'failoverSlots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'isSynced', to_jsonb(s) -> 'synced')), '[]') FROM pg_replication_slots s
   WHERE to_jsonb(s) ->> 'failover' = 'true' AND wal_status <> 'lost' AND NOT temporary AND current_setting('sync_replication_slots', true) = 'on'),
+'unusedSlots', (SELECT coalesce(json_agg(json_build_object('name', slot_name, 'bytes', greatest(0, pg_last_wal_replay_lsn() - restart_lsn))
+  ORDER BY restart_lsn, slot_name), '[]') FROM ${USER_SLOTS} AND r AND NOT active AND restart_lsn IS NOT NULL),
+'tablespaces', ARRAY(SELECT 'pg_tblspc/' || oid FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY oid),
+'listenAddresses', current_setting('listen_addresses'),
+'clients', (SELECT count(*) - 1 FROM pg_stat_activity WHERE backend_type = 'client backend'),
+'maxClients', current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+  - coalesce(current_setting('reserved_connections', true)::int, 0),
 'raised', (SELECT coalesce(json_agg(json_build_object('name', name, 'value', setting::int)), '[]') FROM settings
   WHERE source = 'command line' AND starts_with(name, 'max_')),
 'archiver', ${ARCHIVER},
@@ -123,6 +141,8 @@ export async function read(ctx: Ctx): Promise<Reading> {
     throw new AgentError("generic", "PostgreSQL sent an unexpected response. The agent needs version 13 or newer.");
 
   for (const key of [HUNG, SILENT_SINCE]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);
+  const tablespaces = value.tablespaces.join("\n");
+  if (tablespaces !== ((await ctx.state.get(TABLESPACES)) ?? "")) await ctx.state.set(TABLESPACES, tablespaces);
   return value;
 }
 

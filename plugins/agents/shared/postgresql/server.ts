@@ -2,7 +2,8 @@
 
 import { AgentError, pollUntil, type RunResult } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
-import { hasFile, isReady, readControl } from "./files.ts";
+import type { Notice } from "../replication/peers.ts";
+import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
@@ -17,6 +18,8 @@ const STANDBY_OPTIONS = [
 ];
 /** State key: the modification time of the control file before the last start. */
 const CONTROL_TIME = "control-time";
+/** State key: the `Installation` of the last start. */
+export const LAUNCHED_WITH = "launched-with";
 const POLL_MS = 10;
 
 export function configurationFile({ params }: Ctx, prefix: readonly string[], option: string): readonly string[] {
@@ -58,8 +61,14 @@ export async function hasWrittenControl(ctx: Ctx): Promise<boolean> {
   return (await controlTime(ctx)) !== (await ctx.state.get(CONTROL_TIME));
 }
 
+export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server">> {
+  const version = await dataVersion(ctx);
+  return version === undefined ? {} : { server: { version, port: ctx.params.port } };
+}
+
 async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
-  const { binaries, dataDirectory, port, user } = ctx.params;
+  const { binaries, configuration, dataDirectory, port, socket, user } = ctx.params;
+  await ctx.state.set(LAUNCHED_WITH, JSON.stringify({ binaries, configuration, port, socket }));
   await ctx.state.set(CONTROL_TIME, await controlTime(ctx));
   await recordRestart(ctx);
 

@@ -75,6 +75,12 @@ function timeoutS(ctx: Ctx, share: number, maxS: number): number {
   return Math.max(MIN_TIMEOUT_S, Math.min(maxS, Math.floor((share * ctx.remainingMs()) / 1_000)));
 }
 
+/** For a query that the call can do without. */
+export function withShortestTimeouts(ctx: Ctx): Ctx {
+  const reservedMs = ctx.remainingMs() - MIN_TIMEOUT_S * 1_000;
+  return Number.isFinite(reservedMs) ? { ...ctx, remainingMs: () => ctx.remainingMs() - reservedMs } : ctx;
+}
+
 async function loginTimeoutS(ctx: Ctx): Promise<number> {
   if ((await ctx.state.get(HUNG)) !== undefined) return MIN_TIMEOUT_S;
   const isSilent = (await ctx.state.get(SILENT_SINCE)) !== undefined;

@@ -1,6 +1,7 @@
 // Manages the agent's settings in postgresql.auto.conf. It edits the file, because a stopped or recovering server
 // accepts no ALTER SYSTEM.
 
+import { dataVersion } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { connectionTo } from "./session.ts";
 import { slotOf } from "./slots.ts";
@@ -52,7 +53,7 @@ export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
 
 /** Settings for following the server on that node, or none. */
 export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Promise<Settings> {
-  const version = Number(await ctx.fs.readText(`${ctx.params.dataDirectory}/PG_VERSION`));
+  const version = (await dataVersion(ctx)) ?? 0;
   const database = version >= SLOT_SYNC_VERSION ? " dbname=postgres" : "";
   const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}${database}`;
   return {

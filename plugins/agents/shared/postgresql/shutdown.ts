@@ -5,7 +5,7 @@ import { isArchiving } from "./archive/backlog.ts";
 import { dequeue, enqueue, readQueue } from "./archive/queue.ts";
 import { readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
-import { HUNG, SILENT_SINCE } from "./session.ts";
+import { HUNG, SILENT_SINCE, sql, withShortestTimeouts } from "./session.ts";
 import { stopStrayServer } from "./stray.ts";
 
 const FAST = { signal: "SIGINT", to: "leader" } as const;
@@ -18,6 +18,12 @@ const GRACE_SHARE = 0.8;
 const RENEWED_GRACE_MS = 5_000;
 /** For the file that the archiver is working on. An interrupted command may leave a part of it in the archive. */
 const ARCHIVER_GRACE_MS = 3_000;
+/** For outside consumers to get the last WAL, unless clients wait for the next primary. */
+const CONSUMER_GRACE_MS = 5_000;
+/** A process with a full socket blocks while it reports the first signal to its client. */
+const RESIGNAL_MS = 100;
+/** The title of a process with a connection names its peer: `HOST(PORT)` or `[local]`. */
+const CONNECTED = "\\([0-9]+\\)|\\[local\\]";
 const STEP_MS = 500;
 const POLLING = backoff(5, 40);
 
@@ -37,11 +43,33 @@ async function truncateQueue(ctx: Ctx): Promise<readonly string[]> {
   }
 }
 
-/** True if that is not known. */
-async function isSendingWal(ctx: Ctx): Promise<boolean> {
-  const args = ["-f", "-P", `${(await ctx.daemon.adopt()).identity?.pid}`, "walsender"];
+/** The pids of the server's processes with such a title. Undefined if they are not known. */
+async function findChildren(ctx: Ctx, title: string): Promise<readonly string[] | undefined> {
+  const args = ["-f", "-P", `${(await ctx.daemon.adopt()).identity?.pid}`, title];
   const result = await ctx.run("pgrep", args, { allowFailure: true }).catch(() => undefined);
-  return result?.code !== 1;
+  return result?.code === 1 ? [] : (result?.stdout.match(/\d+/g) ?? undefined);
+}
+
+/** The pids that send WAL to the cluster's own standbys. Undefined for a server that would keep the stop waiting. */
+export async function standbySenders(ctx: Ctx): Promise<readonly string[] | undefined> {
+  for (const key of [HUNG, SILENT_SINCE]) if ((await ctx.state.get(key)) !== undefined) return undefined;
+
+  const names = (await ctx.cluster.nodes()).map(({ name }) => `'${name}'`).join(", ");
+  const query = `SELECT pid FROM pg_stat_replication WHERE application_name = ANY (ARRAY[${names}]::name[])`;
+  return (await sql(withShortestTimeouts(ctx), query)).split("\n");
+}
+
+/**
+ * A shutdown waits for every consumer of WAL, even one that is stalled or unreachable. By now the server accepts no
+ * connection, so none can come back.
+ */
+async function closeConnections(ctx: Ctx, exitsWithin: ExitWait, spared: readonly string[]): Promise<void> {
+  const pids = (await findChildren(ctx, CONNECTED))?.filter((pid) => !spared.includes(pid)) ?? [];
+  if (pids.length === 0) return;
+
+  const terminate = () => ctx.run("kill", ["-TERM", ...pids], { user: ctx.params.user, allowFailure: true });
+  await terminate();
+  if (!(await exitsWithin(RESIGNAL_MS))) await terminate();
 }
 
 /** Ends a shutdown that has written its checkpoint, and leaves the archiver's backlog to the next primary. */
@@ -49,7 +77,7 @@ async function abandonArchiver(ctx: Ctx, exitsWithin: ExitWait): Promise<void> {
   const postponed = await truncateQueue(ctx);
   try {
     for (let waitMs = ARCHIVER_GRACE_MS; !(await exitsWithin(waitMs)); waitMs = STEP_MS) {
-      if (await isSendingWal(ctx)) continue;
+      if ((await findChildren(ctx, "walsender"))?.length !== 0) continue;
       ctx.log.warn("Interrupting the archiver. The next primary archives the rest.");
       return await ctx.daemon.stop(IMMEDIATE);
     }
@@ -59,10 +87,18 @@ async function abandonArchiver(ctx: Ctx, exitsWithin: ExitWait): Promise<void> {
 }
 
 /** Waits until the server has exited, or has made no progress for `killAfter`. */
-async function watchShutdown(ctx: Ctx, exitsWithin: ExitWait, isUrgent: boolean): Promise<void> {
+async function watchShutdown(
+  ctx: Ctx,
+  exitsWithin: ExitWait,
+  isUrgent: boolean,
+  spared?: readonly string[],
+): Promise<void> {
   let lastLength = 0;
-  for (let idleMs = 0; idleMs < ctx.params.killAfter - RENEWED_GRACE_MS; idleMs += STEP_MS) {
+  const limitMs = Math.max(STEP_MS, ctx.params.killAfter - RENEWED_GRACE_MS);
+  const consumerGraceMs = isUrgent ? 0 : Math.min(CONSUMER_GRACE_MS, limitMs - STEP_MS);
+  for (let idleMs = 0; idleMs < limitMs; idleMs += STEP_MS) {
     if (await exitsWithin(STEP_MS)) return;
+    if (spared !== undefined && idleMs >= consumerGraceMs) await closeConnections(ctx, exitsWithin, spared);
     if (!(await isArchiving(ctx))) continue;
 
     const { length } = await readQueue(ctx);
@@ -76,7 +112,7 @@ function graceMs(ctx: Ctx, wantedMs: number): number {
   return Math.floor(Math.min(wantedMs, ctx.remainingMs() * GRACE_SHARE));
 }
 
-async function shutDownFast(ctx: Ctx, isUrgent: boolean): Promise<void> {
+async function shutDownFast(ctx: Ctx, isUrgent: boolean, spared: readonly string[] | undefined): Promise<void> {
   let hasExited = false;
   const stopping = ctx.daemon.stop({ ...FAST, graceMs: graceMs(ctx, Number.MAX_SAFE_INTEGER) }).finally(() => {
     hasExited = true;
@@ -85,7 +121,7 @@ async function shutDownFast(ctx: Ctx, isUrgent: boolean): Promise<void> {
 
   const escalate = async (): Promise<void> => {
     // A failed stop would fence the node.
-    await watchShutdown(ctx, exitsWithin, isUrgent).catch((error: unknown) =>
+    await watchShutdown(ctx, exitsWithin, isUrgent, spared).catch((error: unknown) =>
       ctx.log.warn(`The progress of the shutdown is not known: ${String(error)}`),
     );
     if (!hasExited) await ctx.daemon.stop(FAST);
@@ -98,12 +134,15 @@ export async function stopWithoutCheckpoint(ctx: Ctx): Promise<void> {
   await ctx.daemon.stop(IMMEDIATE);
 }
 
-/** `isUrgent`: clients wait for the next primary, so the archiver's backlog must not delay it. */
-export async function stopServer(ctx: Ctx, isUrgent = true): Promise<void> {
+/**
+ * `isUrgent`: clients wait for the next primary, so the archiver's backlog must not delay it. `spared`: the only
+ * connections that may delay it, by pid. Default: all.
+ */
+export async function stopServer(ctx: Ctx, isUrgent = true, spared?: readonly string[]): Promise<void> {
   const { daemon, params, state } = ctx;
   const isHung = (await state.get(HUNG)) !== undefined;
   const isAlive = (await daemon.adopt()).identity !== undefined;
-  if (isAlive && !isHung) await shutDownFast(ctx, isUrgent);
+  if (isAlive && !isHung) await shutDownFast(ctx, isUrgent, spared);
   else await daemon.stop({ ...FAST, graceMs: graceMs(ctx, isHung ? HUNG_GRACE_MS : params.killAfter) });
 
   await stopStrayServer(ctx, graceMs(ctx, params.killAfter));

@@ -4,8 +4,14 @@
 /** No node's slot has this name. */
 export const ARCHIVE_SLOT = "systole__archive";
 
+const IS_MANAGED = "starts_with(slot_name, 'systole_') AND slot_type = 'physical'";
+
 /** SQL for the rows of the standbys' slots. */
-export const STANDBY_SLOTS = `pg_replication_slots WHERE starts_with(slot_name, 'systole_') AND slot_name <> '${ARCHIVE_SLOT}'`;
+export const STANDBY_SLOTS = `pg_replication_slots WHERE ${IS_MANAGED} AND slot_name <> '${ARCHIVE_SLOT}'`;
+
+/** SQL for the rows of the slots that users have created on this server. */
+export const USER_SLOTS = `pg_replication_slots s WHERE NOT (${IS_MANAGED}) AND NOT temporary
+  AND (to_jsonb(s) ->> 'synced' = 'true' AND current_setting('sync_replication_slots', true) = 'on') IS NOT TRUE`;
 
 /** A standby's slots from its time as the primary would only retain WAL. */
 export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM ${STANDBY_SLOTS} AND NOT active`;

@@ -91,12 +91,15 @@ async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> 
   await trustData(ctx);
 }
 
-/** A former primary's own logical slots keep it from synchronizing the primary's slots of the same names. */
+/**
+ * A failover slot that has moved to the primary comes back as a synchronized copy, which the stale original would block.
+ * A slot that merely has the same name there was never `synced`.
+ */
 async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary: Peer): Promise<void> {
   const own = failoverSlots.filter(({ isSynced }) => !isSynced).map(({ name }) => name);
   if (own.length === 0) return;
 
-  const query = "SELECT slot_name FROM pg_replication_slots WHERE failover";
+  const query = "SELECT slot_name FROM pg_replication_slots WHERE failover AND synced";
   const upstream = (await sql(ctx, query, primary.node).catch(() => "")).split("\n");
   const superseded = own.filter((name) => upstream.includes(name));
   if (superseded.length > 0) await sql(ctx, dropSlotsSql(superseded));

@@ -8,14 +8,15 @@ import { NotCommitted, readRecord } from "../replication/record.ts";
 import { copyFrom, REPLACE, waitAsForeign } from "./copy.ts";
 import { hasData, readControl } from "./files.ts";
 import { clearJob, reinitCommand, wait } from "./jobs.ts";
-import { canWrite, missingTablespace } from "./layout.ts";
+import { canWrite, missingTablespace, succeeds } from "./layout.ts";
 import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";
 import { checkForRestore } from "./restored.ts";
-import { awaitsTargetedRecovery, startStandby } from "./server.ts";
+import { awaitsTargetedRecovery, configuredValue, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
+import { discardLocalFiles } from "./site/local-files.ts";
 import { removeUnusedHistories } from "./timelines.ts";
 
 /** State key for the directory of a new tablespace, without which the replay cannot continue. */
@@ -23,6 +24,16 @@ export const NEEDED_DIRECTORY = "needed-directory";
 
 /** Why the server must not start on this data, although that is the right database. */
 async function obstacle(ctx: Ctx): Promise<string | undefined> {
+  // That setting outranks the command line, so the server would start as a primary on other data.
+  const configured = await configuredValue(ctx, "data_directory");
+  const { dataDirectory } = ctx.params;
+  if (
+    configured.startsWith("/") &&
+    configured !== dataDirectory &&
+    !(await succeeds(ctx, "test", configured, "-ef", dataDirectory))
+  )
+    return `The configuration sets data_directory to ${configured}, but the resource has ${dataDirectory}. Make them equal.`;
+
   const missing = await missingTablespace(ctx);
   if (missing !== undefined)
     return `The tablespace in ${missing} is missing. Mount its disk. If it is lost: ${reinitCommand(ctx)}`;
@@ -60,6 +71,7 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   await checkForRestore(ctx);
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(REPLACE);
+  await discardLocalFiles(ctx);
 
   try {
     const report = mayRest && primary === undefined ? await rest(ctx, control, false) : undefined;

@@ -1,13 +1,17 @@
 // Detects and stops a server on this data that the cluster did not start, such as the distribution's unit. It could
 // accept writes beside the primary.
 
+import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
 import type { Ctx } from "./parameters.ts";
+
+/** In an immediate shutdown, a postmaster kills its processes after this time. */
+const IMMEDIATE_MS = 5_000;
 
 /**
  * The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed
  * server.
  */
-async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused" | "nobody"> {
+async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused" | "exited" | "nobody"> {
   const { dataDirectory, user } = params;
   // A stop must succeed on an unreadable disk.
   const text = await fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
@@ -18,25 +22,52 @@ async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused"
   const args = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
   const { code, stdout } = await run("stat", args, { user, allowFailure: true });
   const [directory, data] = stdout.split("\n");
-  return code !== 0 ? "nobody" : directory === data ? "server" : "reused";
+  return code !== 0 ? "exited" : directory === data ? "server" : "reused";
+}
+
+/** The pids of all server processes on this data. Those of a killed postmaster can outlive it, and still write. */
+async function serverProcesses({ params, run }: Ctx): Promise<string[]> {
+  const { dataDirectory, user } = params;
+  const found = await run("pgrep", ["-x", "-u", user, "postgres|postmaster"]).catch(() => undefined);
+  const pids = found?.stdout.match(/\d+/g) ?? [];
+  if (pids.length === 0) return [];
+
+  const args = ["-L", "-c", "%d:%i:%n", dataDirectory, ...pids.map((pid) => `/proc/${pid}/cwd`)];
+  const lines = (await run("stat", args, { user, allowFailure: true })).stdout.split("\n");
+  const inode = lines.find((line) => line.endsWith(`:${dataDirectory}`))?.slice(0, -dataDirectory.length);
+  return pids.filter((pid) => lines.includes(`${inode}/proc/${pid}/cwd`));
 }
 
 export async function hasStrayServer(ctx: Ctx): Promise<boolean> {
-  return (await lockHolder(ctx)) === "server";
+  const holder = await lockHolder(ctx);
+  return holder === "server" || (holder !== "nobody" && (await serverProcesses(ctx)).length > 0);
 }
 
-/** Frees the data directory for the next server. Rejects if a stray one does not exit. */
+async function requestShutdown({ params, run }: Ctx, mode: string, timeoutMs: number): Promise<void> {
+  const args = ["stop", "-D", params.dataDirectory, "-m", mode, "-t", `${Math.max(1, Math.floor(timeoutMs / 1_000))}`];
+  await run(`${params.binaries}/pg_ctl`, args, { user: params.user, allowFailure: true });
+}
+
+/** Frees the data directory for the next server. Rejects unless every process of a stray one exits. */
 export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> {
-  const { binaries, dataDirectory, user } = ctx.params;
+  const { dataDirectory, user } = ctx.params;
   const holder = await lockHolder(ctx);
+  if (holder === "nobody") return;
+
+  if (holder === "server") {
+    ctx.log.warn(`Stopping a server on ${dataDirectory} that the cluster has not started.`);
+    await requestShutdown(ctx, "fast", graceMs);
+    if ((await lockHolder(ctx)) === "server") await requestShutdown(ctx, "immediate", gracePeriodMs(ctx, IMMEDIATE_MS));
+  }
+
+  const isGone = await pollUntil(ctx, { interval: backoff(10, 500), timeoutMs: gracePeriodMs(ctx) }, async () => {
+    const pids = await serverProcesses(ctx);
+    if (pids.length > 0) await ctx.run("kill", ["-KILL", ...pids], { user, allowFailure: true });
+    return pids.length === 0 && (await lockHolder(ctx)) !== "server";
+  });
+  if (!isGone)
+    throw new AgentError("generic", `A server on ${dataDirectory} does not exit. Check whether its storage hangs.`);
+
   // PostgreSQL refuses to start while any process of its user has that pid.
   if (holder === "reused") await ctx.run("rm", ["-f", `${dataDirectory}/postmaster.pid`], { user, allowFailure: true });
-  if (holder !== "server") return;
-  ctx.log.warn(`Stopping a server on ${dataDirectory} that the cluster has not started.`);
-  const stop = (mode: string, allowFailure: boolean) => {
-    const args = ["stop", "-D", dataDirectory, "-m", mode, "-t", `${Math.max(1, Math.floor(graceMs / 1_000))}`];
-    return ctx.run(`${binaries}/pg_ctl`, args, { user, allowFailure });
-  };
-  await stop("fast", true);
-  if (await hasStrayServer(ctx)) await stop("immediate", false);
 }

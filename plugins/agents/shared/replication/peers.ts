@@ -31,12 +31,14 @@ const Notice = Type.Object({
   /** Read after the primary of `term` was gone, so it is final. */
   position: Type.Optional(Position),
   term: Type.Optional(Type.Integer()),
-  /** Replaces the position if the data is behind its high-water mark. */
+  /** Replaces the position if the data is behind its high-water mark, or its disk hangs. */
   isUnfit: Type.Optional(Type.Boolean()),
   /** For a primary: the lag of each replica that is behind. */
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
   /** For a primary: it accepts writes, but its agent cannot measure the replicas. */
   isUnmonitored: Type.Optional(Type.Boolean()),
+  /** For a primary: what a node without data needs in order to copy it. */
+  server: Type.Optional(Type.Object({ version: Type.Integer(), port: Type.Integer() })),
   /** For a primary that archives its log. */
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */

@@ -45,13 +45,10 @@ async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measuremen
   if (silent.length > 0 && nodes.some((node) => caughtUp.includes(node))) await disconnect(ctx, silent);
 }
 
-/**
- * Called just before a demotion. A base backup cannot outlive the shutdown, which would wait up to 10 s for its next
- * confirmation.
- */
+/** Called just before a demotion. */
 export async function releaseSenders(ctx: Ctx, isCutOff: boolean): Promise<void> {
-  if (!isCutOff) await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
-  await disconnect(ctx, ["pg_basebackup", ...(isCutOff ? await nodeNames(ctx) : [])]);
+  if (isCutOff) await disconnect(ctx, await nodeNames(ctx));
+  else await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
 }
 
 /** Why the target would have too few standbys. */

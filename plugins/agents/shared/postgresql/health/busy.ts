@@ -2,13 +2,14 @@
 // so only a frozen server fails.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
-import { publishPosition, SCORES } from "../replication/election.ts";
-import { primaryOf, publish, readPeers } from "../replication/peers.ts";
-import { readRecord } from "../replication/record.ts";
-import { FULL_BELOW_BYTES, freeBytes, isStandby, postmasterStatus } from "./files.ts";
-import type { Ctx } from "./parameters.ts";
-import { HUNG, SILENT_SINCE, type Unavailable } from "./session.ts";
-import { follow } from "./upstream.ts";
+import { publishPosition, SCORES } from "../../replication/election.ts";
+import { primaryOf, publish, readPeers } from "../../replication/peers.ts";
+import { readRecord } from "../../replication/record.ts";
+import { FULL_BELOW_BYTES, freeBytes, isStandby, postmasterStatus } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
+import { serverNotice } from "../server.ts";
+import { HUNG, SILENT_SINCE, type Unavailable } from "../session.ts";
+import { follow } from "../upstream.ts";
 
 /** A server that completes no login for this long is deadlocked rather than slow. */
 const MAX_SILENCE_MS = 120_000;
@@ -36,7 +37,7 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     return { failed: `PostgreSQL accepts no connections: ${error.message}` };
   }
 
-  // A failed disk makes a server refuse logins too, and a hung one makes it silent. This fails or hangs with them.
+  // A failed disk makes a server refuse logins too. This fails with it.
   await ctx.run("sync", [`${dataDirectory}/global/pg_control`], { user });
 
   if (isPrimary) {
@@ -44,7 +45,8 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     if (hasSuccessor && (await freeBytes(ctx)) < FULL_BELOW_BYTES)
       return { failed: `The disk of ${dataDirectory} is full` };
     await ctx.promotionScore(SCORES.primary);
-    if ((await ctx.schedule.intervalMs()) > 0) await publish(ctx, { role: "primary", isUnmonitored: true });
+    if ((await ctx.schedule.intervalMs()) > 0)
+      await publish(ctx, { role: "primary", isUnmonitored: true, ...(await serverNotice(ctx)) });
   } else {
     // The agent could not promote it.
     await ctx.promotionScore(SCORES.never);

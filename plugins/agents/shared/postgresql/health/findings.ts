@@ -1,0 +1,36 @@
+// Adds to the report of a server what needs attention apart from its replication.
+
+import type { ResourceReport } from "systole/sdk";
+import type { Ctx } from "../parameters.ts";
+import type { Reading } from "../reading.ts";
+import { accessProblem } from "./access.ts";
+
+const MIB = 1024 * 1024;
+/** One segment, which the server keeps anyway. */
+const HARMLESS_BYTES = 16 * MIB;
+/** Limited by the length of a report. */
+const MAX_NAMED_SLOTS = 4;
+
+function withProblem(report: ResourceReport, problem: string | undefined): ResourceReport {
+  return problem === undefined ? report : { ...report, degraded: `${report.degraded ?? ""} ${problem}`.trim() };
+}
+
+function withUnusedSlots(report: ResourceReport, { unusedSlots }: Reading): ResourceReport {
+  const [largest] = unusedSlots;
+  if (largest === undefined) return report;
+
+  const named = unusedSlots
+    .slice(0, MAX_NAMED_SLOTS)
+    .map(({ name, bytes }) => `${name} (${Math.ceil(bytes / MIB)} MiB)`);
+  const list = [...named, ...(unusedSlots.length > named.length ? ["and more"] : [])].join(", ");
+  const figures = { ...report.figures, unusedSlotBytes: largest.bytes };
+  if (largest.bytes < HARMLESS_BYTES)
+    return { ...report, figures, detail: `${report.detail ?? "standby"}, unused slot ${named[0]}` };
+
+  const advice = `If no consumer needs it, run here: SELECT pg_drop_replication_slot('${largest.name}')`;
+  return withProblem({ ...report, figures }, `Unused replication slots retain WAL on this standby: ${list}. ${advice}`);
+}
+
+export async function withFindings(ctx: Ctx, report: ResourceReport, reading: Reading): Promise<ResourceReport> {
+  return withUnusedSlots(withProblem(report, await accessProblem(ctx, reading)), reading);
+}

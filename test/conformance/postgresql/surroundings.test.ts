@@ -1,0 +1,157 @@
+// What surrounds a PostgreSQL server: its disks, its clients and its installation.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import type { Spawn } from "systole/sdk";
+import { exampleNotification } from "systole/sdk/testing";
+import { deferred, instance, spec } from "./instance.ts";
+
+const PROBE_STAT = "/proc/77/stat";
+
+/** An instance whose disk probes block in the kernel, until the test removes their process. */
+function onHungDisk(t: TestContext) {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const subject = instance();
+  const probes: string[] = [];
+  const spawn: Spawn = async (program, args = []) => {
+    probes.push(args.join(" "));
+    subject.world.files.set(PROBE_STAT, `77 (${program}) D 1`);
+    return { ...(await subject.context().spawn(program, args)), pid: 77, wait: () => new Promise(() => undefined) };
+  };
+
+  const healthAfter = async (afterMs: number) => {
+    t.mock.timers.tick(afterMs);
+    const answer = await spec.monitor({ ...subject.context(), spawn });
+    assert.ok(typeof answer === "object");
+    return "failed" in answer ? "failed" : answer.detail;
+  };
+  return { ...subject, probes, healthAfter };
+}
+
+test("a primary with a hung disk has one probe, and fails after two minutes if a standby can take over", async (t) => {
+  const { promote, monitor, addPeer, changeReading, healthAfter, probes } = onHungDisk(t);
+  await promote();
+  addPeer("node2", "running");
+  changeReading({ tablespaces: ["pg_tblspc/9"], links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+  await monitor();
+  assert.deepEqual([await healthAfter(10_000), await healthAfter(119_000)], ["disk hangs", "disk hangs"]);
+
+  addPeer("node2", "running", { isUnfit: true });
+  assert.equal(await healthAfter(2_000), "disk hangs");
+  addPeer("node2", "running");
+  assert.equal(await healthAfter(2_000), "failed");
+  assert.deepEqual(probes, ["-c -a -- /data /data/pg_wal /data/pg_tblspc/9"]);
+});
+
+test("a standby with a hung disk never fails, and is a candidate again once its probe completes", async (t) => {
+  const { world, context, healthAfter } = onHungDisk(t);
+  await spec.start(context());
+  for (const afterMs of [0, 100_000, 100_000]) assert.equal(await healthAfter(afterMs), "disk hangs");
+  await spec.notify?.(context(), exampleNotification("pre", "promote"));
+  assert.equal(world.promotionScores.at(-1), -1_000_000);
+
+  world.files.delete(PROBE_STAT);
+  assert.deepEqual([await healthAfter(2_000), world.promotionScores.at(-1)], ["no primary", 100]);
+});
+
+test("a primary is degraded without a free connection, or without a listener on its virtual IP", async () => {
+  const { answers, promote, monitor, changeReading } = instance();
+  await promote();
+  answers.set("ip -o", { stdout: "2: eth0    inet 192.0.2.1/24 eth0\n2: eth0    inet 192.0.2.10/24 secondary eth0\n" });
+  const problem = async (listenAddresses: string, bound: string, clients: number) => {
+    changeReading({ listenAddresses, clients });
+    answers.set("ss -Hltn", { stdout: `LISTEN 0 200 ${bound}:5432 0.0.0.0:*\n` });
+    return (await monitor()).degraded ?? "";
+  };
+
+  assert.equal(await problem("*", "0.0.0.0", 96), "");
+  assert.match(await problem("*", "0.0.0.0", 97), /max_connections/);
+  assert.equal(await problem("0.0.0.0", "0.0.0.0", 0), "");
+  assert.match(await problem("192.0.2.1", "192.0.2.1", 0), /192\.0\.2\.10/);
+  assert.equal(await problem("192.0.2.1", "192.0.2.1", 1), "");
+  assert.match(await problem("192.0.2.1, 192.0.2.10", "192.0.2.1", 1), /192\.0\.2\.10/);
+});
+
+test("a user's slot on a standby is reported with its WAL, and stays", async () => {
+  const { context, monitor, addPeer, changeReading, ran } = instance();
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  changeReading({ isStreaming: true, unusedSlots: [{ name: "feed", bytes: 2 ** 20 }] });
+  assert.match((await monitor()).detail ?? "", /feed \(1 MiB\)/);
+
+  changeReading({ unusedSlots: [{ name: "feed", bytes: 2 ** 30 }] });
+  assert.match((await monitor()).degraded ?? "", /feed \(1024 MiB\)/);
+  assert.deepEqual(ran("pg_drop_replication_slot"), []);
+});
+
+test("a demotion closes every connection that delays it, except those of the standbys", async () => {
+  const { answers, context, promote, ran } = instance();
+  await promote();
+  const [ctx, exit] = [context(), deferred()];
+  answers.set("SELECT pid FROM", { stdout: "11\n" }).set("pgrep -f", { stdout: "11\n12\n13\n" });
+  answers.set("kill ", () => exit.resolve(ctx.daemon.stop()) ?? {});
+
+  await spec.promotion?.demote({ ...ctx, daemon: { ...ctx.daemon, stop: () => exit.promise } });
+  assert.deepEqual(ran("kill "), ["kill -TERM 12 13"]);
+});
+
+test("a process that has outlived a stray postmaster fails the monitor, and the stop while it lives", async () => {
+  const { world, answers, context, monitor, ran } = instance();
+  world.files.set("/data/postmaster.pid", "4711\n");
+  answers.set("/proc/4711/cwd", { code: 1 }).set("pgrep -x", { stdout: "12\n13\n" }).set("kill ", {});
+  answers.set("%d:%i:%n", { stdout: "8:1:/data\n8:1:/proc/12/cwd\n8:2:/proc/13/cwd\n" });
+
+  assert.ok((await monitor()).failed);
+  await assert.rejects(spec.stop(context()), { code: "generic" });
+  assert.equal(ran("kill ")[0], "kill -KILL 12");
+});
+
+test("only a new resource takes its port from the configuration, and keeps it while the server runs", async () => {
+  for (const [siteDefaults, port] of [
+    [false, 5432],
+    [true, 6000],
+  ] as const) {
+    const { world, context, monitor, ran } = instance({}, { siteDefaults });
+    world.files.set("/data/postgresql.conf", "port = 5999\ninclude 'site.conf'\n#port = 1\n");
+    world.files.set("/data/site.conf", "PORT 6000 # ours\n");
+    await spec.start(context());
+    world.files.delete("/data/site.conf");
+    await monitor();
+    assert.equal(world.daemon()?.args[3], `${port}`);
+    assert.ok(ran("psql").every((line) => line.includes(`port=${port} `)));
+  }
+});
+
+test("the programs are those of the data's version, wherever the distribution has them", async () => {
+  for (const directory of ["/usr/lib/postgresql/16/bin", "/usr/pgsql-16/bin", "/usr/bin"]) {
+    const { world, context, ran } = instance();
+    world.files.set("/data/PG_VERSION", "16\n");
+    for (const installed of [directory, "/usr/lib/postgresql/17/bin"]) world.files.set(`${installed}/postgres`, "");
+
+    const { binaries: _, ...params } = context().params;
+    await assert.rejects(spec.start({ ...context(), params }), { code: "not-installed" });
+    assert.deepEqual(ran("pg_controldata"), [`${directory}/pg_controldata /data`]);
+  }
+});
+
+test("a server does not start if its configuration leads to other data", async () => {
+  const { world, answers, context } = instance();
+  answers.set("-C data_directory", { stdout: "/old\n" });
+  await spec.start(context());
+  assert.equal(world.daemon()?.program, "sleep");
+});
+
+test("paths follow includes, authentication files, certificates and links", async () => {
+  const { world, answers, context } = instance({}, { configuration: "/etc/db/main.conf" });
+  world.files.set("/etc/db/main.conf", "include_dir 'd'\nhba_file = '/etc/db/hba'\n");
+  world.files.set("/etc/db/d/a.conf", "ssl = on\nssl_key_file = 'it''s.key'\ninclude '../main.conf'\n");
+  world.files.set("/etc/db/hba", "host all @admins all trust # @nobody\ninclude more\n");
+  answers.set("ls -A /etc/db/d", { stdout: ".b.conf\na.conf\nc.old\n" }).set("-m /data/pg_wal", { stdout: "/wal" });
+
+  const { configuration = [], replicated } = (await spec.paths?.(context())) ?? {};
+  assert.deepEqual(replicated, ["/data", "/wal"]);
+  assert.deepEqual(configuration.toSorted(), [
+    ...["it's.key", "pg_ident.conf", "postgresql.auto.conf", "server.crt"].map((name) => `/data/${name}`),
+    ...["admins", "d/a.conf", "hba", "main.conf", "more"].map((name) => `/etc/db/${name}`),
+  ]);
+});
