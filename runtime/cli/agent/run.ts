@@ -116,7 +116,7 @@ async function runResourceAgent(agent: StandaloneAgent, run: AgentRun): Promise<
       : report.endPreflight(await agent.preflight(call));
   }
 
-  const ended = endWithoutParameters(agent, operation, cluster);
+  const ended = endWithoutParameters(agent, { ...operation, parameters: run.parameters }, cluster);
   if (ended !== undefined) return report.end(verb, ended);
   const perform = async (call: AgentCall): Promise<AgentOutcome> => {
     report.call(call.verb);
@@ -250,6 +250,7 @@ function timeoutOf({ manifest }: StandaloneAgent, verb: string, { timeout }: Run
 function operationOf(agent: StandaloneAgent, { verb, resource, parameters, flags, cluster }: AgentRun): Operation {
   const isRecurring = verb === "monitor" && flags.params === undefined;
   const intervalMs = isRecurring ? RECURRING_INTERVAL_MS : 0;
+  const siteDefaults = agent.manifest.traits?.siteDefaultsParameter;
   return {
     transitionKey: `1:1:0:${randomUUID()}`,
     operationKey: `${resource}_${verb}_${intervalMs}`,
@@ -258,7 +259,8 @@ function operationOf(agent: StandaloneAgent, { verb, resource, parameters, flags
     intervalMs,
     timeoutMs: timeoutOf(agent, verb, flags),
     startDelayMs: 0,
-    parameters,
+    // As in a new resource.
+    parameters: { ...(siteDefaults && { [siteDefaults]: "true" }), ...parameters },
     meta: verb === "notify" ? notificationMeta(resource, flags, cluster) : {},
   };
 }

@@ -18,6 +18,7 @@ import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import type { ChangeSpec } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
+import { withSiteDefaults } from "../resources/site-defaults.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import { ConfigurationFault } from "./bundle.ts";
 import { ConfigurationChange, lockChange } from "./change.ts";
@@ -130,12 +131,14 @@ function wantedOf(
   file: string,
 ): { readonly configuration: Element; readonly notes: readonly string[] } {
   try {
-    const { configuration, lost, ignored } = configurationOf(document, cib, agents);
+    const completed = withSiteDefaults(document, cib);
+    const { configuration, lost, ignored } = configurationOf(completed.document, cib, agents);
     const { cib: guarded, kept } = keepDrbdFences(keepSafetyState(withChildren(cib, [configuration]), cib).cib, cib);
     const notes =
       ignored.length === 0
         ? []
         : [`Not applied, because agents maintain these values: ${ignored.join(", ")}. Remove them from ${file}.`];
+    notes.push(...completed.warnings);
     if (kept.length > 0) notes.push(`Kept as they are, because DRBD maintains them: ${kept.join(", ")}.`);
     if (lost.length === 0) return { configuration: childNamed(guarded, "configuration") ?? configuration, notes };
     throw lostSecrets(lost, file);

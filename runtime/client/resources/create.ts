@@ -1,14 +1,18 @@
 // Creates resources and fence devices. The agent is checked before anything changes.
 
+import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
+import { pairSet } from "../../model/edits/new-elements.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
+import type { EditResult } from "../../model/edits/plan.ts";
 import { type Agent, findAgent, findDevice, refuseMissing } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import { checkAgents } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import { usage } from "../errors.ts";
 import type { Session } from "../session.ts";
+import { siteDefaultsFor } from "./site-defaults.ts";
 
 const SERVICE_MONITOR = "10s";
 /** Each monitor logs in to the device, and many devices tolerate few logins. */
@@ -38,6 +42,16 @@ export async function createResource(session: Session, options: CreateOptions): 
 
 export async function createDevice(session: Session, options: CreateOptions): Promise<Change> {
   return create(session, options, await findDevice(session, options.agent, options.force), DEVICE_MONITOR);
+}
+
+function createWithSiteDefaults(cib: Element, resource: NewResource): EditResult {
+  const { id, agent, params } = resource;
+  const primitive = element("primitive", { id, ...agent }, pairSet("instance_attributes", id, params, String));
+  const { parameters, warnings } = siteDefaultsFor(primitive, cib);
+
+  const planned = createEdits(cib, { ...resource, params: [...params, ...Object.entries(parameters)] });
+  if ("refused" in planned || warnings.length === 0) return planned;
+  return { ...planned, cautions: [...(planned.cautions ?? []), ...warnings] };
 }
 
 function create(session: Session, options: CreateOptions, agent: Agent, defaultMonitor: string): Change {
@@ -72,7 +86,7 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
 
   const otherwise = `"${id}" stays in the configuration.`;
   return new Change(session, {
-    edit: (cib) => createEdits(cib, resource),
+    edit: (cib) => createWithSiteDefaults(cib, resource),
     check: checkAgents(session, force),
     goal: () => (disabled ? undefined : { kind: "running", resources: [id], otherwise }),
     force,

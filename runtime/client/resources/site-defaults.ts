@@ -1,0 +1,76 @@
+// Sets the parameter of the trait `siteDefaultsParameter` in new resources. It is an ordinary parameter, so it reaches
+// every node, backup and export, and a resource without it keeps its defaults everywhere.
+
+import { type Element, element } from "../../kernel/cib/element.ts";
+import { elementOf } from "../../model/as-code/build.ts";
+import type { ClusterDocument, Part } from "../../model/as-code/document.ts";
+import { literalValue } from "../../model/cib/attribute-sets.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { agentOf, primitivesIn } from "../../model/cib/resources.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
+import { quorumRequestOf } from "../../model/records/quorum.ts";
+import { RELEASE } from "../../model/status/nodes.ts";
+
+/** Their agents reject the parameter. */
+const OLDER_RELEASE = /^0\.[0-2]\./;
+
+/** Remote and offline nodes count too. */
+function mayHaveOlderNode(cib: Element): boolean {
+  const isUnknown = (id: number) => nodeState(cib, `${id}`)?.attributes[RELEASE] === undefined;
+  if (quorumRequestOf(cib)?.unreported.some(isUnknown)) return true;
+  return nodeStates(cib).some(({ attributes }) => OLDER_RELEASE.test(attributes[RELEASE] ?? ""));
+}
+
+interface Addition {
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly warnings: readonly string[];
+}
+
+/** What to add to a primitive. `formerOf` finds the one that it replaces, unless it is new. */
+export function siteDefaultsFor(
+  primitive: Element,
+  cib: Element,
+  formerOf?: (primitive: Element) => Element | undefined,
+): Addition {
+  const name = traitsOf(agentOf({ config: primitive }), cib).siteDefaultsParameter;
+  const nothing = { parameters: {}, warnings: [] };
+  if (name === undefined || literalValue(primitive, "instance_attributes", name) !== undefined) return nothing;
+
+  const former = formerOf?.(primitive);
+  if (former === undefined && mayHaveOlderNode(cib)) {
+    const warning = `Warning: ${idOf(primitive)} does not get ${name}=true, because a node may still run an earlier release. Set each parameter whose default differs from the service's own configuration.`;
+    return { ...nothing, warnings: [warning] };
+  }
+
+  const value = former === undefined ? "true" : literalValue(former, "instance_attributes", name);
+  return value === undefined ? nothing : { ...nothing, parameters: { [name]: value } };
+}
+
+/** For a configuration file. A resource that exists keeps its value, or its lack of one. */
+export function withSiteDefaults(file: ClusterDocument, cib: Element) {
+  const build = (part: Part) => elementOf(part, () => ({ timeouts: {} }));
+  const existing = primitivesIn(configSection(cib, "resources"));
+  const wanted = new Set(primitivesIn(element("resources", {}, file.resources.map(build))).map(idOf));
+
+  // A resource that takes the place of a deleted one may be that one, renamed.
+  const formerOf = (primitive: Element): Element | undefined => {
+    const hasAgent = (config: Element) => agentOf({ config }) === agentOf({ config: primitive });
+    const namesake = existing.find((other) => idOf(other) === idOf(primitive));
+    if (namesake !== undefined && (hasAgent(namesake) || "template" in namesake.attributes)) return namesake;
+    return existing.find((other) => hasAgent(other) && !wanted.has(idOf(other)));
+  };
+
+  const warnings: string[] = [];
+  const complete = (part: Part): Part => {
+    if (part.kind === "element") return { ...part, children: part.children.map(complete) };
+    if ("members" in part) return { ...part, members: part.members.map(complete) };
+    if (part.kind !== "resource") return part;
+
+    const addition = siteDefaultsFor(build(part), cib, formerOf);
+    warnings.push(...addition.warnings);
+    return { ...part, parameters: { ...part.parameters, ...addition.parameters } };
+  };
+  return { document: { ...file, resources: file.resources.map(complete) }, warnings };
+}
