@@ -29,7 +29,14 @@ export function mariadbService(): TruthfulService {
   };
 
   const world: FakeWorld = createFakeWorld({
-    commands: { "mariadb-admin": admin, mariadbd: () => ({}), pgrep: () => ({ code: 1 }), test: () => ({}) },
+    commands: {
+      "mariadb-admin": admin,
+      mariadbd: () => ({}),
+      pgrep: () => ({ code: 1 }),
+      test: () => ({}),
+      touch: () => ({}),
+      sync: () => ({}),
+    },
     files: { "/etc/mysql/my.cnf": "[mysqld]\n", "/var/lib/mysql/mysql/db.frm": "" },
   });
   return {

@@ -12,6 +12,7 @@ const PARAMETERS = {
   dataDirectory: "/srv/db",
   configuration: "/etc/my.cnf",
   socket: "/run/db.sock",
+  siteDefaults: false,
   user: "mysql",
   program: "mariadbd",
 };
@@ -20,7 +21,7 @@ testResourceAgent(mariadb, { edition: 2, world: mariadbService });
 
 function worldWith(commands: Readonly<Record<string, ScriptedRun>>) {
   return createFakeWorld({
-    commands: { pgrep: () => ({ code: 1 }), "mariadb-admin": () => ({ code: 1 }), ...commands },
+    commands: { mariadbd: () => ({}), pgrep: () => ({ code: 1 }), "mariadb-admin": () => ({ code: 1 }), ...commands },
     files: { "/etc/my.cnf": "", "/srv/db/mysql/db.frm": "" },
   });
 }
@@ -41,7 +42,9 @@ test("a server on other data keeps its socket and its life", async () => {
 
 test("the preflight refuses an invalid value, and leaves an unknown option open", async () => {
   const verdict = async (code: number, error: string) => {
-    const world = worldWith({ mariadbd: () => ({ code, stderr: `2026-01-01 0:00:00 0 [ERROR] ${error}\n` }) });
+    const world = worldWith({
+      mariadbd: (args) => (args.includes("--help") ? { code, stderr: `2026-01-01 0:00:00 0 [ERROR] ${error}\n` } : {}),
+    });
     return Object.keys((await spec.preflight?.(world.context(PARAMETERS))) ?? {})[0];
   };
 
@@ -53,7 +56,9 @@ test("the preflight needs each directory to which the server writes, except the 
   const missing = async (row: string, denied: string) => {
     const world = worldWith({
       mariadbd: () => ({ stdout: `aria-log-dir-path   /nonexistent/\nlog-bin-index   (No default value)\n${row}\n` }),
-      test: ([, path = ""]) => ({ code: path === denied || path.startsWith("/nonexistent") ? 1 : 0 }),
+      test: ([flag, path = ""]) => ({
+        code: (flag === "-w" && path === denied) || path.startsWith("/nonexistent") ? 1 : 0,
+      }),
     });
     const result = await spec.preflight?.(world.context({ ...PARAMETERS, socket: "/run/db/socket" }));
     return typeof result === "object" && "notReady" in result ? result.path : result;
@@ -68,4 +73,64 @@ test("the preflight needs each directory to which the server writes, except the 
   ] as const)
     assert.equal(await missing(row, path), path);
   assert.equal(await missing("pid-file   /var/run/db/pid", "/var/run/db"), "ready");
+});
+
+const OMITTED = { user: "mysql", program: "mariadbd", siteDefaults: true };
+
+function printing(options: string): ScriptedRun {
+  return () => ({ stdout: `mariadbd would have been started with the following arguments:\n${options} \n` });
+}
+
+test("datadir counts only with siteDefaults, and never against the parameter", async () => {
+  const world = worldWith({ mariadbd: printing("--datadir=/first --datadir=/srv/my site/") });
+  const dataOf = async (params: object) => (await spec.paths?.(world.context({ ...OMITTED, ...params })))?.data;
+
+  assert.deepEqual(await dataOf({}), ["/srv/my site"]);
+  assert.deepEqual(await dataOf({ siteDefaults: false }), ["/var/lib/mysql"]);
+  assert.deepEqual(await dataOf({ dataDirectory: "/srv/db" }), ["/srv/db"]);
+});
+
+test("the paths of a server on RHEL include its logs, keys, included files and external tables", async () => {
+  const options = `--datadir=/srv/db --log_bin=/logs/bin --relay-log=/off/r --skip-relay-log --innodb_undo_directory=../undo --loose-file_key_management_filename=/etc/keys --file-key-management-filekey=hunter2`;
+  const world = createFakeWorld({
+    commands: { "/usr/libexec/mariadbd": printing(options), find: () => ({}), grep: () => ({ stdout: "/far/t.ibd" }) },
+    files: {
+      "/usr/libexec/mariadbd": "",
+      "/etc/my.cnf": "!includedir /etc/my.cnf.d\n",
+      "/etc/my.cnf.d/a.cnf": "!include /etc/my.cnf\n",
+      "/etc/my.cnf.d/a.cnf.rpmnew": "",
+    },
+  });
+
+  assert.deepEqual(await spec.paths?.(world.context(OMITTED)), {
+    configuration: ["/etc/my.cnf", "/etc/my.cnf.d/a.cnf", "/etc/keys"],
+    data: ["/srv/db", "/logs", "/srv/undo", "/far"],
+  });
+});
+
+test("without its option file, a stop does not take the server on the default directory for its own", async () => {
+  const world = worldWith({ mariadbd: () => ({ code: 1 }), pgrep: () => ({ stdout: "77\n" }), test: () => ({}) });
+  showProcess(world, 77, { command: ["mariadbd"] });
+
+  await spec.stop(world.context(OMITTED));
+  assert.equal(world.processes.length, 1);
+});
+
+test("a server is degraded if only its own node can reach it, or find its binary log", async () => {
+  const isHealthy = async (host: string, options = "", localClients = false) => {
+    const world = worldWith({
+      mariadbd: printing(options),
+      "mariadb-admin": () => ({ stdout: "mysqld is alive\n" }),
+      ss: () => ({ stdout: host && `LISTEN 0 80 ${host}:3306 *:* users:(("mariadbd",pid=${pid},fd=20))\n` }),
+    });
+    const ctx = world.context({ ...PARAMETERS, localClients });
+    const { pid }: { pid: number } = await ctx.daemon.start("mariadbd");
+    return (await spec.monitor(ctx)) === "running";
+  };
+
+  assert.deepEqual(
+    [await isHealthy("127.0.0.1"), await isHealthy(""), await isHealthy("", "", true)],
+    [false, false, true],
+  );
+  assert.deepEqual([await isHealthy("*", "--log-bin"), await isHealthy("*", "--log-bin=db")], [false, true]);
 });

@@ -58,6 +58,15 @@ async function testMonitor(t: TestContext, db: RecipeService): Promise<void> {
   const shows = (pattern: RegExp) => eventually(async () => pattern.test(await db.systole("status")), `${pattern}`);
   await db.systole(`resource update db --op "monitor interval=1s timeout=5s" --wait`);
 
+  await t.test("a server whose disk hangs is degraded, and is not restarted", async () => {
+    assert.match(await db.systole("resource show db"), /siteDefaults\W+true/);
+    const codes = await db.eventsDuring(async () => {
+      await cluster.sh(active, "mountpoint -q /srv/db && fsfreeze --freeze /srv/db");
+      await shows(/disk\s+hangs/).finally(() => cluster.sh(active, "fsfreeze --unfreeze /srv/db"));
+    });
+    assert.doesNotMatch(codes.join(), /stop|fail/);
+  });
+
   await t.test("a server that refuses the login or is out of connections is not restarted", async () => {
     const codes = await db.eventsDuring(async () => {
       await cluster.sh(active, "mariadb -e 'DROP USER mysql@localhost'");

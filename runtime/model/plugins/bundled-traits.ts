@@ -14,7 +14,11 @@ export const BUNDLED_TRAITS: Readonly<Record<string, KnownTraits>> = {
     addressParameter: "address",
     interfaceParameter: "device",
   },
-  "ocf:systole:mariadb": { supplies: "service" },
+  "ocf:systole:mariadb": {
+    supplies: "service",
+    siteDefaultsParameter: "siteDefaults",
+    defaults: { siteDefaults: "false" },
+  },
   "ocf:systole:nginx": { stateless: true, supplies: "service" },
   "ocf:systole:ping": {
     stateless: true,

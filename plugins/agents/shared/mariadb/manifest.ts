@@ -1,33 +1,60 @@
-// Parameters and permissions of the agent. The defaults are those of Debian's packages.
+// Parameters and permissions of the agent.
 
 import { type Context, type Static, Type } from "systole/sdk";
+import { DISK_PERMISSIONS } from "../disks.ts";
+import { SiteDefaults } from "../site-defaults.ts";
+import { WORKER_PERMISSIONS } from "../workers.ts";
 
-function Path(description: string, preset: string) {
-  return Type.String({ description, default: preset, title: "an absolute path", pattern: "^/" });
+/** Resources without `siteDefaults` rely on them, so they must never change. */
+export const FIXED_DEFAULTS = { dataDirectory: "/var/lib/mysql", socket: "/run/mysqld/mysqld.sock" } as const;
+/** Of Debian and Ubuntu, and of RHEL. */
+export const OPTION_FILES = ["/etc/mysql/my.cnf", "/etc/my.cnf"] as const;
+export const RHEL_PROGRAM = "/usr/libexec/mariadbd";
+
+function Path(summary: string, fixedDefault: string) {
+  const description = `${summary}. Without \`siteDefaults\`, the default is \`${fixedDefault}\``;
+  return Type.Optional(Type.String({ description, title: "an absolute path", pattern: "^/" }));
 }
 
 export const parameters = Type.Object({
-  dataDirectory: Path("Data directory, which must be initialized. It overrides `datadir`", "/var/lib/mysql"),
-  configuration: Path("Option file", "/etc/mysql/my.cnf"),
-  socket: Path("Unix socket of the server. It overrides `socket`", "/run/mysqld/mysqld.sock"),
+  dataDirectory: Path(
+    "Data directory, which must be initialized. It overrides `datadir`",
+    FIXED_DEFAULTS.dataDirectory,
+  ),
+  configuration: Path("Option file", OPTION_FILES[0]),
+  socket: Path("Unix socket of the server. It overrides `socket`", FIXED_DEFAULTS.socket),
+  siteDefaults: SiteDefaults("`dataDirectory` and `socket`"),
+  localClients: Type.Optional(
+    Type.Boolean({
+      description: "Whether all clients run on the server's node, so that it need not listen on the network",
+    }),
+  ),
   user: Type.String({ description: "User to run as, and to log in as", default: "mysql", minLength: 1 }),
   program: Type.String({ description: "The server: its name in PATH or its absolute path", default: "mariadbd" }),
 });
 
+const SERVERS = ["{program}", RHEL_PROGRAM].map((program) => `${program} --defaults-file=/*`);
+
 export const permissions = {
-  daemon: ["{program} --defaults-file={configuration} --user={user} --datadir={dataDirectory} --socket={socket}"],
+  daemon: SERVERS.map((server) => `${server} --user={user} --datadir=/* --socket=/*`),
   run: [
-    "mariadb-admin --no-defaults --skip-ssl --protocol=socket --socket={socket} --user={user} ping",
-    "{program} --defaults-file={configuration} --print-defaults",
-    "{program} --defaults-file={configuration} --user={user} --datadir=/nonexistent --help --verbose",
+    "mariadb-admin --no-defaults --skip-ssl --protocol=socket --socket=/* --user={user} ping",
+    "{program} --version",
+    ...SERVERS.map((server) => `${server} --print-defaults`),
+    ...SERVERS.map((server) => `${server} --user={user} --datadir=/nonexistent --help --verbose`),
     "tail -n 100 *",
     "install -d -o {user} /run/*",
     "pgrep -x -u {user} mariadbd|mysqld",
-    "test /proc/*/cwd -ef {dataDirectory}",
-    "test -d /run/*",
+    "test /proc/*/cwd -ef /*",
+    "test -d /*",
+    "test -r /*",
     "test -w /*",
+    "find /* -maxdepth 2 -type l",
+    "grep -rh --include=*.isl ^/ /*",
+    WORKER_PERMISSIONS.run,
+    ...DISK_PERMISSIONS.run,
   ],
-  read: ["{configuration}", "{dataDirectory}/mysql"],
+  read: ["{configuration}", ...OPTION_FILES, "/etc/mysql/**", "/etc/my.cnf.d/**", RHEL_PROGRAM, DISK_PERMISSIONS.read],
   processes: ["pid *"],
   user: ["{user}"],
 } as const;

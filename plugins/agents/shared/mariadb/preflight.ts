@@ -1,61 +1,64 @@
 // Checks whether the server could start on this node.
 
-import { checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
-import type { Ctx } from "./manifest.ts";
-import { describeStray, ping, runtimeDirectory, serverArguments, strayServer } from "./server.ts";
+import { type AgentError, checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
+import { type Ctx, FIXED_DEFAULTS } from "./manifest.ts";
+import { keyFiles } from "./paths.ts";
+import { describeStray, ping, runtimeDirectories, runtimeDirectory, serverArguments, strayServer } from "./server.ts";
+import { findInstallation, NO_DATA, readSettings, type Settings, showHelp } from "./settings.ts";
 
 /** Without a server, the ping fails at once. Only one that hangs takes this long. */
 const PING_TIMEOUT_MS = 5_000;
-/** Stands in for the data directory, to which `--help` would write. */
-const NO_DATA = "/nonexistent";
 /** The rows of `--help --verbose` that name a file, or directories, without which the server does not start. */
 const FILE_OPTION = /^(?:log-bin|log-bin-index|pid-file) +(\/.*)\/.*$/gm;
 const DIRECTORY_OPTION = /^(?:tmpdir|aria-log-dir-path|innodb-(?:data|log-group)-home-dir) +(\/.*)$/gm;
 
 /** A new server would take over the socket, and the monitor would mistake the other's answers for its own. */
-async function checkOtherServers(ctx: Ctx): Promise<PreflightResult> {
+async function checkOtherServers(ctx: Ctx, { layout: { socket } }: Settings): Promise<PreflightResult> {
   const stray = await strayServer(ctx);
-  if (stray !== undefined) return { notReady: describeStray(ctx, stray), cause: "local" };
+  if (stray !== undefined) return { notReady: describeStray(stray), cause: "local" };
 
-  const health = await ping(ctx, PING_TIMEOUT_MS);
+  const health = await ping(ctx, socket, PING_TIMEOUT_MS);
   if (typeof health === "object" && "failed" in health) return "ready";
-  return { notReady: `Another server answers at ${ctx.params.socket}. Stop it, or change socket.`, cause: "local" };
+  return { notReady: `Another server answers at ${socket}. Stop it, or change socket.`, cause: "local" };
 }
 
 /** A server would create new, empty tablespaces, for example below a mount point. */
-async function checkData({ fs, params: { dataDirectory } }: Ctx): Promise<PreflightResult> {
+async function checkData({ run }: Ctx, { layout: { dataDirectory } }: Settings): Promise<PreflightResult> {
   const path = `${dataDirectory}/mysql`;
-  if ((await fs.stat(path)) !== undefined) return "ready";
+  if ((await run("test", ["-d", path], { allowFailure: true })).code === 0) return "ready";
   const advice = "Mount its file system, or create a new database with mariadb-install-db.";
   return { notReady: `${dataDirectory} holds no database. ${advice}`, cause: "file", path };
 }
 
-async function checkWritable({ params: { user }, run }: Ctx, paths: readonly string[]): Promise<PreflightResult> {
+async function checkAccess(
+  { params: { user }, run }: Ctx,
+  access: "read" | "write to",
+  paths: readonly string[],
+): Promise<PreflightResult> {
   for (const path of paths) {
-    if ((await run("test", ["-w", path], { user, allowFailure: true })).code === 0) continue;
-    const problem = `The user ${user} cannot write to ${path}.`;
+    if ((await run("test", [access === "read" ? "-r" : "-w", path], { user, allowFailure: true })).code === 0) continue;
+    const problem = `The user ${user} cannot ${access} ${path}.`;
     return { notReady: `${problem} Check that it exists, its owner, and its permissions.`, cause: "file", path };
   }
   return "ready";
 }
 
-/** Without those of the data, and the one that a start creates. */
-function directoriesIn(help: string, { params }: Ctx): string[] {
+/** Without those of the data, and those that a start creates. */
+function directoriesIn(help: string, settings: Settings): string[] {
   const ofFiles = [...help.matchAll(FILE_OPTION)].map(([, directory = ""]) => directory);
   const named = [...help.matchAll(DIRECTORY_OPTION)].flatMap(([, list = ""]) => list.split(":"));
-  const created = runtimeDirectory(params.socket);
-  const isCreated = (path: string) => created !== undefined && runtimeDirectory(path.replace(/\/*$/, "/-")) === created;
+  const created = runtimeDirectories(settings);
+  const isCreated = (path: string) => created.includes(runtimeDirectory(path.replace(/\/*$/, "/-")) ?? "");
   return [...new Set([...ofFiles, ...named])].filter(
     (path) => path.startsWith("/") && !path.startsWith(NO_DATA) && !isCreated(path),
   );
 }
 
-async function checkOptions(ctx: Ctx): Promise<PreflightResult> {
-  const { program, configuration, user } = ctx.params;
-  const args = [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${NO_DATA}`, "--help", "--verbose"];
-  const { code, stdout, stderr } = await ctx.run(program, args, { allowFailure: true });
+async function checkOptions(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
+  const { configuration } = settings;
+  const { code, stdout, stderr } = await showHelp(ctx, settings);
   const error = /\[ERROR\] (.*)/.exec(stderr)?.[1] ?? (code === 0 ? undefined : stderr.trim());
-  if (error === undefined) return await checkWritable(ctx, directoriesIn(stdout, ctx));
+  if (error === undefined) return await checkAccess(ctx, "write to", directoriesIn(stdout, settings));
 
   // The data directory lists the plugins of INSTALL PLUGIN.
   if (/unknown (variable|option)/.test(error))
@@ -64,22 +67,35 @@ async function checkOptions(ctx: Ctx): Promise<PreflightResult> {
 }
 
 /** What the server would not refuse by itself, or not without harm. */
-export function checkStart(ctx: Ctx): Promise<PreflightResult> {
+export function checkStart(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   return checkAll(
-    () => checkOtherServers(ctx),
-    () => checkData(ctx),
+    () => checkOtherServers(ctx, settings),
+    () => checkData(ctx, settings),
   );
 }
 
-export function preflight(ctx: Ctx): Promise<PreflightResult> {
-  const { program, configuration, dataDirectory, user } = ctx.params;
+function checkSettings(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
+  const { dataDirectory } = settings.layout;
   // The data comes last: on shared storage it is missing, which would hide the other findings.
   return checkAll(
-    () => checkDaemon(ctx, program, serverArguments(ctx), { user }),
+    () => checkOtherServers(ctx, settings),
+    () => checkAccess(ctx, "read", keyFiles(settings)),
+    () => checkOptions(ctx, settings),
+    () => checkData(ctx, settings),
+    () => checkAccess(ctx, "write to", [dataDirectory, `${dataDirectory}/mysql`]),
+  );
+}
+
+export async function preflight(ctx: Ctx): Promise<PreflightResult> {
+  const { program, configuration } = await findInstallation(ctx);
+  return await checkAll(
+    () => checkDaemon(ctx, program, serverArguments(ctx, configuration, FIXED_DEFAULTS), { user: ctx.params.user }),
     () => checkFile(ctx, configuration),
-    () => checkOtherServers(ctx),
-    () => checkOptions(ctx),
-    () => checkData(ctx),
-    () => checkWritable(ctx, [dataDirectory, `${dataDirectory}/mysql`]),
+    async () => {
+      const settings = await readSettings(ctx).catch((error: AgentError) => error);
+      if (!(settings instanceof Error)) return await checkSettings(ctx, settings);
+      if (settings.code !== "not-installed") throw settings;
+      return { notReady: settings.message, cause: "file", path: configuration };
+    },
   );
 }

@@ -10,13 +10,17 @@ import {
 } from "systole/sdk";
 import type { Health } from "../http.ts";
 import type { Ctx } from "./manifest.ts";
+import { configuredLayout, type Layout, readSettings, type Settings } from "./settings.ts";
 
 /**
  * The server drops its privileges itself, after it has raised its limits. `--pid-file` would also rename the binary
  * logs.
  */
-export function serverArguments({ params }: Ctx): string[] {
-  const { configuration, user, dataDirectory, socket } = params;
+export function serverArguments(
+  { params: { user } }: Ctx,
+  configuration: string,
+  { dataDirectory, socket }: Pick<Layout, "dataDirectory" | "socket">,
+): string[] {
   return [`--defaults-file=${configuration}`, `--user=${user}`, `--datadir=${dataDirectory}`, `--socket=${socket}`];
 }
 
@@ -25,17 +29,24 @@ export function runtimeDirectory(file: string): string | undefined {
   return /^(?:\/var)?(\/run\/.+)\/[^/]+$/.exec(file)?.[1];
 }
 
-export async function createSocketDirectory({ params, run }: Ctx): Promise<void> {
-  const directory = runtimeDirectory(params.socket);
-  if (directory === undefined || (await run("test", ["-d", directory], { allowFailure: true })).code === 0) return;
-  await run("install", ["-d", "-o", params.user, directory]);
+/** The directories of the socket and the pid file, which the distribution's unit would create. */
+export function runtimeDirectories({ layout, options }: Settings): string[] {
+  const ofPidFile = runtimeDirectory(options.get("pid-file") ?? "");
+  return [...new Set([runtimeDirectory(layout.socket), ofPidFile])].flatMap((directory) => directory ?? []);
+}
+
+export async function createRuntimeDirectories({ params, run }: Ctx, settings: Settings): Promise<void> {
+  for (const directory of runtimeDirectories(settings)) {
+    const { code } = await run("test", ["-d", directory], { allowFailure: true });
+    if (code !== 0) await run("install", ["-d", "-o", params.user, directory]);
+  }
 }
 
 /**
  * Logs in as the system user, whom the socket identifies without a password. A refusal proves that the server works,
  * too.
  */
-export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: number): Promise<Health> {
+export async function ping({ params: { user }, run }: Ctx, socket: string, timeoutMs: number): Promise<Health> {
   // TLS protects nothing on a socket, and fails if the client cannot meet the server's settings.
   const args = ["--no-defaults", "--skip-ssl", "--protocol=socket", `--socket=${socket}`, `--user=${user}`, "ping"];
   try {
@@ -57,16 +68,13 @@ export async function ping({ params: { socket, user }, run }: Ctx, timeoutMs: nu
 }
 
 /** The end of the file `log_error`, if there is one. Such a server prints nothing. */
-async function errorLog({ params, run }: Ctx): Promise<string | undefined> {
-  const { program, configuration, dataDirectory, user } = params;
-  const options = { user, allowFailure: true };
-  const { stdout } = await run(program, [`--defaults-file=${configuration}`, "--print-defaults"], options);
-  const file = [...stdout.matchAll(/--log[-_]error=(\S+)/g)].at(-1)?.[1];
-  if (file === undefined) return undefined;
+async function errorLog({ params: { user }, run }: Ctx, { options, layout }: Settings): Promise<string | undefined> {
+  const file = options.get("log-error");
+  if (!file) return undefined;
 
   const named = /\.[^/]*$/.test(file) ? file : `${file}.err`;
-  const path = named.startsWith("/") ? named : `${dataDirectory}/${named}`;
-  return (await run("tail", ["-n", "100", path], options)).stdout;
+  const path = named.startsWith("/") ? named : `${layout.dataDirectory}/${named}`;
+  return (await run("tail", ["-n", "100", path], { user, allowFailure: true })).stdout;
 }
 
 /** Quotes the first errors of the failed start. The last lines are only their consequences. */
@@ -77,7 +85,7 @@ export async function describeExit(ctx: Ctx, { ended = "It has exited", output =
       .at(-1)
       ?.match(/(?<=\[ERROR\] ).*/g)
       ?.slice(0, 2);
-  const errors = firstErrors(output) ?? firstErrors(await errorLog(ctx));
+  const errors = firstErrors(output) ?? firstErrors(await errorLog(ctx, await readSettings(ctx)));
   return errors === undefined ? ended : `${ended.split(";")[0]}${quotedOutput(errors.join(" / "))}`;
 }
 
@@ -86,14 +94,18 @@ export async function describeExit(ctx: Ctx, { ended = "It has exited", output =
  * instance has no daemon.
  */
 export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
-  const { dataDirectory, user } = ctx.params;
+  const { user } = ctx.params;
   const { code, stdout, stderr } = await ctx.run("pgrep", ["-x", "-u", user, "mariadbd|mysqld"], {
     allowFailure: true,
   });
   if (code > 1 && !stderr.includes("invalid user"))
     throw new AgentError("generic", `pgrep cannot list the servers: ${stderr.trim()}`);
 
-  for (const pid of stdout.match(/\d+/g) ?? []) {
+  const pids = stdout.match(/\d+/g) ?? [];
+  const dataDirectory = pids.length === 0 ? undefined : (await configuredLayout(ctx))?.dataDirectory;
+  if (dataDirectory === undefined) return undefined;
+
+  for (const pid of pids) {
     // A server works in its data directory, whatever its options, pid file and mount namespace are.
     const same = await ctx.run("test", [`/proc/${pid}/cwd`, "-ef", dataDirectory], { allowFailure: true });
     if (same.code === 0) return await inspectProcess(ctx, Number(pid));
@@ -101,6 +113,6 @@ export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
   return undefined;
 }
 
-export function describeStray({ params }: Ctx, { identity: { pid } }: LiveProcess): string {
-  return `A server that the cluster has not started (pid ${pid}) uses ${params.dataDirectory}. Disable its unit: systemctl disable --now mariadb`;
+export function describeStray({ identity: { pid } }: LiveProcess): string {
+  return `A server that the cluster has not started (pid ${pid}) uses the data directory. Disable its unit: systemctl disable --now mariadb`;
 }

@@ -1,0 +1,59 @@
+// Lists the option files, the key files and the data of a server.
+
+import { posix } from "node:path";
+import type { ResourcePaths } from "systole/sdk";
+import type { Ctx } from "./manifest.ts";
+import { configuredLayout, readSettings, type Settings, storedLayout } from "./settings.ts";
+
+/** Files that the server only reads, and that every node needs. */
+export function keyFiles({ options, layout }: Settings): string[] {
+  const files = ["file-key-management-filename", "ssl-key", "ssl-cert", "ssl-ca"].map((name) => options.get(name));
+  // Without the prefix, it is the password itself.
+  files.push(/^FILE:(.*)/.exec(options.get("file-key-management-filekey") ?? "")?.[1]);
+  return files.flatMap((file) => (file ? posix.resolve(layout.dataDirectory, file) : []));
+}
+
+/** Adds to `files` all that they include. */
+async function addIncludes({ fs }: Ctx, files: Set<string>): Promise<void> {
+  for (const file of files) {
+    const text = (await fs.readText(file)) ?? "";
+    for (const [, isDirectory, path = ""] of text.matchAll(/^\s*!include(dir)?[ \t]+(.*\S)/gm)) {
+      if (!isDirectory) files.add(posix.resolve("/", path));
+
+      const entries = isDirectory ? await fs.list(posix.resolve("/", path)) : undefined;
+      for (const { name } of entries ?? []) if (name.endsWith(".cnf")) files.add(posix.resolve("/", path, name));
+    }
+  }
+}
+
+/** Linked databases and tables, and InnoDB's tables with a `DATA DIRECTORY`, each of which a .isl file names. */
+async function externalTables({ params: { user }, run }: Ctx, dataDirectory: string): Promise<string[]> {
+  const lines = async (program: string, ...args: readonly string[]): Promise<string[]> =>
+    (await run(program, args, { user, allowFailure: true })).stdout.match(/^\/.*/gm) ?? [];
+
+  const links = await lines("find", `${dataDirectory}/`, "-maxdepth", "2", "-type", "l");
+  const tablespaces = await lines("grep", "-rh", "--include=*.isl", "^/", dataDirectory);
+  return [...links, ...tablespaces.map(posix.dirname)];
+}
+
+export async function paths(ctx: Ctx): Promise<ResourcePaths> {
+  const problems: string[] = [];
+  const note = ({ message }: Error) => void problems.push(message);
+
+  const settings = await readSettings(ctx).catch(note);
+  const files = new Set(settings && [settings.configuration]);
+  await addIncludes(ctx, files).catch(note);
+
+  // The option file may have changed since the start.
+  const started = (await ctx.daemon.adopt()).identity && (await storedLayout(ctx));
+  const configured = settings?.layout ?? (await configuredLayout(ctx));
+  const layout = started ?? configured;
+  const tables = layout && (await externalTables(ctx, layout.dataDirectory).catch(note));
+
+  const [incomplete] = problems;
+  return {
+    configuration: [...files, ...(settings ? keyFiles(settings) : [])],
+    data: [started?.directories, configured?.directories, tables].flatMap((list) => list ?? []),
+    ...(incomplete && { incomplete }),
+  };
+}
