@@ -14,10 +14,11 @@ import {
 } from "systole/sdk";
 import { type Ctx, parameters, permissions } from "./shared/container/manifest.ts";
 import { observe } from "./shared/container/monitor.ts";
+import { paths } from "./shared/container/paths.ts";
 import {
+  findMain,
   inspect,
-  isContainerProcess,
-  readPidFile,
+  rememberMain,
   removeContainer,
   removeRuntimeFiles,
   runContainer,
@@ -31,13 +32,7 @@ import { untilRunning } from "./shared/startup.ts";
 /** Podman waits for conmon to report the exit. */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
   const conmon = await inspectProcess(ctx, main.parent);
-  if (conmon?.isFrozen && (await isContainerProcess(ctx, main)))
-    await ctx.processes.signal?.(conmon.identity, "SIGCONT");
-}
-
-async function verifiedMain(ctx: Ctx): Promise<LiveProcess | undefined> {
-  const { main } = await readPidFile(ctx);
-  return main !== undefined && (await isContainerProcess(ctx, main)) ? main : undefined;
+  if (conmon?.isFrozen) await ctx.processes.signal?.(conmon.identity, "SIGCONT");
 }
 
 async function stopWithPodman(ctx: Ctx): Promise<void> {
@@ -45,7 +40,6 @@ async function stopWithPodman(ctx: Ctx): Promise<void> {
   if (!container?.isOwn) return;
 
   const main = await inspectProcess(ctx, container.pid);
-  if (main !== undefined) await thawConmon(ctx, main);
   if (main !== undefined && !main.isFrozen)
     await stopContainer(ctx, container, gracePeriodMs(ctx, ctx.params.killAfter));
   await removeContainer(ctx, container);
@@ -61,9 +55,10 @@ export default defineResourceAgent({
   timeouts: { monitor: "30s", start: "90s", stop: "60s" },
   monitor: (ctx) => observe(ctx, checkTimeMs(ctx.remainingMs())),
   preflight,
+  paths,
 
   async watch(ctx) {
-    const { main } = await readPidFile(ctx);
+    const { main } = await findMain(ctx);
     return main === undefined ? [] : [{ process: main.identity.pid }];
   },
 
@@ -72,6 +67,9 @@ export default defineResourceAgent({
     requireReady(checkOwner(ctx, container));
 
     if (container?.status !== "running" || (await inspectProcess(ctx, container.pid)) === undefined) {
+      const { verified: earlier } = await findMain(ctx);
+      if (earlier !== undefined) await awaitExit(ctx, earlier);
+
       // A power loss leaves the container behind, with the parameters of that time.
       if (container !== undefined) await removeContainer(ctx, container);
       await runContainer(ctx);
@@ -81,15 +79,20 @@ export default defineResourceAgent({
 
   async stop(ctx) {
     // Identified first: Podman can end conmon, and report success, while a thread of the container hangs on a volume.
-    const known = await verifiedMain(ctx);
+    const { verified: known } = await findMain(ctx);
+    if (known !== undefined) {
+      await rememberMain(ctx, known);
+      await thawConmon(ctx, known);
+    }
+
     const problem = await stopWithPodman(ctx).catch((error: Error) => error);
     if (problem instanceof Error) ctx.log.warn(`Stopping the container without Podman: ${problem.message}`);
 
     // All processes of a container end with its first one.
-    const main = known ?? (await verifiedMain(ctx));
+    const main = known ?? (await findMain(ctx)).verified;
     if (main !== undefined) await terminateProcess(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
 
-    const { main: left } = await readPidFile(ctx);
+    const { main: left } = await findMain(ctx);
     if (left !== undefined && problem instanceof Error) throw problem;
     if (left !== undefined && left.command === undefined) await awaitExit(ctx, left);
 

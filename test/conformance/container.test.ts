@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testResourceAgent } from "systole/sdk/testing";
+import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
 import container from "../../plugins/agents/container.ts";
 import { UNSTARTABLE } from "../../runtime/model/records/resource-report.ts";
 import { readParameters } from "../../runtime/plugin-host/catalogue/parameters.ts";
@@ -45,7 +45,7 @@ test("a process that has taken over the pid is never signalled", async () => {
   const { podman, ctx, own } = await started();
   const { pid } = own;
   podman.kill();
-  showProcess(podman.world, pid, { command: ["sshd"] });
+  showProcess(podman.world, pid, { command: ["sshd"], identity: { pid, startTicks: 1, bootId: "boot" } });
 
   podman.isBroken = true;
   await assert.rejects(spec.stop(ctx()), /database is locked/);
@@ -56,11 +56,12 @@ test("a process that has taken over the pid is never signalled", async () => {
   assert.equal(podman.world.processes.length, 1);
 });
 
-test("a container of which a thread is left is not stopped, whatever Podman says", async () => {
+test("a container of which a thread is left is not stopped, whatever Podman says or deletes", async () => {
   const { podman, ctx, own } = await started();
   const { pid } = own;
   podman.kill();
-  showProcess(podman.world, pid, {});
+  showProcess(podman.world, pid, { onSignal() {} });
+  podman.world.files.clear();
 
   await assert.rejects(spec.stop(ctx()), { code: "generic" });
   assert.equal(parseMonitorResult(await spec.monitor(ctx()))?.state, "failed");
@@ -111,4 +112,29 @@ test("a container that could not be created again is degraded, in the words that
   assert.deepEqual([await isUnstartable("A=1"), await isUnstartable("bare")], [false, true]);
   podman.hasImage = false;
   assert.equal(await isUnstartable("A=1"), true);
+});
+
+test("the data paths are the writable mounts, with volumes where Podman has or would create them", async () => {
+  const volume = (Name: string, Options = {}) => ({ Name, Driver: "local", Mountpoint: `/v/${Name}/_data`, Options });
+  const objects: Readonly<Record<string, unknown>> = {
+    shop: { "/covered/": {} },
+    bound: [volume("bound", { device: "/srv/bound", type: "none" })],
+    nfs: volume("nfs", { device: ":/export", type: "nfs" }),
+    new: volume("newer"),
+  };
+  const podman = (args: readonly string[]) => {
+    const found = objects[args.at(-1) ?? ""];
+    if (args[0] === "info") return { stdout: "/v\n" };
+    return found ? { stdout: JSON.stringify(found) } : { code: 125, stderr: "Error: no such container" };
+  };
+  const pathsOf = (volumes: string[], options: string[] = []) =>
+    spec.paths?.(createFakeWorld({ commands: { podman } }).context({ ...LISTS, image: "shop", volumes, options }));
+
+  const volumes = ["/srv/a:/covered:z", "/srv/b:/b:ro,z", "/run/x:/x", "bound:/c", "nfs:/d", "new:/e"];
+  const options = ["--mount=type=bind,src=/srv/f,dst=/f", "--mount=type=tmpfs,dst=/g", "--env-file=/etc/shop"];
+  assert.deepEqual(await pathsOf(volumes, options), {
+    configuration: ["/etc/shop"],
+    data: ["/srv/a", "/srv/f", "/srv/bound", "/v/new/_data"],
+  });
+  assert.deepEqual((await pathsOf([]))?.data, ["/v"]);
 });

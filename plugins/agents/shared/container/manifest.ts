@@ -43,7 +43,7 @@ export const parameters = Type.Object({
 
 export const permissions = {
   run: ["podman", "test -e /*"],
-  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`],
+  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`, "/etc/**"],
   processes: ["pid *"],
   write: [RUNTIME_DIRECTORY, `${RUNTIME_DIRECTORY}/{resource}.pid`, `${RUNTIME_DIRECTORY}/{resource}.env`],
   net: ["{readyUrl}"],

@@ -1,4 +1,4 @@
-// Reads the state of the container. Podman knows most, but the pid file decides while Podman does not answer.
+// Reads the state of the container. Podman knows most, but its first process decides while Podman does not answer.
 
 import { inspectProcess, isAgentError, quotedOutput } from "systole/sdk";
 import { frozenHealth } from "../frozen.ts";
@@ -8,12 +8,12 @@ import type { Ctx } from "./manifest.ts";
 import {
   type Container,
   environmentProblem,
+  findMain,
   inspect,
-  isContainerProcess,
   lacksImage,
   lastOutput,
   podmanError,
-  readPidFile,
+  rememberMain,
 } from "./podman.ts";
 
 /** Shares of a monitor's time. */
@@ -71,7 +71,8 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   const podmanMs = timeoutMs * PODMAN_SHARE;
   const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);
   const container = await inspect(ctx, podmanMs).catch((error: Error) => error);
-  const { wasStarted, main } = await readPidFile(ctx);
+  const { wasStarted, main, verified } = await findMain(ctx);
+  if (verified !== undefined) await rememberMain(ctx, verified);
 
   if (container instanceof Error) {
     if (main !== undefined) return await worstHealth(ctx, [unseen(container)], healthMs);
@@ -79,7 +80,7 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   }
   if (!container?.isOwn) {
     // A process that is still exiting has no command line, and may have lost its conmon.
-    const isLost = main !== undefined && (main.command === undefined || (await isContainerProcess(ctx, main)));
+    const isLost = main !== undefined && (main.command === undefined || verified !== undefined);
     return isLost
       ? { failed: `The container runs (pid ${main.identity.pid}), but Podman does not know its name.` }
       : "stopped";

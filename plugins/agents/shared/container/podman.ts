@@ -9,6 +9,8 @@ const OWNER_LABEL = "systole.resource";
 const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}}`;
 /** Podman also takes a name for the prefix of an id. */
 const NOT_FOUND = /no such (container|object)|more than one result/i;
+/** State key for the identity of the container's first process. Podman can forget it while a thread of it hangs. */
+const MAIN = "main-process";
 const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
 
 export interface Container {
@@ -52,15 +54,35 @@ export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | 
   return { id, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
 }
 
-/** What the pid file shows, without Podman. `wasStarted`: since the last stop or boot. */
-export async function readPidFile(ctx: Ctx): Promise<{ wasStarted: boolean; main: LiveProcess | undefined }> {
-  const text = await ctx.fs.readText(runtimeFile(ctx, "pid"));
-  return { wasStarted: text !== undefined, main: await inspectProcess(ctx, Number(text)) };
+function identityText({ identity: { pid, startTicks, bootId } }: LiveProcess): string {
+  return `${pid} ${startTicks} ${bootId}`;
 }
 
-/** Rules out a reused pid: the parent of a container is its conmon, which was given the pid file. */
-export async function isContainerProcess(ctx: Ctx, { parent }: LiveProcess): Promise<boolean> {
-  return (await inspectProcess(ctx, parent))?.command?.includes(runtimeFile(ctx, "pid")) === true;
+/** A full disk must fail no monitor and no stop. */
+export async function rememberMain({ log, state }: Ctx, main: LiveProcess): Promise<void> {
+  await state.set(MAIN, identityText(main)).catch(({ message }: Error) => log.warn(message));
+}
+
+interface MainProcess {
+  /** Since the last stop or boot. */
+  readonly wasStarted: boolean;
+  readonly main: LiveProcess | undefined;
+  /** The same, if a reused pid is ruled out. */
+  readonly verified: LiveProcess | undefined;
+}
+
+/** Finds the container's first process without Podman: by its stored identity, or else by the pid file. */
+export async function findMain(ctx: Ctx): Promise<MainProcess> {
+  const stored = (await ctx.state.get(MAIN)) ?? "";
+  const known = await inspectProcess(ctx, Number.parseInt(stored, 10));
+  if (known !== undefined && identityText(known) === stored) return { wasStarted: true, main: known, verified: known };
+
+  const file = runtimeFile(ctx, "pid");
+  const text = await ctx.fs.readText(file);
+  const main = await inspectProcess(ctx, Number(text));
+  // The parent of a container is its conmon, which was given the pid file.
+  const parent = main && (await inspectProcess(ctx, main.parent));
+  return { wasStarted: text !== undefined, main, verified: parent?.command?.includes(file) ? main : undefined };
 }
 
 /** False if Podman cannot tell. */
