@@ -13,7 +13,10 @@ export type Systemctl = (args: readonly string[]) => Promise<string>;
 
 type Direction = "After" | "Before";
 
-const NODE_UNIT = "systole.service";
+/** Of a member, and of a remote node. */
+export const NODE_UNITS: readonly string[] = ["systole.service", "systole-remote.service"];
+/** Of the units that order a container or guest before the node. */
+export const ORDER_UNIT_PREFIX = "systole-order-";
 
 /**
  * Units that the node's unit is ordered after. A unit that precedes one of them stops after the node, with or without a
@@ -71,7 +74,7 @@ async function findChain(
 }
 
 async function isEarly(systemctl: Systemctl, unit: string): Promise<boolean> {
-  const search = { from: unit, direction: "Before", to: EARLY_UNITS, skip: [NODE_UNIT] } as const;
+  const search = { from: unit, direction: "Before", to: EARLY_UNITS, skip: NODE_UNITS } as const;
   return (await findChain(systemctl, search)) !== undefined;
 }
 
@@ -83,20 +86,20 @@ export async function orderingCycle(systemctl: Systemctl, unit: string): Promise
 }
 
 /**
- * Builds the drop-in for a unit that the cluster is about to start: systemd does not restart the unit, and leaves its
+ * Builds the drop-in for a unit that the cluster starts or adopts: systemd does not restart the unit, and leaves its
  * stop to the cluster during a shutdown. `warning`: why the latter is impossible. Remove the drop-in before the stop.
  */
 export async function planUnitDropIn(
   systemctl: Systemctl,
   unit: string,
 ): Promise<{ readonly text: string; readonly warning?: string }> {
-  const [beforeNode = []] = await neighbours(systemctl, [NODE_UNIT], "After");
+  const beforeNode = (await neighbours(systemctl, NODE_UNITS, "After")).flat();
   // Searches from the unit: systemd does not know the orderings of a unit that is not loaded yet.
-  const chain = await findChain(systemctl, { from: unit, direction: "After", to: [NODE_UNIT], skip: beforeNode });
+  const chain = await findChain(systemctl, { from: unit, direction: "After", to: NODE_UNITS, skip: beforeNode });
   const isService = unit.endsWith(".service");
   const lines = [
     ...["# Written by Systole while the cluster runs this unit", "[Unit]"],
-    ...(chain === undefined ? [`Before=${NODE_UNIT}`] : []),
+    ...(chain === undefined ? [`Before=${NODE_UNITS.join(" ")}`] : []),
     // Keeps network file systems mounted for a service that outlives the node, as in maintenance.
     ...(isService && !(await isEarly(systemctl, unit)) ? ["After=remote-fs.target"] : []),
     ...(isService ? ["[Service]", "Restart=no"] : []),
@@ -113,7 +116,8 @@ export async function planUnitDropIn(
  */
 export async function unitStopArguments(systemctl: Systemctl, unit: string): Promise<readonly string[]> {
   const shown = await systemctl(["show", "--property=Job,Before", "--", unit]);
-  const precedesNode = unitNames(/^Before=(.*)$/m.exec(shown)?.[1] ?? "").includes(NODE_UNIT);
+  const later = unitNames(/^Before=(.*)$/m.exec(shown)?.[1] ?? "");
+  const precedesNode = later.some((name) => NODE_UNITS.includes(name) || name.startsWith(ORDER_UNIT_PREFIX));
   const waitsForNode = /^Job=[1-9]/m.test(shown) && (precedesNode || (await isEarly(systemctl, unit)));
   return waitsForNode ? ["stop", "--job-mode=ignore-dependencies", unit] : ["stop", unit];
 }

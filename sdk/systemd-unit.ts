@@ -46,6 +46,27 @@ const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by 
  * systemd.
  */
 const mainProcesses = new Map<string, { readonly pid: string; readonly startTicks: string }>();
+/** By unit name: its main name, and the run for which the drop-in was checked. */
+const lastSeen = new Map<string, { readonly id: string; readonly invocation: string }>();
+/** Adoptions share a reload of systemd. One for each unit could make their probes time out. */
+let sharedReload: Promise<RunResult> | undefined;
+
+const DROP_IN = "50-systole.conf";
+const PROPERTIES = [
+  "LoadState,ActiveState,SubState,UnitFileState,Result,MainPID,ExecMainCode,ExecMainStatus,InvocationID",
+  "Id,ExecMainPID,DropInPaths,KillMode,ControlGroup,Slice,TasksCurrent",
+];
+/** Where version 2 of the control groups is mounted: alone, or beside version 1. */
+const CGROUP_ROOTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
+
+/** systemd may forget the group of a stopped unit. The slice a-b.slice lies in a.slice. */
+function controlGroup(shown: RunResult): string {
+  const [group, slice] = [unitProperty(shown, "ControlGroup"), unitProperty(shown, "Slice")];
+  if (group !== "" || slice === "") return group;
+
+  const slices = [...slice.matchAll(/-|\.slice$/g)].map(({ index }) => `/${slice.slice(0, index)}.slice`);
+  return `${slices.join("")}/${unitProperty(shown, "Id")}`;
+}
 
 /**
  * A systemd unit that the cluster runs. A drop-in keeps systemd from restarting it, and from stopping it before the
@@ -62,7 +83,12 @@ export class SystemdUnit {
     this.#name = name;
     this.#access = access;
     this.#directory = `${runtimeDirectory}/${name}.d`;
-    this.#dropIn = `${this.#directory}/50-systole.conf`;
+    this.#dropIn = `${this.#directory}/${DROP_IN}`;
+  }
+
+  /** The name to watch: that of the unit itself, once a monitor has resolved an alias. */
+  get id(): string {
+    return lastSeen.get(this.#name)?.id || this.#name;
   }
 
   /**
@@ -70,22 +96,48 @@ export class SystemdUnit {
    * timeout is.
    */
   async show(): Promise<RunResult> {
-    const properties =
-      "--property=LoadState,ActiveState,SubState,UnitFileState,Result,MainPID,ExecMainCode,ExecMainStatus,InvocationID";
-    const result = await this.#access.systemctl(["show", properties, this.#name]);
+    const result = await this.#access.systemctl(["show", `--property=${PROPERTIES.join(",")}`, this.#name]);
     return /Failed to get properties: Connection timed out/.test(result.stderr) ? await this.show() : result;
   }
 
-  /** Like `show`, but resolves to "running" without a query while the last known main process lives. */
+  /**
+   * Like `show`, but resolves to "running" without a query while the last known main process lives. An active unit
+   * that the cluster has not started gets the drop-in.
+   */
   async monitor(): Promise<RunResult | "running"> {
     const main = mainProcesses.get(this.#name);
     if (main !== undefined && (await this.#startTicks(main.pid)) === main.startTicks) return "running";
     mainProcesses.delete(this.#name);
     const result = await this.show();
+    if (unitProperty(result, "ActiveState") !== "active") return result;
+
+    try {
+      await this.#adopt(result);
+    } catch (error) {
+      this.#access.warn(`${this.#name} lacks its drop-in, so the next monitor tries again: ${error}`);
+      return result;
+    }
+
     const pid = unitProperty(result, "MainPID");
-    const startTicks = unitProperty(result, "ActiveState") === "active" ? await this.#startTicks(pid) : undefined;
+    const startTicks = await this.#startTicks(pid);
     if (startTicks !== undefined) mainProcesses.set(this.#name, { pid, startTicks });
     return result;
+  }
+
+  /**
+   * Whether a thread is left in the unit's control group: one that hangs on a disk, or that `KillMode` has spared.
+   * `shown` is the result of `show`. Reads below /sys/fs/cgroup.
+   */
+  async hasProcesses(shown: RunResult): Promise<boolean> {
+    const group = controlGroup(shown);
+    if (group === "") return false;
+
+    for (const root of CGROUP_ROOTS) {
+      const events = await this.#access.readText(`${root}${group}/cgroup.events`);
+      if (events !== undefined) return /^populated 1/m.test(events);
+    }
+    // For an unknown number, older versions print 2^64 - 1.
+    return /^[1-9]\d{0,9}$/.test(unitProperty(shown, "TasksCurrent"));
   }
 
   /** Says how the unit has failed, with the last output of that run. `shown` is the result of `show`. */
@@ -105,11 +157,7 @@ export class SystemdUnit {
   /** Installs the drop-in, and returns the arguments of `systemctl` that start the unit. */
   async prepareStart(): Promise<readonly string[]> {
     mainProcesses.delete(this.#name);
-    const { text, warning } = await planUnitDropIn(this.#output, this.#name);
-    if (warning !== undefined) this.#access.warn(warning);
-    const isCurrent = (await this.#access.readText(this.#dropIn)) === text;
-    if (!isCurrent && (await this.#access.writeDropIn(this.#directory, this.#dropIn, text)))
-      await this.#output(["daemon-reload"]);
+    if ((await this.#writeDropIn()) === "written") await this.#output(["daemon-reload"]);
     return ["start", this.#name];
   }
 
@@ -119,6 +167,7 @@ export class SystemdUnit {
    */
   async prepareStop(): Promise<readonly string[]> {
     mainProcesses.delete(this.#name);
+    lastSeen.delete(this.#name);
     if ((await this.#access.readText(this.#dropIn)) !== undefined) {
       await this.#access.remove(this.#dropIn);
       await this.#output(["daemon-reload"]);
@@ -133,6 +182,30 @@ export class SystemdUnit {
   prepareReload(): readonly string[] {
     mainProcesses.delete(this.#name);
     return ["reload", this.#name];
+  }
+
+  async #writeDropIn(): Promise<"current" | "written" | "refused"> {
+    const { text, warning } = await planUnitDropIn(this.#output, this.#name);
+    if (warning !== undefined) this.#access.warn(warning);
+    if ((await this.#access.readText(this.#dropIn)) === text) return "current";
+    return (await this.#access.writeDropIn(this.#directory, this.#dropIn, text)) ? "written" : "refused";
+  }
+
+  async #adopt(shown: RunResult): Promise<void> {
+    const invocation = unitProperty(shown, "InvocationID");
+    const isChecked = invocation === (lastSeen.get(this.#name)?.invocation ?? "");
+    const isLoaded = unitProperty(shown, "DropInPaths").includes(DROP_IN);
+
+    if (!isChecked && !isLoaded && (await this.#writeDropIn()) !== "refused") {
+      // A reload that has begun may miss the file.
+      await sharedReload;
+      sharedReload ??= this.#access.systemctl(["daemon-reload"]).finally(() => {
+        sharedReload = undefined;
+      });
+      const { code, stderr } = await sharedReload;
+      if (code !== 0) throw new Error(stderr.trim());
+    }
+    lastSeen.set(this.#name, { id: unitProperty(shown, "Id"), invocation });
   }
 
   /** Distinguishes a process from a later one with the same pid. Undefined if it has exited. */

@@ -6,6 +6,7 @@ import {
   type Context,
   checkUnit,
   defineResourceAgent,
+  type ResourcePaths,
   type Run,
   type RunResult,
   SystemdUnit,
@@ -23,8 +24,6 @@ const SETTLE_MS = 200;
 const JOURNAL_TIMEOUT_MS = 1_000;
 /** Share of the stop timeout after which the unit is killed. */
 const GRACEFUL_STOP_SHARE = 0.8;
-/** Where version 2 of the control groups is mounted: alone, or beside version 1. */
-const CGROUP_ROOTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
 
 /** Throws if systemd is not running, as in a container that has `systemctl` installed. */
 async function systemctl(run: Run, args: readonly string[]): Promise<RunResult> {
@@ -77,7 +76,14 @@ const permissions = {
     "journalctl --quiet --no-pager --output=cat --lines=5 _SYSTEMD_INVOCATION_ID=*",
     "mkdir -p /run/systemd/system/{unit}.d",
   ],
-  read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/{unit}.d/50-systole.conf"],
+  read: [
+    "/etc/**",
+    "/lib/systemd/**",
+    "/usr/lib/systemd/**",
+    "/proc/*/stat",
+    "/sys/fs/cgroup/**",
+    "/run/systemd/system/{unit}.d/50-systole.conf",
+  ],
   write: ["/run/systemd/system/{unit}.d/50-systole.conf"],
 } as const;
 
@@ -105,18 +111,25 @@ function unitOf({ fs, log, params: { unit }, remainingMs, run, sleep }: Ctx): Sy
 
 const readState = async (ctx: Ctx) => parseState(ctx.params.unit, await unitOf(ctx).show());
 
-/** Processes can outlive their unit, with `KillMode=process` or `SendSIGKILL=no`. They stay in its control group. */
-async function hasProcesses({ fs, params: { unit }, run }: Ctx): Promise<boolean> {
-  const shown = await systemctl(run, ["show", "--property=ControlGroup,TasksCurrent", unit]);
-  const group = unitProperty(shown, "ControlGroup");
-  if (group === "") return false;
+async function hasProcesses(ctx: Ctx): Promise<boolean> {
+  return await unitOf(ctx).hasProcesses((await readState(ctx)).shown);
+}
 
-  for (const root of CGROUP_ROOTS) {
-    const events = await fs.readText(`${root}${group}/cgroup.events`);
-    if (events !== undefined) return /^populated 1/m.test(events);
-  }
-  // For an unknown number, older versions print 2^64 - 1.
-  return /^[1-9]\d{0,9}$/.test(unitProperty(shown, "TasksCurrent"));
+async function paths({ params: { unit }, run }: Ctx): Promise<ResourcePaths> {
+  const properties = "--property=LoadState,FragmentPath,DropInPaths,EnvironmentFiles,StateDirectory";
+  const shown = await systemctl(run, ["show", properties, unit]);
+  if (unitProperty(shown, "LoadState") !== "loaded") return { incomplete: `systemd cannot load ${unit}.` };
+
+  // systemctl quotes the items of a list as a shell would.
+  const list = (name: string) =>
+    (unitProperty(shown, name).match(/"(\\.|[^"\\])*"|\S+/g) ?? []).map((word) => word.replace(/"|\\(.)/g, "$1"));
+  const environment = shown.stdout.match(/(?<=^EnvironmentFiles=).*(?= \(ignore_errors)/gm) ?? [];
+  const files = [unitProperty(shown, "FragmentPath"), ...list("DropInPaths"), ...environment];
+  return {
+    // Files in /run are generated, such as the cluster's own drop-in.
+    configuration: files.filter((file) => /^\/(?!run\/)/.test(file)),
+    data: list("StateDirectory").map((name) => `/var/lib/${name}`),
+  };
 }
 
 /** Waits for the processes that have outlived the unit. They may still be saving data. */
@@ -136,7 +149,7 @@ async function endProcesses(ctx: Ctx): Promise<void> {
 }
 
 /** Kills the unit shortly before the timeout, because a failed stop gets the node fenced. */
-async function stopInTime(ctx: Ctx, args: readonly string[]): Promise<void> {
+async function stopInTime(ctx: Ctx, args: readonly string[] | undefined): Promise<void> {
   const {
     log,
     params: { unit },
@@ -153,7 +166,7 @@ async function stopInTime(ctx: Ctx, args: readonly string[]): Promise<void> {
   };
   // The sleep is aborted when the call ends.
   if (Number.isFinite(remainingMs())) force().catch(() => undefined);
-  await control(run, args);
+  if (args !== undefined) await control(run, args);
   while ((await readState(ctx)).active === "deactivating") await sleep(POLL_MS);
   await endProcesses(ctx);
   isDone = true;
@@ -178,14 +191,15 @@ export default defineResourceAgent({
     if (shown === "running") return shown;
     const { load, active, isActive, detail } = parseState(unit, shown);
     if (isActive) return "running";
-    if (active === "inactive" && load !== "not-found" && (await hasProcesses(ctx)))
+    if (active === "inactive" && (await unitOf(ctx).hasProcesses(shown)))
       return { failed: `${unit} is inactive, but processes of it still run. See: systemctl status ${unit}` };
-    if (active === "inactive" || load === "not-found") return "stopped";
+    if (active === "inactive" || (load === "not-found" && !(await unitOf(ctx).hasProcesses(shown)))) return "stopped";
     // systemd keeps the failure until the next start.
     if (active === "failed") return { failed: await unitOf(ctx).describeFailure(shown), final: true };
     return { failed: `systemd says that ${unit} is ${active} (${detail})` };
   },
-  watch: async ({ params: { unit } }) => [{ unit }],
+  watch: async (ctx) => [{ unit: unitOf(ctx).id }],
+  paths,
   async preflight(ctx) {
     const { unit } = ctx.params;
     const shown = await unitOf(ctx).show();
@@ -221,8 +235,7 @@ export default defineResourceAgent({
     const { unit } = params;
     // A unit keeps running when its file is removed.
     const { load, active: before } = await readState(ctx);
-    if (load === "not-found" && before === "inactive") return;
-    await stopInTime(ctx, await unitOf(ctx).prepareStop());
+    await stopInTime(ctx, load === "not-found" && before === "inactive" ? undefined : await unitOf(ctx).prepareStop());
     // A failed unit stays in that state until it is reset, although nothing of it runs.
     if ((await readState(ctx)).active === "failed") await control(run, ["reset-failed", unit]);
   },

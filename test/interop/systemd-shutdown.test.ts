@@ -9,6 +9,7 @@ import { eventually } from "../eventually.ts";
 import { Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
+import { PODMAN } from "./engines.ts";
 
 const skip = requires(...SYSTEMD);
 
@@ -51,10 +52,11 @@ async function begin(t: TestContext) {
     /** Its last write comes late, and names the units that are still active then. */
     service: (orders = "") =>
       `[Unit]\n${orders}\n[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 1; systemctl list-units --state=active --plain >${data}/%N'\n`,
-    async start(units: Readonly<Record<string, string>>, members: string, last: string): Promise<void> {
+    async start(units: Readonly<Record<string, string>>, members: string, last: string, setUp = ""): Promise<void> {
       for (const [name, text] of Object.entries({ ...TARGETS, ...units })) cluster.machine(node).unit(name, text);
       cluster.start(node);
       await cluster.together(node);
+      cluster.machine(node).run("sh", "-ec", setUp);
       const resources = `<group id="site">${members}</group>`;
       await cluster.give(
         node,
@@ -135,4 +137,24 @@ test("a unit that keeps running without the node keeps its network file system",
   assert.equal(code, 0, err);
   await shutDown();
   assert.deepEqual(readdirSync(share), ["db"]);
+});
+
+test("adopted units and a container stop in the cluster's order", { skip: skip || requires(PODMAN) }, async (t) => {
+  const { start, shutDown, service, share, data, systemctl } = await begin(t);
+  // Podman would create the scope itself, but crun then needs privileges that not every test machine has.
+  const setUp = `mount -t tmpfs podman /var/lib; mount -o bind,_netdev ${share} ${data}
+    systemctl start db cache
+    tar -C / -c bin/busybox | podman import - localhost/box:1
+    mkdir /run/systole-containers
+    systemd-run --scope --unit=libpod-0a podman run --detach --cgroups=disabled --network=host --log-driver=none \
+      --name=box --label=systole.resource=box --pidfile=/run/systole-containers/box.pid \
+      localhost/box:1 /bin/busybox sh -c 'trap exit TERM; while /bin/busybox sleep 0.1; do :; done'`;
+  const box = agent("box", "container", { image: "localhost/box:1" });
+  const units = { "db.service": service(), "cache.service": service(), "app.service": service() };
+  await start(units, byClass("db") + byAgent("cache") + box + byClass("app"), "app", setUp);
+  await eventually(() => systemctl("list-units", "--state=active").includes("systole-order-"), "the container's order");
+
+  await shutDown();
+  const active = readFileSync(join(share, "app"), "utf8");
+  for (const unit of [/db\.service/, /cache\.service/, /libpod-[0-9a-f]+\.scope/]) assert.match(active, unit);
 });

@@ -216,7 +216,7 @@ export class AgentCalls {
         ? await this.#plugins.run(invocation, resolved, signal, endsMs)
         : await this.#runScript(invocation, resolved, signal);
       if (invocation.call.verb === "monitor" && readingOf(attempt.outcome) === "active")
-        await this.#watch(resource, listWatches, signal);
+        await this.#watch(invocation.call, listWatches, signal);
       return attempt;
     } catch (error) {
       // The system has refused to start the script.
@@ -233,9 +233,9 @@ export class AgentCalls {
   }
 
   /** Never rejects: without its watches, a service is still polled. */
-  async #watch(resource: AgentCall["resource"], list: (() => Promise<unknown>) | undefined, signal: AbortSignal) {
-    const { id } = resource;
-    const { daemons, onEvent } = this.#deps;
+  async #watch(call: AgentCall, list: (() => Promise<unknown>) | undefined, signal: AbortSignal) {
+    const { id } = call.resource;
+    const { daemons } = this.#deps;
     if (this.#watches?.isDue(id, daemons.has(id)) !== true) return;
 
     let watched: Watched = { watches: [] };
@@ -250,14 +250,31 @@ export class AgentCalls {
     if (signal.aborted) return;
 
     this.#watches.follow(id, watched);
-    if (problem === undefined) return;
+    if (problem !== undefined)
+      this.#retryWatch(id, `The watch of ${agentName(call.resource)} has failed, so ${id} is only polled: ${problem}`);
 
-    // The next monitor tries again.
-    this.#watches.invalidate(id);
-    if (this.#warnedOfWatch.has(id)) return;
-    this.#warnedOfWatch.add(id);
-    const text = `The watch of ${agentName(resource)} has failed, so ${id} is only polled: ${problem}`;
-    onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: id });
+    // The monitor does not wait: a busy systemd must not fail it.
+    this.#orderAtShutdown(call, watched).catch((error: unknown) => {
+      if (this.mayRun(id))
+        this.#retryWatch(id, `At a shutdown, systemd may stop ${id} too early: ${oneLine(errorText(error))}`);
+    });
+  }
+
+  async #orderAtShutdown({ resource, parameters }: AgentCall, { watches }: Watched): Promise<void> {
+    const target =
+      agentName(resource) === "ocf:heartbeat:podman"
+        ? (parameters["name"] ?? resource.id.replace(":", "-"))
+        : watches.flatMap((watch) => ("process" in watch ? watch.process : []));
+    if (target.length === 0) return;
+    await (await import("./shutdown-order.ts")).orderAtShutdown(resource.id, target, this.#deps.childEnvironment);
+  }
+
+  /** The next monitor tries again. */
+  #retryWatch(resource: string, problem: string): void {
+    this.#watches?.invalidate(resource);
+    if (this.#warnedOfWatch.has(resource)) return;
+    this.#warnedOfWatch.add(resource);
+    this.#deps.onEvent({ kind: "plugin", code: "plugin-report", text: problem, severity: "warning", resource });
   }
 
   #scriptsFor(resource: AgentCall["resource"]): ScriptRunner {

@@ -62,6 +62,8 @@ export interface AgentClass {
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
   /** For a result that is not a success: a better reason, if the system has one. `run` has a short deadline. */
   explain?(result: RunResult, call: AgentCall, run: RunProgram): Promise<string | undefined>;
+  /** After a successful stop: resolves when nothing of the service is left. */
+  confirmStop?(type: string, run: RunProgram, warn: (text: string) => void): Promise<void>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
 }
@@ -117,12 +119,9 @@ export class ScriptAgents implements ScriptRunner {
     const { childEnvironment } = this.#deps;
     const { isRepeatable } = invocation;
     const deps = { signal, childEnvironment, isAgent: true, forResource: resource.id, isRepeatable };
-    const command = await kind.command(
-      call,
-      (program, args) => runCommand(program, args, { allowFailure: true }, deps),
-      (text) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id }),
-      invocation.configured,
-    );
+    const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
+    const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
+    const command = await kind.command(call, run, warn, invocation.configured);
     if ("code" in command) return { outcome: "exit", ...command };
 
     signal.throwIfAborted();
@@ -140,6 +139,7 @@ export class ScriptAgents implements ScriptRunner {
 
     const { code, reason } = kind.interpret(result, call);
     this.#log(call, result, code, hidden);
+    if (verb === "stop" && code === OCF.ok) await kind.confirmStop?.(resource.type, run, warn);
 
     const explanation = code === OCF.ok ? undefined : await explanationOf(kind, result, call, deps);
     const limit = explanation === undefined ? MAX_REASON_CHARACTERS : MAX_EXPLANATION_CHARACTERS;

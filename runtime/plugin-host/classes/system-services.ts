@@ -36,6 +36,7 @@ export function systemServices(
     interpret: (result, call) => present().interpret(result, call),
     preflight: (call, check) => present().preflight(call, check),
     explain: async (result, call, run) => present().explain?.(result, call, run),
+    confirmStop: async (type, run, warn) => present().confirmStop?.(type, run, warn),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };

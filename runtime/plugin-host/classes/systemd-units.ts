@@ -3,12 +3,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { AgentError } from "../../../sdk/errors.ts";
 import type { RunResult } from "../../../sdk/mod.ts";
 import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../../sdk/systemd-unit.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
-import type { AgentClass, ScriptResult } from "./script-agents.ts";
+import { procText } from "../../os/processes/proc.ts";
+import type { AgentClass, RunProgram, ScriptResult } from "./script-agents.ts";
 import { verbFor } from "./service-common.ts";
 
 export interface SystemdPaths {
@@ -22,6 +24,7 @@ const UNIT = /\.(service|socket|timer|target|mount|path)$/;
 const NO_UNIT = 5;
 /** Exit code of systemctl for an unsupported reload. In OCF, 3 would mean that the agent lacks the verb. */
 const NOT_APPLICABLE = 3;
+const POLL_MS = 250;
 
 const SUCCESS: ScriptResult = { code: OCF.ok, reason: "" };
 
@@ -42,44 +45,54 @@ const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
 };
 
 export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths): AgentClass {
+  /** The main names of aliases, by type. */
+  const ids = new Map<string, string>();
+  const open = (type: string, run: RunProgram, warn: SystemdAccess["warn"] = () => undefined) => {
+    const journalctl = async (args: readonly string[]) => (await run(join(dirname(path), "journalctl"), args)).stdout;
+    const access: SystemdAccess = { ...FILES, systemctl: (args) => run(path, args), journalctl, warn };
+    return new SystemdUnit(unitOf(type), access, runtimeDirectory);
+  };
+
   return {
     async command(call, run, warn) {
       const verb = verbFor(call, { monitor: "show", start: "start", stop: "stop", reload: "reload" });
       const { id, type } = call.resource;
       if (!existsSync(runtimeDirectory))
         throw new AgentError("not-installed", `${id}: this machine does not run systemd.`);
-      const unit = new SystemdUnit(
-        unitOf(type),
-        { ...FILES, systemctl: (args) => run(path, args), warn },
-        runtimeDirectory,
-      );
+      const unit = open(type, run, warn);
       if (verb === "start") return { path, args: await unit.prepareStart() };
       if (verb === "stop") return { path, args: await unit.prepareStop() };
       if (verb === "reload") return { path, args: unit.prepareReload() };
       const result = await unit.monitor();
-      return result === "running" ? SUCCESS : { path, args: [], result };
+      ids.set(type, unit.id);
+      if (result === "running") return SUCCESS;
+
+      const isStopped = monitorResult(result, unit.id).code === OCF.notRunning;
+      if (isStopped && (await hasSurvivors(unit, result)))
+        return { code: OCF.genericError, reason: survivorText(unit) };
+      return { path, args: [], result };
+    },
+    async confirmStop(type, run, warn) {
+      const unit = open(type, run);
+      const shown = await unit.show();
+      if (!(await unit.hasProcesses(shown))) return;
+
+      warn(survivorText(unit));
+      while (await hasSurvivors(unit, await unit.show())) await sleep(POLL_MS);
     },
     async preflight({ resource }, { run }) {
       verbFor({ resource, verb: "start" }, { start: "start" });
       if (!existsSync(runtimeDirectory)) return { notReady: "This machine does not run systemd.", cause: "local" };
 
-      const name = unitOf(resource.type);
-      const access: SystemdAccess = { ...FILES, systemctl: (args) => run(path, args), warn: () => undefined };
-      return checkUnit(name, await new SystemdUnit(name, access, runtimeDirectory).show());
+      return checkUnit(unitOf(resource.type), await open(resource.type, run).show());
     },
-    watchesOf: (type) => [{ unit: unitOf(type) }],
+    watchesOf: (type) => [{ unit: ids.get(type) ?? unitOf(type) }],
     interpret(result, { verb, resource }) {
       const unit = unitOf(resource.type);
       return verb === "monitor" ? monitorResult(result, unit) : actionResult(result, verb === "stop", unit);
     },
     async explain(result, { verb, resource }, run) {
-      const access: SystemdAccess = {
-        ...FILES,
-        systemctl: (args) => run(path, args),
-        journalctl: async (args) => (await run(join(dirname(path), "journalctl"), args)).stdout,
-        warn: () => undefined,
-      };
-      const unit = new SystemdUnit(unitOf(resource.type), access, runtimeDirectory);
+      const unit = open(resource.type, run);
 
       // Any other error of a start is a refusal, and the unit's state may be that of an earlier run.
       const hasJobFailed = verb === "start" && /^Job for \S+ failed/m.test(result.stderr);
@@ -91,6 +104,21 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
 
 function unitOf(type: string): string {
   return UNIT.test(type) ? type : `${type}.service`;
+}
+
+/** systemd gives up on a process that hangs. Those that `KillMode` spares, such as the sessions of sshd, do not count. */
+async function hasSurvivors(unit: SystemdUnit, shown: RunResult): Promise<boolean> {
+  const areSpared = /^(process|none)$/.test(unitProperty(shown, "KillMode"));
+  return areSpared ? mainLives(shown) : await unit.hasProcesses(shown);
+}
+
+/** The control group rules out a reused pid. */
+function mainLives(shown: RunResult): boolean {
+  return procText(`${unitProperty(shown, "ExecMainPID")}/cgroup`)?.includes(`/${unitProperty(shown, "Id")}`) === true;
+}
+
+function survivorText({ id }: SystemdUnit): string {
+  return `${id} has stopped, but processes of it are left. See: systemctl status ${id}`;
 }
 
 function hasFailed(shown: RunResult): boolean {

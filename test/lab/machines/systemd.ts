@@ -60,7 +60,7 @@ fi
 [ ! -e /proc/sysrq-trigger ] || mount --bind /dev/null /proc/sysrq-trigger
 mount --bind /proc/sys /proc/sys
 mount -o remount,ro,bind /proc/sys
-units="/run/systemd/system:$home/units"
+units="/run/systemd/transient:/run/systemd/system:$home/units"
 if [ -n "$2" ]; then
   hostname "$2"
   cat /proc/sys/kernel/random/uuid > "$home/boot-id"

@@ -23,7 +23,8 @@ function program(path: string, body: string): void {
   chmodSync(path, 0o755);
 }
 
-const agents = scriptCalls(systemServices(paths), directory);
+const classes = systemServices(paths);
+const agents = scriptCalls(classes, directory);
 let calls = 0;
 
 async function callService(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
@@ -100,7 +101,7 @@ test("no name can escape to another path, and nothing is promoted", async () => 
 
 test("a unit name reaches systemctl intact, colons included", async () => {
   mkdirSync(paths.runtimeDirectory, { recursive: true });
-  program(paths.systemctl, `echo "$*" > ${directory}/stopped`);
+  program(paths.systemctl, `[ $1 = show ] || echo "$*" > ${directory}/stopped`);
   await callService("systemd", "tunnel@db:5432", "stop");
   assert.equal(readFileSync(join(directory, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
 });
@@ -120,4 +121,23 @@ test("a failed unit is explained with its exit code and the output of that run",
 
   program(join(directory, "journalctl"), "exec sleep 600");
   assert.match((await callService("systemd", "shop", "monitor")).reason ?? "", /exit code 3\./);
+});
+
+test("a unit with a thread that systemd has given up on is not stopped", async () => {
+  const shown = "ActiveState=failed\\nResult=timeout\\nControlGroup=/no.slice/stuck.service\\nTasksCurrent=%s\\n";
+  program(paths.systemctl, `printf '${shown}' 1`);
+  const outcome = await callService("systemd", "stuck", "monitor");
+  assert.equal("code" in outcome && outcome.code, 1);
+
+  // The thread ends at the fifth command.
+  const log = join(directory, "stuck");
+  program(paths.systemctl, `echo >> ${log}; printf '${shown}' $(($(wc -l < ${log}) < 5))`);
+  assert.deepEqual(await callService("systemd", "stuck", "stop"), exit(0));
+  assert.equal(readFileSync(log, "utf8").length, 5);
+});
+
+test("an alias is watched under the name of its unit", async () => {
+  program(paths.systemctl, "printf 'ActiveState=active\\nId=mariadb.service\\n'");
+  await callService("systemd", "mysql", "monitor");
+  assert.deepEqual(classes.systemd.watchesOf?.("mysql"), [{ unit: "mariadb.service" }]);
 });
