@@ -1,7 +1,7 @@
 // Lists the option files, the key files and the data of a server.
 
-import { posix } from "node:path";
 import type { ResourcePaths } from "systole/sdk";
+import { parentOf, resolvePath } from "../path-names.ts";
 import type { Ctx } from "./manifest.ts";
 import { configuredLayout, readSettings, type Settings, storedLayout } from "./settings.ts";
 
@@ -10,7 +10,7 @@ export function keyFiles({ options, layout }: Settings): string[] {
   const files = ["file-key-management-filename", "ssl-key", "ssl-cert", "ssl-ca"].map((name) => options.get(name));
   // Without the prefix, it is the password itself.
   files.push(/^FILE:(.*)/.exec(options.get("file-key-management-filekey") ?? "")?.[1]);
-  return files.flatMap((file) => (file ? posix.resolve(layout.dataDirectory, file) : []));
+  return files.flatMap((file) => (file ? resolvePath(layout.dataDirectory, file) : []));
 }
 
 /** Adds to `files` all that they include. */
@@ -18,10 +18,10 @@ async function addIncludes({ fs }: Ctx, files: Set<string>): Promise<void> {
   for (const file of files) {
     const text = (await fs.readText(file)) ?? "";
     for (const [, isDirectory, path = ""] of text.matchAll(/^\s*!include(dir)?[ \t]+(.*\S)/gm)) {
-      if (!isDirectory) files.add(posix.resolve("/", path));
+      if (!isDirectory) files.add(resolvePath(path));
 
-      const entries = isDirectory ? await fs.list(posix.resolve("/", path)) : undefined;
-      for (const { name } of entries ?? []) if (name.endsWith(".cnf")) files.add(posix.resolve("/", path, name));
+      const entries = isDirectory ? await fs.list(resolvePath(path)) : undefined;
+      for (const { name } of entries ?? []) if (name.endsWith(".cnf")) files.add(resolvePath(path, name));
     }
   }
 }
@@ -33,7 +33,7 @@ async function externalTables({ params: { user }, run }: Ctx, dataDirectory: str
 
   const links = await lines("find", `${dataDirectory}/`, "-maxdepth", "2", "-type", "l");
   const tablespaces = await lines("grep", "-rh", "--include=*.isl", "^/", dataDirectory);
-  return [...links, ...tablespaces.map(posix.dirname)];
+  return [...links, ...tablespaces.map(parentOf)];
 }
 
 export async function paths(ctx: Ctx): Promise<ResourcePaths> {

@@ -1,9 +1,9 @@
 // Resolves the program, the option file and the directories of a server. The server itself reads its options, so that
 // groups and includes count as they do at its start.
 
-import { posix } from "node:path";
 import { AgentError, isAgentError, matchesSchema, parseJson, type RunResult, type Static, Type } from "systole/sdk";
 import { firstExisting } from "../locations.ts";
+import { parentOf, resolvePath } from "../path-names.ts";
 import { type Ctx, FIXED_DEFAULTS, OPTION_FILES, RHEL_PROGRAM } from "./manifest.ts";
 
 /** Stands in for the data directory, to which `--help` would write. */
@@ -39,11 +39,11 @@ export interface Settings extends Installation {
 
 export async function findInstallation(ctx: Ctx): Promise<Installation> {
   const { program, configuration, siteDefaults } = ctx.params;
-  const hasFallback = program === posix.basename(RHEL_PROGRAM) && (await firstExisting(ctx, [RHEL_PROGRAM]));
+  const hasFallback = program === "mariadbd" && (await firstExisting(ctx, [RHEL_PROGRAM]));
   const needsFallback = hasFallback && !(await ctx.run(program, ["--version"]).catch(() => undefined));
 
   const file = configuration ?? (siteDefaults ? await firstExisting(ctx, OPTION_FILES) : undefined);
-  return { program: needsFallback ? RHEL_PROGRAM : program, configuration: posix.normalize(file ?? OPTION_FILES[0]) };
+  return { program: needsFallback ? RHEL_PROGRAM : program, configuration: resolvePath(file ?? OPTION_FILES[0]) };
 }
 
 /** Validates the options, and prints all values, also the built-in ones. */
@@ -73,22 +73,22 @@ async function readOptions(ctx: Ctx, { program, configuration }: Installation): 
 
 function directoriesOf(dataDirectory: string, options: Options): string[] {
   const named = [...options].flatMap(([name, value]) => {
-    if (name === "innodb-data-file-path") return (value.match(/(?<=^|;)\/[^:;]+/g) ?? []).map(posix.dirname);
+    if (name === "innodb-data-file-path") return (value.match(/(?<=^|;)\/[^:;]+/g) ?? []).map(parentOf);
     if (FILE_OPTIONS.test(name)) return value.replace(/[^/]*$/, "");
     return DIRECTORY_OPTIONS.test(name) ? value : [];
   });
-  return [...new Set(["", ...named].map((path) => posix.resolve(dataDirectory, path)))];
+  return [...new Set(["", ...named].map((path) => resolvePath(dataDirectory, path)))];
 }
 
 function layoutOf({ params }: Ctx, options: Options, builtInSocket: string = FIXED_DEFAULTS.socket): Layout {
   const ofSite = (name: string) => (params.siteDefaults ? options.get(name) : undefined);
   const written = params.dataDirectory ?? ofSite("datadir") ?? FIXED_DEFAULTS.dataDirectory;
-  const dataDirectory = posix.resolve("/", options.get("basedir") ?? "/usr", written);
+  const dataDirectory = resolvePath(options.get("basedir") ?? "/usr", written);
 
   const hasLogName = ["log-bin", "log-bin-index", "log-basename", "pid-file"].some((name) => options.get(name));
   return {
     dataDirectory,
-    socket: posix.resolve(dataDirectory, params.socket ?? ofSite("socket") ?? builtInSocket),
+    socket: resolvePath(dataDirectory, params.socket ?? ofSite("socket") ?? builtInSocket),
     directories: directoriesOf(dataDirectory, options),
     isLogNamedByHost: options.has("log-bin") && !hasLogName,
   };
@@ -119,9 +119,7 @@ export async function configuredLayout(ctx: Ctx): Promise<Layout | undefined> {
 /** Valid only while the instance has a daemon. An earlier release has stored none. */
 export async function storedLayout({ params, state }: Ctx): Promise<Layout | undefined> {
   const layout = parseJson(await state.get(LAYOUT));
-  return matchesSchema(Layout, layout)
-    ? { ...layout, socket: posix.normalize(params.socket ?? layout.socket) }
-    : undefined;
+  return matchesSchema(Layout, layout) ? { ...layout, socket: resolvePath(params.socket ?? layout.socket) } : undefined;
 }
 
 export async function runningLayout(ctx: Ctx): Promise<Layout> {
