@@ -2,9 +2,9 @@
 // directory and flushes that, so it creates no file and works on a full disk.
 
 import {
-  AgentError,
   type BaseContext,
   backoff,
+  isAgentError,
   matchesSchema,
   parseJson,
   pollUntil,
@@ -99,7 +99,7 @@ export async function findHungDisk(
 
   // A probe that cannot start says nothing about the disk.
   const timeout = await probe(ctx, paths, last.blockedPid).catch((error: unknown) => {
-    if (!(error instanceof AgentError) || error.denied || ctx.signal.aborted) throw error;
+    if (!isAgentError(error) || error.denied || ctx.signal.aborted) throw error;
     return undefined;
   });
   // A longer gap is a pause of the monitors or a step of the clock.
