@@ -37,7 +37,17 @@ export function directoriesOf({ data, linked }: CopyPlan): readonly Directory[] 
   return [data, ...linked];
 }
 
-function parentOf(path: string): string {
+/** The absolute form of a path that may be relative to `directory`, without `.` and `..`. */
+export function resolvePath(directory: string, path: string): string {
+  const names: string[] = [];
+  for (const name of (path.startsWith("/") ? path : `${directory}/${path}`).split("/")) {
+    if (name === "..") names.pop();
+    else if (name !== "" && name !== ".") names.push(name);
+  }
+  return `/${names.join("/")}`;
+}
+
+export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 

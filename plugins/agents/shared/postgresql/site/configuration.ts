@@ -1,6 +1,6 @@
 // Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it runs.
 
-import { posix } from "node:path";
+import { parentOf, resolvePath } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 
 const ASSIGNMENT = /^[ \t]*([\w.]+)[ \t=]*(?:'((?:[^'\\\n]|\\.|'')*)'|"([^"\n]*)"|([^\s#]+))/gm;
@@ -30,12 +30,12 @@ async function include(ctx: Ctx, file: string, found: Configuration, hasNameList
   const text = await outputOf(ctx, "cat", file);
 
   const included: string[] = hasNameLists ? (text.replace(/#.*/g, "").match(NAME_LIST) ?? []) : [];
-  for (const name of included) await include(ctx, posix.resolve(file, "..", name), found, hasNameLists);
+  for (const name of included) await include(ctx, resolvePath(parentOf(file), name), found, hasNameLists);
 
   for (const [, word = "", quoted, doubleQuoted, bare = ""] of text.matchAll(ASSIGNMENT)) {
     const name = word.toLowerCase();
     const value = quoted?.replace(/['\\](.)/g, "$1") ?? doubleQuoted ?? bare;
-    const path = posix.resolve(file, "..", value);
+    const path = resolvePath(parentOf(file), value);
     found.settings.set(name, value);
     if (name === "include_if_exists") found.optionalFiles.add(path);
     if (name === "include" || name === "include_if_exists") await include(ctx, path, found, hasNameLists);
@@ -65,7 +65,7 @@ export async function readConfiguration(ctx: Ctx): Promise<Configuration> {
   const found = await readSettings(ctx);
   const pathsOf = (setting: string, preset = ""): string[] => {
     const value = found.settings.get(setting)?.replace(/^FILE:/, "") ?? preset;
-    return value === "" ? [] : [posix.resolve(dataDirectory, value)];
+    return value === "" ? [] : [resolvePath(dataDirectory, value)];
   };
 
   for (const file of [...pathsOf("hba_file", "pg_hba.conf"), ...pathsOf("ident_file", "pg_ident.conf")])

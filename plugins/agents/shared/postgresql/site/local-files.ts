@@ -1,10 +1,9 @@
 // Keeps a node's own configuration and certificates through a rewind or a copy, which replace the whole data directory.
 // They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
 
-import { posix } from "node:path";
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { hasData } from "../files.ts";
-import { canWrite, entriesOf, lines, realPath, succeeds } from "../layout.ts";
+import { canWrite, entriesOf, lines, parentOf, realPath, resolvePath, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { type Configuration, readConfiguration } from "./configuration.ts";
 
@@ -34,8 +33,10 @@ async function currentBackup({ state }: Ctx): Promise<Backup | undefined> {
 async function localEntries(ctx: Ctx, data: string, { files, directories, optionalFiles }: Configuration) {
   const entriesWith = (paths: readonly string[]): string[] =>
     [data, ctx.params.dataDirectory]
-      .flatMap((root) => paths.map((path) => posix.relative(root, path).split("/")[0] ?? ""))
-      .filter((name) => name !== "" && name !== ".." && !DATABASE_ENTRY.test(name));
+      .flatMap((root) =>
+        paths.flatMap((path) => (path.startsWith(`${root}/`) ? path.slice(root.length + 1).split("/", 1) : [])),
+      )
+      .filter((name) => !DATABASE_ENTRY.test(name));
 
   const tests = ["-mindepth", "1", "-maxdepth", "1", "(", "-type", "l", "-o", "-readable", ")"];
   const entries = (await lines(ctx, "find", data, ...tests, "-printf", "%f\\t%l\\n")).map((line) => line.split("\t"));
@@ -43,7 +44,7 @@ async function localEntries(ctx: Ctx, data: string, { files, directories, option
     ([name = "", link]) => !DATABASE_ENTRY.test(name) && (link || LOCAL_SUFFIX.test(name)),
   );
 
-  const paths = [...files, ...directories, ...unnamed.flat().map((path) => posix.resolve(data, path))];
+  const paths = [...files, ...directories, ...unnamed.flat().map((path) => resolvePath(data, path))];
   const wanted = entriesWith([...paths, ...(await lines(ctx, "realpath", "-m", ...paths))]);
   const names = entries.map(([name = ""]) => name).filter((name) => wanted.includes(name));
   return { names, optionalNames: entriesWith([...optionalFiles]) };
@@ -57,7 +58,7 @@ async function copyDurably(ctx: Ctx, names: readonly string[], source: string, t
   await lines(ctx, "cp", "-a", "-t", target, ...below(source, names));
   const copies: string[] = [];
   for (const path of below(target, names)) copies.push(...(await lines(ctx, "find", path, "-type", "f,d")));
-  await lines(ctx, "sync", "--", ...copies, target, posix.dirname(target));
+  await lines(ctx, "sync", "--", ...copies, target, parentOf(target));
 }
 
 /** Called once the data directory is complete, and has the files again. */
@@ -82,13 +83,13 @@ export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   if (entries.names.length === 0) return;
 
   // Unlike a copy, a rewind needs no access to the parent directory.
-  const directory = `${(await canWrite(ctx, posix.dirname(data))) ? data : `${socket}/${port}`}.systole-files`;
+  const directory = `${(await canWrite(ctx, parentOf(data))) ? data : `${socket}/${port}`}.systole-files`;
   await lines(ctx, "rm", "-rf", directory);
   await lines(ctx, "mkdir", "-m", "700", directory);
   await copyDurably(ctx, entries.names, data, directory);
 
   // The server accepts a key that its group can read only from root, and the copy belongs to the user.
-  const key = await realPath(ctx, posix.resolve(data, configuration.settings.get("ssl_key_file") ?? "server.key"));
+  const key = await realPath(ctx, resolvePath(data, configuration.settings.get("ssl_key_file") ?? "server.key"));
   if (key.startsWith(`${data}/`)) await succeeds(ctx, "chmod", "go=", directory + key.slice(data.length));
   await ctx.state.set(BACKUP, JSON.stringify({ directory, ...entries } satisfies Backup));
 }
