@@ -2,6 +2,7 @@
 // and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { parentOf } from "../path-names.ts";
 import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
@@ -35,20 +36,6 @@ const TABLESPACES = `SET statement_timeout = 0; SELECT json_agg(json_build_objec
 
 export function directoriesOf({ data, linked }: CopyPlan): readonly Directory[] {
   return [data, ...linked];
-}
-
-/** The absolute form of a path that may be relative to `directory`, without `.` and `..`. */
-export function resolvePath(directory: string, path: string): string {
-  const names: string[] = [];
-  for (const name of (path.startsWith("/") ? path : `${directory}/${path}`).split("/")) {
-    if (name === "..") names.pop();
-    else if (name !== "" && name !== ".") names.push(name);
-  }
-  return `/${names.join("/")}`;
-}
-
-export function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
 export async function lines(

@@ -1,6 +1,6 @@
 // Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it runs.
 
-import { parentOf, resolvePath } from "../layout.ts";
+import { parentOf, resolvePath } from "../../path-names.ts";
 import type { Ctx } from "../parameters.ts";
 
 const ASSIGNMENT = /^[ \t]*([\w.]+)[ \t=]*(?:'((?:[^'\\\n]|\\.|'')*)'|"([^"\n]*)"|([^\s#]+))/gm;

@@ -2,8 +2,9 @@
 // They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { parentOf, resolvePath } from "../../path-names.ts";
 import { hasData } from "../files.ts";
-import { canWrite, entriesOf, lines, parentOf, realPath, resolvePath, succeeds } from "../layout.ts";
+import { canWrite, entriesOf, lines, realPath, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { type Configuration, readConfiguration } from "./configuration.ts";
 
