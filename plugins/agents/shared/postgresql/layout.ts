@@ -2,6 +2,7 @@
 // and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { parentOf } from "../path-names.ts";
 import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
@@ -35,10 +36,6 @@ const TABLESPACES = `SET statement_timeout = 0; SELECT json_agg(json_build_objec
 
 export function directoriesOf({ data, linked }: CopyPlan): readonly Directory[] {
   return [data, ...linked];
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
 export async function lines(
