@@ -100,6 +100,7 @@ export const EVENT_CODES = [
   "begins",
   "cluster-starts",
   "degraded",
+  "stray-address",
   "left-running",
   "may-leave",
   "no-such-member",

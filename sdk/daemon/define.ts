@@ -51,7 +51,8 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
   const verb = (name: "preflight" | "start" | "stop") => (ctx: DaemonContext) =>
     spec[name] === undefined ? standard(ctx)[name]() : spec[name](ctx, standard(ctx));
-  const paths = (ctx: DaemonContext) => ({ configuration: fill(ctx, configuration), data: fill(ctx, data) });
+  const kind = spec.promotion === undefined ? "data" : "replicated";
+  const paths = (ctx: DaemonContext) => ({ configuration: fill(ctx, configuration), [kind]: fill(ctx, data) });
 
   return brand("resource-agent", {
     // The conformance kit derives a fake world from it.

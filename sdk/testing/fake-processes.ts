@@ -51,7 +51,7 @@ export function asProcess({ identity, program, args }: NonNullable<FakeDaemon["r
 function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemon, "findCopies" | "stopCopy">> {
   const found: DaemonCopy[] = [];
   return {
-    async findCopies(program, args, wanted) {
+    async findCopies(program, args, wanted, { configuredBy, paths = [] } = {}) {
       await guard();
       const all = daemon.running === undefined ? processes : [...processes, asProcess(daemon.running)];
       const copies = all.flatMap(({ identity, command = [], addresses: bound = [] }): DaemonCopy[] => {
@@ -62,7 +62,8 @@ function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemo
         const match = hasCommand ? "command" : command[0] === program ? "program" : "address";
         const startedBy = identity === daemon.running?.identity ? "instance" : "other";
         const name = command[0]?.split("/").at(-1) ?? "unnamed";
-        return hasCommand || addresses.length > 0 ? [{ identity, name, startedBy, match, addresses }] : [];
+        const hasFile = configuredBy !== undefined && match === "program" && command.includes(paths[0] ?? "");
+        return hasCommand || hasFile || addresses.length > 0 ? [{ identity, name, startedBy, match, addresses }] : [];
       });
 
       found.push(...copies);

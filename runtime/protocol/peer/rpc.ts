@@ -61,6 +61,12 @@ const METHODS = {
     result: { outcome: peerRequestOutcomeSchema },
     timeoutMs: TRANSIT_MS,
   },
+  /** Announces virtual IPs to the neighbours of the peer, or of a remote node that it owns. */
+  announce: {
+    params: { addresses: Type.Array(text), remote: Type.Optional(cibName) },
+    result: { isSent: Type.Boolean() },
+    timeoutMs: TRANSIT_MS,
+  },
   /** Fetches a plugin bundle. An idle node responds in a fraction of the timeout. */
   bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) }, timeoutMs: 5_000 },
   /** Tries a plugin version. The timeout covers fetching it, starting it and monitoring every resource. */

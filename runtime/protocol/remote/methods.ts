@@ -16,6 +16,9 @@ import { surveyCallSchema } from "../peer/readiness.ts";
 /** Of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
 
+/** The longest wait of `addresses`. It only bounds what a lost owner leaves behind. */
+export const ADDRESS_WAIT_MS = 60_000;
+
 const MAX_TOOL_WORDS = 256;
 const MAX_PREFLIGHT_PATHS = 64;
 
@@ -91,6 +94,12 @@ const METHODS = {
   },
 
   // Served by the daemon.
+  /** Waits until the node's addresses have another digest. They are absent if the wait has ended first. */
+  addresses: {
+    params: { digest: text },
+    result: { digest: text, addresses: Type.Optional(Type.Array(closed({ device: id, address: id }))) },
+  },
+  announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   preflight: {
     params: { resource: resourceSchema, parameters, meta: parameters },

@@ -17,7 +17,7 @@ export interface Subject {
 
 /** A daemon, a driver that makes requests, and one that runs commands. */
 const BUNDLED_PLUGINS = [
-  { file: "plugins/agents/process.ts", ignoredRules: ["sees-a-foreign-copy"] },
+  { file: "plugins/agents/process.ts" },
   { file: "plugins/fence/redfish.ts" },
   { file: "plugins/fence/libvirt.ts" },
 ];

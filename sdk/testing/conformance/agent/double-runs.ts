@@ -6,7 +6,6 @@ import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
 import { recordEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { injectIntoEachCall } from "../harness.ts";
-import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
@@ -41,8 +40,6 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     state.clear();
     const probe = await agent.call("monitor");
     if (agent.stateOf(probe) === "stopped") {
-      if (declarationsOf(agent.spec)?.ignoresCopies === true)
-        throw new NotChecked('With `ignoresCopies`, a copy that was started by hand reads as "stopped".');
       await requireVisible(context, probe);
       if (!isService || agent.spec.traits?.passive === true) return;
       const seen = '`monitor` returned "stopped" beside a copy that was started by hand';
