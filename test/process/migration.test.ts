@@ -164,7 +164,7 @@ class Lab {
   }
 }
 
-/** A machine moves live. When it cannot, it is restarted. */
+/** A machine moves live. It stays if it cannot leave, and is restarted if it cannot arrive. */
 async function migrations(lab: Lab): Promise<void> {
   const begin = lab.cluster.watch.events.length;
   await lab.prefer("n2");
@@ -190,8 +190,15 @@ async function migrations(lab: Lab): Promise<void> {
     assert.match(failed.text, how.startsWith("refuse") ? /no room for it/ : /timed out/);
     lab.misbehave(how, false);
     await lab.cluster.runs(lab.cluster.node("n3"), lab.id);
+
+    const hasStayed = how.endsWith("-to");
+    if (hasStayed) {
+      assert.equal(lab.story(), parts, how);
+      await lab.prefer(target);
+      await lab.cluster.systole(lab.cluster.node("n3"), "resource", "cleanup", lab.id);
+    }
     await lab.runsOn(target);
-    assert.equal(lab.story(), `${parts}, ${target}`, how);
+    assert.equal(lab.story(), `${parts}, ${hasStayed ? "goes on on " : ""}${target}`, how);
   }
 }
 

@@ -26,6 +26,9 @@ export interface Entry {
 /** Attributes of an orphan's <lrm_resource>: the settings of its stop when it was deleted. */
 export const ORPHAN_TIMEOUT = "systole-stop-timeout";
 export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
+/** Attributes of an <lrm_resource> until its next result. Each names the other end of a live migration. */
+export const AWAITS_MIGRATION = "systole-awaits-migration";
+export const FAILED_MIGRATION = "systole-failed-migration";
 /** An attribute of <node_state>: the resources that may replace an orphan that the node leaves running. */
 export const SUCCESSORS = "systole-successors";
 /** An attribute of <node_state> while the node runs an orphan: its services, each after those that it depended on. */
@@ -104,6 +107,10 @@ function isEntry(entry: Entry | undefined): entry is Entry {
 
 export function isProbe({ operation, intervalMs }: Pick<Entry, "operation" | "intervalMs">): boolean {
   return operation === "monitor" && intervalMs === 0;
+}
+
+export function isMigration(operation: string): boolean {
+  return operation === "migrate_to" || operation === "migrate_from";
 }
 
 /** Notifications and cancellations say nothing about the resource. */

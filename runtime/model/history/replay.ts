@@ -1,7 +1,7 @@
 // Folds a resource's operation history on one node into its state there.
 
 import { OCF } from "../cib/ocf-codes.ts";
-import { type Entry, isTelling, STATUS } from "./entries.ts";
+import { type Entry, isMigration, isProbe, isTelling, STATUS } from "./entries.ts";
 import { hasAnswered, isDegraded, plainResult, type Scope, scopeOf, verdictOf } from "./verdict.ts";
 
 export type Role = "Stopped" | "Started" | "Unpromoted" | "Promoted";
@@ -127,6 +127,7 @@ function cures(success: Entry, failure: Entry, recovery: Recovery): boolean {
   if (success.result === OCF.notRunning) return true;
   if (success.operation === "demote") return recovery === "demote";
   if (success.operation !== "monitor") return EFFECTS.has(success.operation);
+  if (isMigration(failure.operation)) return isProbe(success);
   return failure.operation === "monitor" && failure.intervalMs === success.intervalMs;
 }
 

@@ -109,7 +109,7 @@ function evidentRole({ role, failed }: Replay, entries: readonly Entry[], contex
     if (operation === "promote") return running(context);
   }
 
-  const lastChange = entries.findLast(({ operation }) => operation !== "monitor" && operation !== "notify");
+  const lastChange = entries.findLast(({ operation, intervalMs }) => intervalMs === 0 && operation !== "notify");
   if (failed === undefined && lastChange?.operation === "migrate_to") return "Stopped";
   return role === "Unpromoted" ? running(context) : role;
 }

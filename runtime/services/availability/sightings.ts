@@ -41,7 +41,8 @@ function roleAfter(operation: string, rc: number): Sighting["role"] | undefined 
 
 export function sightingOf(result: OperationResult, node: string): Sighting | undefined {
   const { action: operation, resource, intervalMs } = result.operation;
-  if (result.status === "cancelled" || operation === "notify") return undefined;
+  // The probe or the stop after a failed migrate_to tells whether the service has suffered.
+  if (result.status === "cancelled" || operation === "notify" || operation === "migrate_to") return undefined;
 
   const isProbe = operation === "monitor" && intervalMs === 0;
   const hasFailed = !isProbe && isFailure(result);

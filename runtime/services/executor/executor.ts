@@ -39,6 +39,7 @@ import {
   NOT_PRIMARY,
   nothingToDo,
   promotedAfter,
+  TARGET_LOST,
 } from "./rules.ts";
 import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "./run.ts";
 import { Timetable } from "./timetable.ts";
@@ -107,6 +108,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
       case "operation-cancel":
         this.#cancel(input.resource, input.operationKey, nowMs);
+        this.#abortMigration(input.resource, input.operationKey, nowMs);
         break;
       case "history-clear":
         this.#clear(input.resource, nowMs);
@@ -418,7 +420,16 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
-  #expire(managed: ResourceState, nowMs: number): void {
+  #abortMigration(resource: string, operationKey: string, nowMs: number): void {
+    const managed = this.#resources.get(resource);
+    const operation = managed?.running?.run.operation;
+    if (!managed || operation?.action !== "migrate_to" || operation.operationKey !== operationKey) return;
+
+    this.#busy.markDirty(managed);
+    this.#expire(managed, nowMs, TARGET_LOST);
+  }
+
+  #expire(managed: ResourceState, nowMs: number, earlyExit?: ExitStatus): void {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     if (running.held !== undefined) {
@@ -426,7 +437,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       this.#end(managed, NOT_PRIMARY, nowMs);
       return;
     }
-    const exit = running.run.expire(nowMs);
+    const exit = earlyExit ?? running.run.expire(nowMs);
     if (running.callId !== undefined) {
       const id = running.callId;
       managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };

@@ -22,6 +22,8 @@ export const ENDED_BEFORE: ExitStatus = {
   reason: "ended before it had a first result",
 };
 
+export const TARGET_LOST: ExitStatus = { rc: OCF.genericError, status: "error", reason: "aborted: the target is lost" };
+
 /** A fence device is only checked, by its start and recurring monitor. Its other operations complete at once. */
 export function nothingToDo(operation: Operation): Next | undefined {
   if (operation.resource.class !== "stonith") return undefined;

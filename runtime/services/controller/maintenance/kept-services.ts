@@ -21,6 +21,7 @@ import type { Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import { activeResources, lastCallId } from "../status/history.ts";
 import { type ConfiguredNode, isDown, isLeaving } from "../status/node-states.ts";
+import { hasMigrationMark } from "../transition/broken-migrations.ts";
 import { isProbe } from "../transition/operations.ts";
 import { unmanagedServices } from "./unmanaged.ts";
 
@@ -88,6 +89,7 @@ export function withOnlyKeptProbes(graph: TransitionGraph, context: ControllerCo
   const withoutProbe = (synapse: Synapse): Synapse => {
     const { action } = synapse;
     if (!isProbe(action) || wanted.get(action.nodeId ?? "")?.has(action.primitive?.id ?? "")) return synapse;
+    if (hasMigrationMark(action.primitive?.id ?? "", context)) return synapse;
     return { ...synapse, action: { ...action, kind: "pseudo" } };
   };
   return { ...graph, synapses: graph.synapses.map(withoutProbe) };

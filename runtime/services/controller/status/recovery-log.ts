@@ -35,6 +35,8 @@ interface Outage {
 }
 
 export class RecoveryLog {
+  /** By node and resource: migrate_to has failed, and the next result tells whether that is an outage. */
+  readonly #inDoubt = new Set<string>();
   /** Recorded as down. */
   readonly #down = new Map<string, number>();
   /** Stopped as planned, as for a move. They count as down if a fault follows before they run again. */
@@ -50,6 +52,7 @@ export class RecoveryLog {
   #checked: Element | undefined;
 
   clear(): void {
+    this.#inDoubt.clear();
     this.#down.clear();
     this.#stopped.clear();
     this.#isRecovering = false;
@@ -87,12 +90,16 @@ export class RecoveryLog {
   result(result: OperationResult, isFault: boolean, before: Element, context: ControllerContext): void {
     const { action, resource } = result.operation;
     const wanted = ROLE_AFTER[action] ?? NONE;
-    if (!isFault && wanted > NONE) {
+    const copy = `${result.node} ${resource.id}`;
+    const wasInDoubt = this.#inDoubt.delete(copy);
+    if (isFault && action === "migrate_to") {
+      this.#inDoubt.add(copy);
+    } else if (!isFault && wanted > NONE) {
       if (this.#isTakingOver && this.#isRecovering) this.#reportInherited(result, wanted, before, context);
       if (wanted >= (this.#down.get(resource.id) ?? NONE)) this.#down.delete(resource.id);
       if (wanted >= (this.#stopped.get(resource.id)?.role ?? NONE)) this.#stopped.delete(resource.id);
-    } else if (resource.class !== "stonith" && (isFault || action === "stop" || action === "demote")) {
-      const role = Math.max(roleOf(before, [`${result.node}`], resource.id), wanted);
+    } else if (resource.class !== "stonith" && (isFault || wasInDoubt || action === "stop" || action === "demote")) {
+      const role = Math.max(roleOf(before, [`${result.node}`], resource.id), wasInDoubt ? STARTED : wanted);
       const known = this.#stopped.get(resource.id)?.role ?? NONE;
       // Of a clone, the last stop counts. A failed start continues the outage of the stop before it.
       const isNew = role > known || (role === known && role > NONE && wanted === NONE);

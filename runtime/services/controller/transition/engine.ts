@@ -30,6 +30,7 @@ import { RecordedResults } from "../status/recorded-results.ts";
 import { forgetPendingEdits } from "../status/results.ts";
 import { AbortedTransitions, isNotifiedFailure, PreNotifications } from "./aborted.ts";
 import { Arrivals } from "./arrivals.ts";
+import { abortIfTargetLost, isMarkedFailed, markBothEnds, markTarget } from "./broken-migrations.ts";
 import { clusterAction } from "./cluster-actions.ts";
 import { performHistoryAction } from "./history-actions.ts";
 import { OperationRetries } from "./operation-retries.ts";
@@ -277,6 +278,7 @@ export class TransitionEngine {
   ): void {
     this.#preNotifications.begins(operation);
     this.#arrivals.begins(operation, run, context.config.runId);
+    markTarget(operation, context);
     // Only the owner of a remote node knows for how long an operation has waited for the link.
     const graceMs = typeof node.id === "string" ? GRACE_MS : run.graph.clusterDelayMs;
     const delayMs = operation.startDelayMs + operation.timeoutMs + graceMs;
@@ -382,7 +384,10 @@ export class TransitionEngine {
       this.#settle(result, pending, true, context);
       return;
     }
+
+    if (isMarkedFailed(node, operation.resource.id, context)) context.replan("a failed migration was probed");
     const failed = this.#record(result, pending, context, onCommit);
+    if (failed) markBothEnds(result, context);
     this.#settle(result, pending, failed, context);
   }
 
@@ -431,13 +436,14 @@ export class TransitionEngine {
     if (failed || !stillHeld) context.replan(`${action} of ${resource.id}, which was still running, has ended`);
   }
 
-  /** Fails the operations of incarnations that have left or were fenced. */
+  /** Fails the operations of incarnations that have left or were fenced, and the migrations to them. */
   dropLost(context: ControllerContext): void {
     for (const pending of this.pendingOperations.dropLost((id) => context.incarnationOf(id))) {
       if (pending.transition === this.run?.number) this.run.fail(pending.actionId);
       else this.#aborted.ended(pending, false);
       context.replan(`${nodeName(context.config, pending.node)} left while operations were running there`);
     }
+    for (const pending of this.pendingOperations.all) abortIfTargetLost(pending, context);
   }
 
   /**

@@ -30,6 +30,8 @@ export interface PendingOperation {
   confirmed: boolean;
   /** The transition that this operation blocks, and that must therefore not adopt it. */
   holds?: number;
+  /** Its node was told in this view to abort it. */
+  isAborted?: boolean;
 }
 
 export class PendingOperations {
@@ -72,7 +74,7 @@ export class PendingOperations {
 
   /** Requests sent in the previous view may have been lost. */
   viewChanged(): void {
-    for (const pending of this.#pending.values()) pending.confirmed = false;
+    for (const pending of this.#pending.values()) Object.assign(pending, { confirmed: false, isAborted: false });
   }
 
   /** Removes and returns the operations from earlier views that the node does not know. */

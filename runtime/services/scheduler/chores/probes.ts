@@ -1,6 +1,7 @@
 // Probes: a resource is looked for once on each node where its state is unknown and where it could run.
 
 import { parseBoolean } from "../../../model/values/text.ts";
+import { doubtfulEnds } from "../observe/broken-migrations.ts";
 import { containerOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { unprobed } from "../steps/unprobed.ts";
@@ -11,11 +12,18 @@ export function probes(outlook: Outlook): Chore[] {
   const { cluster } = outlook;
   const nodes = cluster.nodes.filter((node) => isProbed(outlook, node));
 
-  const chores: Chore[] = [];
+  const chores: { kind: "probe"; instance: Instance; node: Node }[] = [];
   for (const unknown of unprobed(cluster, nodes)) {
     for (const node of unknown.nodes) {
       const instance = copyFor(outlook, unknown.copies, node);
       if (instance !== undefined && hasAddress(outlook, instance)) chores.push({ kind: "probe", instance, node });
+    }
+  }
+
+  for (const instance of cluster.instances) {
+    for (const node of doubtfulEnds(cluster, instance)) {
+      const isPlanned = chores.some((chore) => chore.instance.primitive === instance.primitive && chore.node === node);
+      if (nodes.includes(node) && !isPlanned) chores.push({ kind: "probe", instance, node });
     }
   }
   return chores;

@@ -3,6 +3,7 @@
 import { NOT_RECURRING } from "../../../model/operations.ts";
 import type { Verb } from "../compile/cluster.ts";
 import type { Operation, Role } from "../define/definitions.ts";
+import { awaitsProbe } from "../observe/broken-migrations.ts";
 import { factOn, isOffLimits } from "../observe/queries.ts";
 import type { Fact, Instance, Monitor, Node } from "../observe/state.ts";
 import type { Path } from "../steps/step.ts";
@@ -28,7 +29,7 @@ export function recurring(outlook: Outlook): Chore[] {
       }
     }
 
-    if (!isMonitored(instance)) continue;
+    if (!isMonitored(instance) || instance.facts.some(awaitsProbe)) continue;
     const { operations } = instance.primitive;
     for (const operation of operations) {
       if (!recurs(operation, operations)) continue;

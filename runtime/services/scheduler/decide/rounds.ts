@@ -10,7 +10,7 @@ import { place } from "../place/place.ts";
 import type { Assignment } from "../place/placement.ts";
 import { type BlockedStep, chainOf, linkCounter, type Premise, type RoleStep } from "../steps/step.ts";
 import { deriveSteps } from "../steps/steps.ts";
-import { deferredSteps } from "./uncallable.ts";
+import { deferredSteps } from "./deferred.ts";
 
 type Held = Decisions["holds"];
 

@@ -6,6 +6,7 @@ import { type Entry, entriesOf, historiesOf } from "../../../model/history/entri
 import { KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isLocked } from "../../../model/records/shutdown-lock.ts";
 import { type Binder, bind } from "./binding.ts";
+import { awaitsProbe, observeBrokenMigration } from "./broken-migrations.ts";
 import { type Reading, readFact } from "./facts.ts";
 import { failCountsOn, NO_FAILURES } from "./fail-counts.ts";
 import { guestHoldOn } from "./guest-holds.ts";
@@ -43,7 +44,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
       if (hasSession(reader.survey, instance)) {
         // With a single holder and no migration, the owner makes no difference.
         if (hasMigrated(reading) || instance.facts.filter(isActive).length > 1) connections.add(instance);
-      } else if (hasMigrated(reading)) migrated.push([instance, reading]);
+      } else if (hasMigrated(reading) || awaitsProbe(reading.fact)) migrated.push([instance, reading]);
       if (node.presence === "offline" && isActive(reading.fact)) leftBehind.push([instance, node]);
     }
   }
@@ -54,6 +55,7 @@ export function readHistories(reader: Reader, nodes: readonly NodeDraft[]): void
     return node && { node, entries: (node.state && historiesIn(node.state))?.get(historyId)?.entries ?? NONE };
   };
   for (const [instance, reading] of migrated) observeMigration(reader.survey, instance, reading, peerOf);
+  for (const instance of new Map(migrated).keys()) observeBrokenMigration(reader.survey, instance);
   for (const connection of connections)
     observeOwnership(reader.survey, connection, ownerAmong(nodes, connection, reader.survey.definitions.cib));
 }

@@ -1,7 +1,7 @@
 // Live migrations that have not run to their end. Only the histories of both nodes together tell where the resource may
 // be active.
 
-import { compareWithoutCallIds, type Entry, isProbe, STATUS } from "../../../model/history/entries.ts";
+import { compareWithoutCallIds, type Entry, isMigration, isProbe, STATUS } from "../../../model/history/entries.ts";
 import { type Verdict, verdictOf } from "../../../model/history/verdict.ts";
 import type { Reading } from "./facts.ts";
 import type { Migration } from "./state.ts";
@@ -26,7 +26,7 @@ type PeerLookup = (nodeName: string | undefined, historyId: string) => Peer | un
 const DECISIVE: ReadonlySet<string> = new Set(["start", "stop", "migrate_to", "migrate_from"]);
 
 export function hasMigrated({ history }: Reading): boolean {
-  return history.entries.some(({ operation }) => operation === "migrate_to" || operation === "migrate_from");
+  return history.entries.some(({ operation }) => isMigration(operation));
 }
 
 export function observeMigration(survey: Survey, instance: InstanceDraft, reading: Reading, peerOf: PeerLookup): void {

@@ -138,7 +138,7 @@ export interface Migration {
    * half-done: migrate_to has succeeded, and migrate_from has not run.
    * unconfirmed: likewise, and the source has since been stopped.
    * source-not-stopped: both have succeeded. The source's fact is Stopped, but it still needs a stop.
-   * target-not-stopped: the source was lost during migrate_to. The target may hold a partial copy, and needs a stop.
+   * target-not-stopped: migrate_to has failed, or lost its node. The target may hold a partial copy, and needs a stop.
    */
   readonly kind: "half-done" | "unconfirmed" | "source-not-stopped" | "target-not-stopped";
   readonly source: Node;

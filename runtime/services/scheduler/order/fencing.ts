@@ -3,6 +3,7 @@
 // A fence that runs a device waits only for other such fences, in node order. So no cycle can include or delay it.
 
 import { NONE } from "../../../kernel/objects.ts";
+import { doubtfulEnds } from "../observe/broken-migrations.ts";
 import { factOn, needsMember, requiresFencing, sharedFactOn } from "../observe/queries.ts";
 import type { NodeStep, RoleStep } from "../steps/step.ts";
 import { needsUnfencing } from "../steps/unfencing.ts";
@@ -74,6 +75,11 @@ function orderImpliedSteps({ agenda, draft, phases, scopes }: Context): void {
     const rule = fence.implied === undefined ? "fence" : "guest-fence";
     const stopsTogether = step.operation === "stop" && step.instance.migrations.length === 0;
     draft.link([fence], stopsTogether ? agenda.stepsOf(step.instance, "stop") : [step], rule);
+
+    // Until its fence, the source of a migration may still send.
+    const ends = doubtfulEnds(agenda.cluster, step.instance);
+    const probes = agenda.choresOf(step.instance, "probe").filter(({ node }) => ends.includes(node));
+    draft.link([fence], probes, rule);
 
     // The surviving copies stop after the fence too, since their stops may need the lost node to be gone.
     const whole = pool ?? scopes.parentOf(scopes.ofInstance(step.instance));

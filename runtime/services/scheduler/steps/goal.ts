@@ -3,6 +3,7 @@
 import { NONE } from "../../../kernel/objects.ts";
 import type { Cluster, Verb } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
+import { mustNotMigrate } from "../observe/broken-migrations.ts";
 import { requiresFencing } from "../observe/queries.ts";
 import type { Fact, Instance, Migration, Node } from "../observe/state.ts";
 import type { Assignment, Holds, Placement, Term } from "../place/placement.ts";
@@ -97,8 +98,12 @@ function migrationTo(instance: Instance, target: Node): Goal["migration"] {
     return resumes ? { source, target, halfDone: true } : undefined;
   }
 
-  const source = active.length === 1 && migrations.length === 0 ? active[0]?.node : undefined;
-  return source === undefined || source === target ? undefined : { source, target, halfDone: false };
+  const source = active.length === 1 ? active[0]?.node : undefined;
+  if (source === undefined || source === target) return undefined;
+
+  // decide/deferred.ts holds such a migration, but a shutdown cannot wait for the operator.
+  const isCold = mustNotMigrate(instance, target) ? source.leaving : migrations.length > 0;
+  return isCold ? undefined : { source, target, halfDone: false };
 }
 
 function isMovable({ role, failed, pending, node }: Fact): boolean {

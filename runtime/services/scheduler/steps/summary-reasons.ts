@@ -60,6 +60,7 @@ const PLAIN_CAUSES = {
   changed: "changed configuration",
   pending: "a pending operation",
   "multiple-active": "copies on several nodes",
+  "failed-migration": "a failed migration",
   "unfinished-migration": "an unfinished migration",
   "no-quorum": "no quorum",
   "no-fence-device": "no fence device",

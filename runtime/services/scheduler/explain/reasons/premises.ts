@@ -48,6 +48,11 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
   pending: (_, { instance }) => cause("start-pending", "its start is still pending", { resource: instance.id }),
   "multiple-active": ({ cluster }, { instance }) => multipleActiveReason(cluster, instance),
   "unfinished-migration": (_, { instance, migration }) => migrationReason(instance, migration),
+  "failed-migration": (_, { instance: { id, primitive }, node }) => {
+    const cleanup = commandLine("resource", "cleanup", primitive.id);
+    const text = `the live migration of ${id} to ${node.name} has failed (to try again: ${cleanup})`;
+    return cause("migration-unfinished", text, { resource: id, node });
+  },
   full: (_, { node }) =>
     cause(
       "utilization",
