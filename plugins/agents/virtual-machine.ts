@@ -1,31 +1,42 @@
-// Resource agent for a QEMU domain of libvirt. The domain is transient, so nothing but the cluster can start it.
+// Resource agent for a QEMU domain of libvirt.
 //
 // libvirtd completes a request even if the call that made it has timed out. So no single request may leave a guest
 // running where a stop has found none.
 
-import { AgentError, defineResourceAgent, requireReady } from "systole/sdk";
+import { defineResourceAgent, requireReady } from "systole/sdk";
 import { frozenHealth } from "./shared/frozen.ts";
 import { checkTimeMs, urlHealth } from "./shared/http.ts";
 import { type Observation, untilRunning } from "./shared/startup.ts";
-import { activeDomain, findQemu, virsh } from "./shared/virtual-machine/libvirt.ts";
+import {
+  acceptDefinition,
+  defineDomain,
+  followGuest,
+  followStoppedGuest,
+  updateDefinition,
+} from "./shared/virtual-machine/domain.ts";
+import { findQemu, virsh, withShare } from "./shared/virtual-machine/libvirt.ts";
 import { type Ctx, parameters, permissions } from "./shared/virtual-machine/manifest.ts";
+import {
+  abortMigration,
+  isInTransit,
+  migrateFrom,
+  migrateTo,
+  settledDomain,
+} from "./shared/virtual-machine/migration.ts";
+import { paths } from "./shared/virtual-machine/paths.ts";
 import { checkStart, preflight } from "./shared/virtual-machine/preflight.ts";
 import { stop } from "./shared/virtual-machine/stop.ts";
 
 /** Shares of a monitor's time. */
 const LIBVIRT_SHARE = 0.25;
 const HEALTH_SHARE = 0.75;
-/**
- * Shares of a migration's time. After the first, the guest is paused so that the copy can finish. That is better than
- * the reboot after a failure.
- */
-const LIVE_SHARE = 0.6;
-const MIGRATION_SHARE = 0.9;
+/** Of the time that is left after those. */
+const DISKS_SHARE = 0.25;
 
 async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
   const { name, readyUrl } = ctx.params;
   const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);
-  const domain = await activeDomain(ctx, timeoutMs * LIBVIRT_SHARE).catch((error: Error) => error);
+  const domain = await settledDomain(ctx, timeoutMs * LIBVIRT_SHARE).catch((error: Error) => error);
   const qemu = await findQemu(ctx);
 
   // libvirt learns of an exit later than the node does.
@@ -39,6 +50,7 @@ async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
     const { state, reason } = domain;
     if (state === "crashed" || (state === "paused" && reason === "crashed"))
       return { failed: `The guest has crashed (${reason}).`, final: true };
+    if (isInTransit(domain)) return { failed: `An unfinished migration has left ${name} paused.` };
     if (state === "paused" || state === "pmsuspended")
       return { state: "running", detail: state, unavailable: `${name} is ${state} (${reason}).` };
   }
@@ -48,23 +60,17 @@ async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
   return { state: "running", degraded: `QEMU runs, but cannot be shut down or migrated: ${domain.message}` };
 }
 
-/**
- * Without `--p2p`, virsh itself lets the guest continue on the target. Once it has ended, libvirt discards an
- * incomplete copy there.
- */
-async function migrate(ctx: Ctx, target: string): Promise<void> {
-  const { name, migrationUri, memoryUri } = ctx.params;
-  const uris = [migrationUri, memoryUri].flatMap((uri) => uri?.replaceAll("{node}", target) ?? []);
-  const liveSeconds = Math.ceil((ctx.remainingMs() * LIVE_SHARE) / 1_000);
-  const options = ["--live", "--auto-converge", "--abort-on-error", `--timeout=${liveSeconds}`, "--timeout-suspend"];
+async function monitor(ctx: Ctx): Promise<Observation> {
+  await abortMigration(withShare(ctx, LIBVIRT_SHARE));
+  const seen = await observe(ctx, checkTimeMs(ctx.remainingMs()));
+  if (seen === "stopped") await followStoppedGuest(withShare(ctx, DISKS_SHARE));
 
-  try {
-    await virsh(ctx, ["migrate", ...options, name, ...uris], ctx.remainingMs() * MIGRATION_SHARE);
-  } catch (error) {
-    // The job would block the shutdown that follows. It fails if there is none.
-    await virsh(ctx, ["domjobabort", name], ctx.remainingMs() / 2).catch(() => undefined);
-    throw error;
-  }
+  const report: Observation = seen === "running" ? { state: seen } : seen;
+  const qemu = await findQemu(ctx);
+  if (qemu === undefined || typeof report === "string" || "failed" in report) return seen;
+
+  const problem = await followGuest(withShare(ctx, DISKS_SHARE), qemu);
+  return problem === undefined ? seen : { degraded: problem, ...report };
 }
 
 export default defineResourceAgent({
@@ -75,7 +81,8 @@ export default defineResourceAgent({
   exclusive: { reason: "A virtual machine that runs twice corrupts its disks." },
   reloadable: ["readyUrl", "killAfter", "migrationUri", "memoryUri"],
   timeouts: { monitor: "30s", start: "5min", stop: "3min", migrate: "10min" },
-  monitor: (ctx) => observe(ctx, checkTimeMs(ctx.remainingMs())),
+  monitor,
+  paths,
   preflight,
   stop,
 
@@ -87,20 +94,25 @@ export default defineResourceAgent({
   async start(ctx) {
     if ((await findQemu(ctx)) === undefined) {
       requireReady(await checkStart(ctx));
+      await defineDomain(ctx);
       // A request that libvirtd completes after a stop leaves only a guest that has never run.
-      await virsh(ctx, ["create", "--paused", ctx.params.definition]);
+      await virsh(ctx, ["start", "--paused", ctx.params.name]);
       await virsh(ctx, ["resume", ctx.params.name]);
     }
     await untilRunning(ctx, (timeoutMs) => observe(ctx, timeoutMs));
   },
 
-  migration: {
-    to: migrate,
+  migration: { to: migrateTo, from: migrateFrom },
 
-    async from(ctx, source) {
-      const domain = await activeDomain(ctx, ctx.remainingMs() / 2);
-      if (domain !== undefined && domain.reason !== "migrating") return;
-      throw new AgentError("generic", `${ctx.params.name} has not arrived from ${source}.`);
+  actions: {
+    "update-definition": {
+      summary: "Writes the guest's latest disks into its definition",
+      run: updateDefinition,
+    },
+    "accept-definition": {
+      summary: "Lets the stopped guest start with the disks of its definition",
+      warning: "The guest loses what it has written to other disks, such as a snapshot's overlay.",
+      run: acceptDefinition,
     },
   },
 });

@@ -1,4 +1,4 @@
-// libvirt 9 for a fake world, with the QEMU process and the pid file of each transient domain.
+// libvirt 9 for a fake world, with the QEMU process and the pid file of each active domain.
 
 import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
 import { hideProcess, showProcess } from "./process-fake.ts";
@@ -7,6 +7,7 @@ export interface FakeDomain {
   readonly pid: number;
   /** With its reason, as `virsh domstate` prints it. */
   state: string;
+  xml: string;
   offAtMs?: number;
 }
 
@@ -17,7 +18,9 @@ const definition = (name: string) => `<!-- <name>template</name> -->\n<domain ty
 
 export class FakeLibvirt implements TruthfulService {
   readonly domains = new Map<string, FakeDomain>();
-  /** A domain that is defined, and shut off. */
+  /** The XML of each persistent domain. */
+  readonly defined = new Map<string, string>();
+  /** A domain that somebody else has defined. */
   persistent: { readonly name: string; readonly uuid: string } | undefined;
   isDown = false;
   canMigrate = true;
@@ -27,9 +30,16 @@ export class FakeLibvirt implements TruthfulService {
   readonly world: FakeWorld = createFakeWorld({
     commands: {
       virsh: (args) => (this.isDown ? failure("failed to connect to the hypervisor") : this.#virsh(args.slice(3))),
+      cat: ([path = ""]) =>
+        this.world.files.has(path) ? { stdout: this.world.files.get(path) ?? "" } : failure("No such file"),
+      find: () => ({}),
       test: ([, path = ""]) => ({ code: this.world.files.has(path) ? 0 : 1 }),
     },
-    files: { "/srv/guest.xml": definition("guest"), "/srv/other.xml": definition("other") },
+    files: {
+      "/run/libvirt/libvirt-sock": "",
+      "/srv/guest.xml": definition("guest"),
+      "/srv/other.xml": definition("other"),
+    },
   });
 
   readonly state = () => (this.domains.size > 0 ? "running" : "stopped");
@@ -49,14 +59,20 @@ export class FakeLibvirt implements TruthfulService {
     this.domains.delete(name);
   }
 
-  #create(path: string): Reply {
-    const name = /<domain.*<name>(.*)<\/name>/.exec(this.world.files.get(path) ?? "")?.[1];
+  #define(path: string): Reply {
+    const xml = /<domain.*/s.exec(this.world.files.get(path) ?? "")?.[0] ?? "";
+    const name = /<name>(.*?)<\/name>/.exec(xml)?.[1];
     if (name === undefined) return failure(`Failed to open file '${path}': No such file or directory`);
+    this.defined.set(name, xml);
+    return {};
+  }
+
+  #start(name: string, xml: string): Reply {
     if (this.domains.has(name)) return failure(`Requested operation is not valid: domain '${name}' is already active`);
 
     this.#created += 1;
     const pid = 4_000 + this.#created;
-    this.domains.set(name, { pid, state: "paused (user)" });
+    this.domains.set(name, { pid, xml, state: "paused (user)" });
     showProcess(this.world, pid, {
       command: ["/usr/bin/qemu-system-x86_64", "-name", `guest=${name},debug-threads=on`],
       onSignal: () => this.#end(name),
@@ -67,15 +83,22 @@ export class FakeLibvirt implements TruthfulService {
 
   #virsh([command, ...args]: readonly string[]): Reply {
     const name = args.find((word) => !word.startsWith("-")) ?? "";
-    if (command === "create") return this.#create(name);
+    if (command === "define") return this.#define(name);
     const { name: defined, uuid } = this.persistent ?? {};
     if (command === "dominfo" && [defined, uuid].includes(name))
       return { stdout: `Id:   -\nName:   ${defined}\nUUID:   ${uuid}\nPersistent:   yes\nAutostart:   disable\n` };
     if (command === "net-info") return failure(`failed to get network '${name}'`);
 
     const domain = this.domains.get(name);
-    if (domain === undefined) return failure(`failed to get domain '${name}'`);
-    if (command === "domstate") return { stdout: `${domain.state}\n` };
+    const xml = this.defined.get(name) ?? domain?.xml;
+    if (xml === undefined) return failure(`failed to get domain '${name}'`);
+    if (command === "start") return this.#start(name, xml);
+    if (command === "dominfo") return { stdout: `Persistent:   ${this.defined.has(name) ? "yes" : "no"}\n` };
+    if (command === "domstate") return { stdout: `${domain?.state ?? "shut off (destroyed)"}\n` };
+    if (command === "dumpxml")
+      return { stdout: domain && !args.includes("--inactive") ? domain.xml.replace(">", " id='1'>") : xml };
+
+    if (domain === undefined) return failure("Requested operation is not valid: domain is not running");
     if (command === "migrate" && !this.canMigrate) return failure("Cannot recv data: Host key verification failed.");
 
     if (command === "resume") domain.state = "running (unpaused)";

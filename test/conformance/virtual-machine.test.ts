@@ -32,11 +32,14 @@ test("a definition of another domain is not started, because no stop would find 
 test("a paused guest is unavailable, and a stop never resumes it", async () => {
   const { libvirt, ctx } = machine();
   await spec.start(ctx());
-  Object.assign(libvirt.domains.get("guest") ?? {}, { state: "paused (migrating)" });
+  Object.assign(libvirt.domains.get("guest") ?? {}, { state: "paused (user)" });
   const before = libvirt.world.commands.length;
 
   const seen = parseMonitorResult(await spec.monitor(ctx()));
   assert.ok(seen?.state === "running" && seen.report?.unavailable);
+
+  Object.assign(libvirt.domains.get("guest") ?? {}, { state: "paused (migrating)" });
+  assert.equal(parseMonitorResult(await spec.monitor(ctx()))?.state, "failed");
   await assert.rejects(async () => await spec.migration?.from(ctx(), "node2"), /has not arrived/);
 
   await spec.stop(ctx());
@@ -70,6 +73,7 @@ test("a QEMU whose command line is unreadable is neither stopped nor signalled",
   showProcess(libvirt.world, 77, {});
 
   await assert.rejects(spec.stop(ctx()), { code: "generic" });
+  libvirt.world.files.delete("/run/libvirt/qemu/guest.pid");
   assert.equal(parseMonitorResult(await spec.monitor(ctx()))?.state, "failed");
 });
 
@@ -103,5 +107,99 @@ test("the preflight finds a persistent domain that shares only the name, or only
   assert.deepEqual([await isReady("guest", own), await isReady("copy", other)], [true, true]);
   assert.equal(await isReady("guest", own, `<uuid>${own.replaceAll("-", "").toUpperCase()}</uuid>`), true);
   assert.deepEqual([await isReady("guest", other), await isReady("copy", own)], [false, false]);
-  assert.equal(await isReady("guest", own, ""), false);
+  assert.equal(await isReady("guest", own, ""), true);
+});
+
+const disk = (name: string, target = "vda", device = "disk") =>
+  `<disk type='file' device='${device}'><source file='/srv/${name}'/><target dev='${target}'/></disk>`;
+const withDevices = (devices: string) => `<domain><name>guest</name><devices>${devices}</devices></domain>`;
+const [BASE, OVERLAY, EXTRA] = [disk("base"), disk("overlay"), disk("extra", "vdb")];
+
+/** A guest runs on `first`. The two hosts share only the record. */
+async function hosts(devices: string) {
+  const [first, other] = [machine(), machine()];
+  const second = () => ({ ...other.ctx(), record: first.ctx().record });
+  const edit = (next: string) => {
+    for (const { libvirt } of [first, other]) libvirt.world.files.set("/srv/guest.xml", withDevices(next));
+  };
+  const change = (next: string) => Object.assign(first.libvirt.domains.get("guest") ?? {}, { xml: withDevices(next) });
+  const isDegraded = async () => (await spec.monitor(first.ctx())) !== "running";
+
+  edit(devices);
+  await spec.start(first.ctx());
+  return { first, second, edit, change, isDegraded, booted: () => other.libvirt.domains.get("guest")?.xml };
+}
+
+for (const [name, before, after] of [
+  ["a snapshot", BASE, OVERLAY],
+  ["an attached disk", BASE, BASE + EXTRA],
+  ["a detached disk", BASE + EXTRA, BASE],
+] as const) {
+  test(`after ${name}, no node boots its definition until that is updated`, async () => {
+    const { first, second, change, isDegraded, booted } = await hosts(before);
+    change(after);
+    assert.ok(await isDegraded());
+    await spec.actions?.["update-definition"]?.run(first.ctx());
+    assert.ok(!(await isDegraded()));
+
+    await assert.rejects(spec.start(second()), /update-definition/);
+    await spec.actions?.["update-definition"]?.run(second());
+    await spec.start(second());
+    assert.equal(booted()?.replace(/>\s+</g, "><"), withDevices(after));
+  });
+}
+
+for (const end of ["stop", "crash"]) {
+  test(`a snapshot just before a ${end} is recorded, and can be given up`, async () => {
+    const { first, second, change } = await hosts(BASE);
+    change(OVERLAY);
+    if (end === "crash") {
+      first.libvirt.defined.set("guest", withDevices(OVERLAY));
+      first.libvirt.kill();
+    } else await spec.stop(first.ctx());
+    assert.equal(await spec.monitor(first.ctx()), "stopped");
+    await assert.rejects(spec.start(second()), /update-definition/);
+
+    await spec.actions?.["accept-definition"]?.run(second());
+    await spec.start(first.ctx());
+  });
+}
+
+test("committed overlays, another CD-ROM and an edit of the definition block no start", async () => {
+  const { second, change, edit, isDegraded } = await hosts(BASE + EXTRA + disk("a.iso", "sda", "cdrom"));
+  change(OVERLAY + EXTRA);
+  assert.ok(await isDegraded());
+  change(BASE + EXTRA + disk("b.iso", "sda", "cdrom"));
+  assert.ok(!(await isDegraded()));
+
+  edit(disk("restored"));
+  assert.ok(await isDegraded());
+  await spec.start(second());
+});
+
+test("a transient guest becomes persistent before it stops", async () => {
+  const { libvirt, ctx } = (await hosts(BASE)).first;
+  libvirt.defined.clear();
+  await spec.stop(ctx());
+  assert.ok(libvirt.defined.has("guest"));
+});
+
+test("the paths are those that hold state", async () => {
+  const { libvirt, ctx } = machine();
+  libvirt.world.files.set(
+    "/srv/guest.xml",
+    `<domain><name>guest</name><uuid>1-2</uuid><os firmware="efi"/><devices>
+    <!-- ${EXTRA} --> ${disk("a.iso", "sda", "cdrom")}
+    <disk type='file'><backingStore><source dev='/dev/base'/></backingStore><source file="/srv/a&amp;b"/></disk>
+    <disk type='network'><source protocol='rbd' name='pool/image'><host name='ceph'/></source></disk>
+    <tpm><backend type='emulator'/></tpm><filesystem><source dir='/srv/share'/></filesystem></devices></domain>`,
+  );
+
+  assert.deepEqual((await spec.paths?.(ctx()))?.data, [
+    "/var/lib/libvirt/qemu/nvram/guest_VARS.fd",
+    "/srv/a&b",
+    "/dev/base",
+    "/var/lib/libvirt/swtpm/1-2",
+    "/srv/share",
+  ]);
 });

@@ -17,6 +17,7 @@ const skip = requires("namespaces", "overlays", LIBVIRT, {
   sshd: "openssh-server",
   ssh: "openssh-client",
   socat: "socat",
+  "qemu-img": "qemu-utils",
 });
 
 const QEMU_PID = "$(cat /run/libvirt/qemu/guest.pid)";
@@ -71,18 +72,18 @@ async function testMigrations(t: TestContext, vm: RecipeService, client: Client)
     await client.served();
   });
 
-  await t.test("after a migration whose memory never arrives, it runs on exactly one node", async () => {
+  await t.test("after a migration whose memory never arrives, it keeps running where it was", async () => {
     await cluster.sh("client", "timeout 120 socat -u TCP-LISTEN:49200 OPEN:/dev/null >/dev/null 2>&1 &");
     await vm.systole(
       `resource update guest --param memoryUri=tcp://192.0.2.254:49200 --op "migrate_to timeout=6s" --wait`,
     );
 
+    const pid = await cluster.sh(second, `echo ${QEMU_PID}`);
     const since = cluster.watch.events.length;
-    await cluster.attempt(first, `systole resource move guest ${first.name}`);
+    await cluster.attempt(first, `systole resource move guest ${first.name} --wait`);
     await cluster.event("the migration fails", since, ({ code }) => /^migrate.to-failed/.test(code));
-    await cluster.event("it starts again", since, { code: "start-done", resource: "guest" });
-    const [active] = await vm.nodes();
-    assert.deepEqual(await hostsWithQemu(cluster), [active.name]);
+    assert.deepEqual(await hostsWithQemu(cluster), [second.name]);
+    assert.equal(await cluster.sh(second, `echo ${QEMU_PID}`), pid);
     await client.served();
   });
 }
@@ -105,9 +106,20 @@ async function testStops(t: TestContext, vm: RecipeService): Promise<void> {
     assert.match(await vm.agentRun(node, `start ${AGENT}`, EXIT.failure), /managedsave-remove/);
     await cluster.sh(node, "test -s /var/lib/libvirt/qemu/save/guest.save; virsh managedsave-remove guest");
 
-    await cluster.sh(node, "sed '/<uuid>/s,<uuid>.*</uuid>,,' /srv/vm/guest.xml > /run/anonymous.xml");
-    const anonymous = "preflight virtual-machine --params name=guest definition=/run/anonymous.xml";
-    assert.match(await vm.agentRun(node, anonymous, EXIT.failure), /guest with the UUID/);
+    await cluster.sh(node, "sed 's,<uuid>.,<uuid>0,' /srv/vm/guest.xml > /run/namesake.xml");
+    const namesake = "preflight virtual-machine --params name=guest definition=/run/namesake.xml";
+    assert.match(await vm.agentRun(node, namesake, EXIT.failure), /guest with the UUID/);
+  });
+
+  await t.test("a snapshot that was lost with its node is found beside the disk", async () => {
+    await cluster.sh(
+      node,
+      `qemu-img create -f raw /srv/vm/base 1M; touch -d yesterday /srv/vm/base
+qemu-img create -f qcow2 -F raw -b base /srv/vm/overlay; qemu-io -c 'write 0 512' /srv/vm/overlay
+sed "s,<readonly/>,,; s,file='[^']*',file='/srv/vm/base'," /srv/vm/guest.xml > /run/stale.xml`,
+    );
+    const start = "start virtual-machine --params name=guest definition=/run/stale.xml";
+    assert.match(await vm.agentRun(node, start, EXIT.failure), /\/srv\/vm\/overlay/);
   });
 
   await t.test("while libvirtd hangs, the guest is degraded, and a stop still ends it", async () => {

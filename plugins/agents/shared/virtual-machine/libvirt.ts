@@ -1,6 +1,6 @@
 // Queries libvirt, and finds the domain's QEMU without it. Sources: virsh(1), and the behaviour of libvirt 9.0.
 
-import { AgentError, inspectProcess, type LiveProcess } from "systole/sdk";
+import { AgentError, inspectProcess, type LiveProcess, type Run } from "systole/sdk";
 import type { Ctx } from "./manifest.ts";
 
 const NOT_FOUND = /failed to get (domain|network)/;
@@ -37,13 +37,52 @@ export async function activeDomain(ctx: Ctx, timeoutMs: number): Promise<Domain 
   return state === "shut off" ? undefined : { state, reason };
 }
 
-/** QEMU keeps running while libvirtd is down, and its pid file stays when it dies meanwhile. */
+/** Runs a command that reads a domain's XML from the file that is its last argument. */
+export async function virshWithXml(ctx: Ctx, args: readonly string[], xml: string, timeoutMs?: number): Promise<void> {
+  const path = `/run/libvirt/systole-${ctx.params.name}.xml`;
+  await ctx.fs.writeText(path, xml);
+  try {
+    await virsh(ctx, [...args, path], timeoutMs);
+  } finally {
+    await ctx.fs.remove(path);
+  }
+}
+
+/** Unlike `ctx.fs`, a program can be given up when its storage hangs. */
+export async function readDefinition({ run, params }: Ctx): Promise<string> {
+  return (await run("cat", [params.definition])).stdout;
+}
+
+/** A context whose programs together get only this share of the remaining time. */
+export function withShare(ctx: Ctx, share: number): Ctx {
+  const reserveMs = ctx.remainingMs() * (1 - share);
+  const remainingMs = () => Math.max(1, Math.floor(ctx.remainingMs() - reserveMs));
+  const run: Run = (program, args, options) => ctx.run(program, args, { timeoutMs: remainingMs(), ...options });
+  return { ...ctx, remainingMs, run };
+}
+
+export function identityOf({ identity: { pid, startTicks, bootId } }: LiveProcess): string {
+  return `${pid} ${startTicks} ${bootId}`;
+}
+
+/**
+ * QEMU keeps running while libvirtd is down, and its pid file stays when it dies meanwhile. libvirt may also remove that
+ * file while a thread is left, so the identity is stored.
+ */
 export async function findQemu(ctx: Ctx): Promise<LiveProcess | undefined> {
   const { name } = ctx.params;
-  const found = await inspectProcess(ctx, Number(await ctx.fs.readText(`/run/libvirt/qemu/${name}.pid`)));
-  if (found === undefined) return undefined;
+  const stored = (await ctx.state.get("qemu")) ?? "";
+  const known = await inspectProcess(ctx, Number.parseInt(stored, 10));
+  if (known !== undefined && identityOf(known) === stored && isGuest(known, name)) return known;
 
+  const found = await inspectProcess(ctx, Number(await ctx.fs.readText(`/run/libvirt/qemu/${name}.pid`)));
   // A QEMU that hangs on a disk may show no command line, and can still write.
-  const isGuest = found.command?.some((word) => word.split(",")[0] === `guest=${name}`) ?? true;
-  return isGuest ? found : undefined;
+  if (found === undefined || !isGuest(found, name)) return undefined;
+
+  await ctx.state.set("qemu", identityOf(found)).catch((error: Error) => ctx.log.warn(error.message));
+  return found;
+}
+
+function isGuest({ command }: LiveProcess, name: string): boolean {
+  return command?.some((word) => word.split(",")[0] === `guest=${name}`) ?? true;
 }

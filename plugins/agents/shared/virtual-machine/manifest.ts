@@ -29,8 +29,17 @@ export const parameters = Type.Object({
 });
 
 export const permissions = {
-  run: ["virsh --quiet --connect qemu:///system ...", "test -e /*"],
+  run: [
+    "virsh --quiet --connect qemu:///system ...",
+    "test -e /*",
+    "cat {definition}",
+    "find -H /* -maxdepth 1 -type f -newer /* -print0",
+    "qemu-img info --output=json ...",
+    "qemu-img compare -q -f qcow2 -F * /* /*",
+  ],
   read: ["{definition}", "/run/libvirt/qemu/{name}.pid"],
+  write: ["{definition}", "/run/libvirt/systole-{name}.xml"],
+  record: true,
   processes: ["pid *"],
   net: ["{readyUrl}"],
 } as const;

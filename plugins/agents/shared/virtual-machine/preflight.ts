@@ -1,25 +1,21 @@
 // Checks whether the domain could start on this node, and only at the cluster's request.
 
 import { checkAll, checkFile, type PreflightResult } from "systole/sdk";
-import { query } from "./libvirt.ts";
+import { readRecord, staleness } from "./disks.ts";
+import { query, readDefinition } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
-
-/** Without the parts that may contain anything. */
-async function readDefinition({ fs, params }: Ctx): Promise<string> {
-  return ((await fs.readText(params.definition)) ?? "").replace(/<!--.*?-->|<metadata>.*?<\/metadata>/gs, "");
-}
+import { attribute, elements, textOf } from "./xml.ts";
 
 /** What the devices of one kind name in an attribute of their `<source>`. */
-function sources(xml: string, device: "disk" | "interface", attribute: string): string[] {
-  const source = new RegExp(`<source\\b[^>]*\\s(?:${attribute})=(["'])(.*?)\\1`);
-  const devices = xml.match(new RegExp(`<${device}\\s.*?</${device}>`, "gs")) ?? [];
-  return devices.flatMap((element) => (element.includes("startupPolicy") ? [] : (source.exec(element)?.[2] ?? [])));
+function sources(xml: string, device: "disk" | "interface", name: string): string[] {
+  const required = elements(xml, device).filter((element) => !element.includes("startupPolicy"));
+  return required.flatMap((element) => attribute(element, "source", name) ?? []);
 }
 
 /** The monitor and the stop would never find a domain of another name. */
 async function checkName(ctx: Ctx): Promise<PreflightResult> {
   const { name, definition: path } = ctx.params;
-  const defined = /<name>([^<]*)<\/name>/.exec(await readDefinition(ctx))?.[1];
+  const defined = textOf(await readDefinition(ctx), "name");
   if (defined === name) return "ready";
   return {
     notReady: `${path} defines ${defined ?? "no domain"}, but the parameter name is ${name}.`,
@@ -28,7 +24,7 @@ async function checkName(ctx: Ctx): Promise<PreflightResult> {
   };
 }
 
-/** The cluster needs no persistent domain, and tolerates one that libvirt will not start by itself. */
+/** libvirt must neither start the domain by itself, nor resume it. */
 async function checkPersistentDomain(ctx: Ctx): Promise<PreflightResult> {
   const { name } = ctx.params;
   const info = (await query(ctx, ["dominfo", name])) ?? "";
@@ -44,16 +40,15 @@ async function checkPersistentDomain(ctx: Ctx): Promise<PreflightResult> {
   return "ready";
 }
 
-/**
- * libvirt refuses a domain that shares only one of its name and its UUID with another. Without a UUID, it gets a new
- * one.
- */
+/** libvirt refuses a domain that shares only one of its name and its UUID with another. */
 async function checkUuid(ctx: Ctx): Promise<PreflightResult> {
   const { name, definition } = ctx.params;
-  const uuid = /<uuid>\s*([\da-f-]+)\s*<\/uuid>/i.exec(await readDefinition(ctx))?.[1];
+  const uuid = textOf(await readDefinition(ctx), "uuid");
+  if (uuid === undefined) return "ready";
+
   const digits = (text = "") => text.replaceAll("-", "").toLowerCase();
 
-  for (const key of uuid === undefined ? [name] : [name, uuid]) {
+  for (const key of [name, uuid]) {
     const info = (await query(ctx, ["dominfo", key])) ?? "";
     const [otherName, otherUuid] = [/^Name:\s*(.*)/m, /^UUID:\s*(.*)/m].map((row) => row.exec(info)?.[1]);
     if (!/^Persistent:\s*yes/m.test(info) || (otherName === name && digits(otherUuid) === digits(uuid))) continue;
@@ -93,6 +88,11 @@ async function checkDevices(ctx: Ctx): Promise<PreflightResult> {
   return "ready";
 }
 
+async function checkDisks(ctx: Ctx): Promise<PreflightResult> {
+  const problem = await staleness(ctx, await readRecord(ctx), await readDefinition(ctx));
+  return problem === undefined ? "ready" : { notReady: problem, cause: "local" };
+}
+
 /** What libvirt would not refuse by itself. */
 export function checkStart(ctx: Ctx): Promise<PreflightResult> {
   return checkAll(
@@ -108,6 +108,7 @@ export async function preflight(ctx: Ctx): Promise<PreflightResult> {
       () => checkStart(ctx),
       () => checkUuid(ctx),
       () => checkDevices(ctx),
+      () => checkDisks(ctx),
     );
   } catch (error) {
     if (!(error instanceof Error) || !error.message.includes("failed to connect")) throw error;

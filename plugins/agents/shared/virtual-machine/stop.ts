@@ -10,8 +10,10 @@ import {
   terminateProcess,
 } from "systole/sdk";
 import { awaitExit } from "../frozen.ts";
-import { activeDomain, type Domain, findQemu, virsh } from "./libvirt.ts";
+import { followGuest } from "./domain.ts";
+import { activeDomain, type Domain, findQemu, virsh, withShare } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
+import { abortMigration } from "./migration.ts";
 
 /** A guest that is still booting ignores the request, and libvirtd may be restarting. */
 const REPEAT_MS = 5_000;
@@ -50,6 +52,13 @@ export async function stop(ctx: Ctx): Promise<void> {
   const qemu = await findQemu(ctx);
   if (qemu === undefined && (domain === undefined || domain instanceof Error)) return;
 
+  if (qemu !== undefined && domain !== undefined && !(domain instanceof Error)) {
+    const brief = withShare(ctx, 0.1);
+    await abortMigration(brief);
+    const problem = await followGuest(brief, qemu);
+    if (problem !== undefined) ctx.log.warn(problem);
+  }
+
   if (qemu !== undefined && !qemu.isFrozen && canShutDown(domain))
     await shutDown(ctx, qemu, gracePeriodMs(ctx, ctx.params.killAfter));
 
@@ -59,7 +68,6 @@ export async function stop(ctx: Ctx): Promise<void> {
       ctx.log.debug(error.message),
     );
 
-  // libvirt may have removed the pid file while a thread is left.
   const left = (await findQemu(ctx)) ?? qemu;
   if (left?.command !== undefined) await terminateProcess(ctx, left, ctx.remainingMs() / 3);
   else if (left !== undefined) await awaitExit(ctx, left);

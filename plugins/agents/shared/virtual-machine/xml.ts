@@ -1,0 +1,48 @@
+// Reads and amends a domain's XML, and keeps its layout. Source: libvirt, "Domain XML format".
+
+/** The parts that may contain anything. */
+const OPAQUE = "<!--.*?-->|<metadata>.*?</metadata>";
+const ENTITIES = Object.entries({ "&": "&amp;", "<": "&lt;", ">": "&gt;", "'": "&apos;", '"': "&quot;" });
+
+/** Its group is an element of that name, which must not nest. */
+function pattern(tag: string): RegExp {
+  return new RegExp(`${OPAQUE}|(<${tag}(?=[\\s/>])[^>]*?(?:/>|>.*?</${tag}\\s*>))`, "gs");
+}
+
+export function elements(xml: string, tag: string): string[] {
+  return [...xml.matchAll(pattern(tag))].flatMap(([, element]) => element ?? []);
+}
+
+export function hasElement(xml: string, tag: string): boolean {
+  return elements(xml, tag).length > 0;
+}
+
+export function replaceElements(xml: string, tag: string, replace: (element: string) => string): string {
+  return xml.replace(pattern(tag), (match, element?: string) => (element === undefined ? match : replace(element)));
+}
+
+export function encode(text: string): string {
+  return ENTITIES.reduce((result, [character, entity]) => result.replaceAll(character, entity), text);
+}
+
+function decode(text: string | undefined): string | undefined {
+  return ENTITIES.reduceRight((result, [character, entity]) => result?.replaceAll(entity, character), text);
+}
+
+/** Of the first such element. `name` may have alternatives: `file|dev`. */
+export function attribute(xml: string, tag: string, name: string): string | undefined {
+  return decode(new RegExp(`^[^>]*?\\s(?:${name})\\s*=\\s*(["'])(.*?)\\1`).exec(elements(xml, tag)[0] ?? "")?.[2]);
+}
+
+export function textOf(xml: string, tag: string): string | undefined {
+  return decode(/>([^<]*)/.exec(elements(xml, tag)[0] ?? "")?.[1]?.trim() || undefined);
+}
+
+/** Without this attribute, libvirt deletes the TPM with a transient domain, such as the target of a failed migration. */
+export function withLastingTpm(xml: string): string {
+  return replaceElements(xml, "backend", (backend) =>
+    attribute(backend, "backend", "type") === "emulator"
+      ? backend.replace(/\spersistent_state=(["']).*?\1/, "").replace(/(?=\/?>)/, " persistent_state='yes'")
+      : backend,
+  );
+}
