@@ -96,17 +96,23 @@ export interface Agents {
     readonly device?: string;
     /** Use the first IPv4 and the first IPv6 address as the source of outgoing connections through the interface. Default: false */
     readonly source?: Flag;
+    /** Leave the TCP connections of the address open at a stop, instead of resetting them */
+    readonly keepConnections?: Flag;
     /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
     readonly announceFor?: Duration;
   };
   /** One MariaDB server on one data directory */
   readonly mariadb: {
-    /** Data directory, which must be initialized. It overrides `datadir`. Default: /var/lib/mysql */
+    /** Data directory, which must be initialized. It overrides `datadir`. Without `siteDefaults`, the default is `/var/lib/mysql` */
     readonly dataDirectory?: string;
-    /** Option file. Default: /etc/mysql/my.cnf */
+    /** Option file. Without `siteDefaults`, the default is `/etc/mysql/my.cnf` */
     readonly configuration?: string;
-    /** Unix socket of the server. It overrides `socket`. Default: /run/mysqld/mysqld.sock */
+    /** Unix socket of the server. It overrides `socket`. Without `siteDefaults`, the default is `/run/mysqld/mysqld.sock` */
     readonly socket?: string;
+    /** Whether the service's own configuration supplies the default of `dataDirectory` and `socket`. New resources get `true`. Default: false */
+    readonly siteDefaults?: Flag;
+    /** Whether all clients run on the server's node, so that it need not listen on the network */
+    readonly localClients?: Flag;
     /** User to run as, and to log in as. Default: mysql */
     readonly user?: string;
     /** The server: its name in PATH or its absolute path. Default: mariadbd */
@@ -146,14 +152,16 @@ export interface Agents {
     readonly dataDirectory: string;
     /** Where a copy puts the WAL, with `pg_wal` as a symbolic link to it. Without it, the WAL stays where this node has it */
     readonly walDirectory?: string;
-    /** Directory of the PostgreSQL programs. Default: /usr/lib/postgresql/15/bin */
+    /** Directory of the PostgreSQL programs. Without it, that of the package for the version of the data */
     readonly binaries?: string;
     /** Configuration file, if it is not in the data directory (as on Debian) */
     readonly configuration?: string;
-    /** TCP port. Default: 5432 */
+    /** TCP port. Without it, see `siteDefaults`, or else 5432 */
     readonly port?: Numeric;
-    /** Directory of the Unix socket. Default: /var/run/postgresql */
+    /** Directory of the Unix socket. Without it, see `siteDefaults`, or else `/var/run/postgresql` */
     readonly socket?: string;
+    /** Whether the service's own configuration supplies the default of `configuration`, `port` and `socket`. New resources get `true`. Default: false */
+    readonly siteDefaults?: Flag;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
     /** `on`: each commit waits for one standby. `preferred`: the same, but not while no standby is in sync. Without it, `synchronous_standby_names` counts as you set it */
@@ -199,12 +207,16 @@ export interface Agents {
     readonly killAfter?: Duration;
     /** File to append the output to; by default its end is kept in the node's state directory */
     readonly logFile?: string;
+    /** Files that configure the program */
+    readonly configurationFiles?: string;
+    /** Files and directories with its data, which no other instance may write */
+    readonly dataPaths?: string;
   };
   /** Redis with one primary and replicas */
   readonly redis: {
-    /** Configuration file. `bind` must cover 127.0.0.1, the node's address and the virtual IP. Default: /etc/redis/redis.conf */
+    /** Configuration file; without it, /etc/redis/redis.conf or the site's. `bind` must cover 127.0.0.1, the node's address and the virtual IP */
     readonly configuration?: string;
-    /** TCP port. Default: 6379 */
+    /** TCP port; without it, 6379 or the site's */
     readonly port?: Numeric;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
@@ -224,12 +236,14 @@ export interface Agents {
     readonly replicationPassword?: string;
     /** CA certificate file. With it, `port` and replication use TLS */
     readonly tlsCa?: string;
-    /** User to run as. Default: redis */
+    /** User to run as; without it, `redis` or the site's */
     readonly user?: string;
     /** Time after which a stopping server is killed, even while it saves. Without it, a save may take most of the stop's timeout */
     readonly killAfter?: Duration;
-    /** The program: its name in PATH or its absolute path. Default: redis-server */
+    /** The program: its name in PATH or its absolute path; without it, `redis-server` or the site's */
     readonly program?: string;
+    /** Whether the service's own configuration supplies the default of `configuration`, `port`, `user` and `program`. New resources get `true`. Default: false */
+    readonly siteDefaults?: Flag;
   };
   /** Publishes the result of a command as a node attribute */
   readonly "script-check": {
@@ -245,6 +259,29 @@ export interface Agents {
     readonly rise?: Numeric;
     /** Consecutive failures after which the check fails. Default: 1 */
     readonly fall?: Numeric;
+  };
+  /** Runs commands when its role changes, like the notify scripts of keepalived */
+  readonly "script-notify": {
+    /** Command for `sh -c` at a promotion */
+    readonly onMaster?: string;
+    /** Command for `sh -c` at a start or demotion without a fault, and at the end of a fault */
+    readonly onBackup?: string;
+    /** Command for `sh -c` when an unpromoted instance has a fault */
+    readonly onFault?: string;
+    /** Command for `sh -c` at a stop */
+    readonly onStop?: string;
+    /** Command for `sh -c` after each of these. It gets the state and `priority` as further arguments */
+    readonly onChange?: string;
+    /** The last argument of `onChange`. Default: 0 */
+    readonly priority?: Numeric;
+    /** User to run as; by default the node's, usually root */
+    readonly user?: string;
+    /** Node attributes whose value 0 is a fault */
+    readonly checks?: string;
+    /** Node attributes whose value 1 is a fault */
+    readonly reversedChecks?: string;
+    /** Network interfaces whose lack of a carrier is a fault */
+    readonly devices?: string;
   };
   /** A sleeping process as a dummy promotable service */
   readonly stateful: {

@@ -59,6 +59,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/clock.ts",
     "os/machine-identity.ts",
     "os/panic.ts",
+    "os/processes/cpu-group.ts",
     "os/processes/marks.ts",
     "os/processes/proc.ts",
     "os/programs/user.ts",
