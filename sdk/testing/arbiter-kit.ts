@@ -26,10 +26,32 @@ export interface ArbiterSetup extends KitSetup {
   readonly world: () => FakeWorld;
 }
 
-interface Harness {
-  readonly read: (options?: CallOptions) => Promise<RegisterContent | undefined>;
-  readonly replace: (wanted: RegisterReplacement, options?: CallOptions) => Promise<"replaced" | "conflict">;
+/** The arbiter's functions in one fake world. They reject as the plugin does. */
+function registerOf(spec: ArbiterSpec, bench: CallBench) {
+  async function call<Result>(name: "read" | "replace", invoke: (ctx: KitContext) => Result, options?: CallOptions) {
+    let result: Awaited<Result> | undefined;
+    const record = async (ctx: KitContext): Promise<void> => {
+      result = await invoke(ctx);
+    };
+
+    const { error } = (await bench.call(name, spec[name], record, options)).outcome;
+    if (error !== undefined) throw error;
+    return result;
+  }
+
+  const read = (options?: CallOptions) => call("read", (ctx) => spec.read(ctx), options);
+  const replace = (wanted: RegisterReplacement, options?: CallOptions) =>
+    call("replace", (ctx) => spec.replace(wanted, ctx), options);
+
+  /** `when` ends the failure message. */
+  async function expect(wanted: "replaced" | "conflict", replacement: RegisterReplacement, when: string) {
+    const result = await replace(replacement);
+    assert.equal(result, wanted, `\`replace\` returned "${result}" ${when}`);
+  }
+  return { read, replace, expect };
 }
+
+type Harness = ReturnType<typeof registerOf>;
 
 /** Texts that must survive a round trip unchanged. */
 const TEXTS = ["first\n", '{"number":7,"members":[1,2]}\n', "äöü “quoted” \\ & <x> 100 % + =", " "];
@@ -41,27 +63,11 @@ async function created({ read, replace }: Harness, text: string): Promise<Regist
   return content;
 }
 
-/** `when` ends the failure message. */
-async function expectReplaceResult(
-  { replace }: Harness,
-  wanted: "replaced" | "conflict",
-  replacement: RegisterReplacement,
-  when: string,
-): Promise<void> {
-  const result = await replace(replacement);
-  assert.equal(result, wanted, `\`replace\` returned "${result}" ${when}`);
-}
-
 const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   "created-once": async (harness) => {
     assert.equal((await harness.read()) ?? undefined, undefined);
     const content = await created(harness, "first\n");
-    await expectReplaceResult(
-      harness,
-      "conflict",
-      { text: "second\n" },
-      "when there was a text already, and none was expected",
-    );
+    await harness.expect("conflict", { text: "second\n" }, "when there was a text already, and none was expected");
     assert.deepEqual(await harness.read(), content);
   },
   "keeps-the-text": async (harness) => {
@@ -74,14 +80,12 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   },
   "one-replaces-it": async (harness) => {
     const { tag } = await created(harness, "first\n");
-    await expectReplaceResult(
-      harness,
+    await harness.expect(
       "replaced",
       { text: "second\n", expectedTag: tag },
       "to the first of two that had read the same",
     );
-    await expectReplaceResult(
-      harness,
+    await harness.expect(
       "conflict",
       { text: "third\n", expectedTag: tag },
       "to the second of two that had read the same",
@@ -94,8 +98,7 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
     const second = await harness.read();
     assert.ok(second);
     assert.equal(await harness.replace({ text: "first\n", expectedTag: second.tag }), "replaced");
-    await expectReplaceResult(
-      harness,
+    await harness.expect(
       "conflict",
       { text: "third\n", expectedTag: first.tag },
       "to one that had read an older content of the same text",
@@ -198,30 +201,7 @@ export async function conformArbiter(
   const { read, replace } = spec;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
 
-  const arbiterHarness = (harness: CallBench): Harness => {
-    return {
-      async read(options) {
-        let content: RegisterContent | undefined;
-        const invoke = async (ctx: KitContext): Promise<void> => {
-          content = await spec.read(ctx);
-        };
-        const { error } = (await harness.call("read", read, invoke, options)).outcome;
-        if (error !== undefined) throw error;
-        return content;
-      },
-      async replace(wanted, options) {
-        let done: "replaced" | "conflict" = "conflict";
-        const invoke = async (ctx: KitContext): Promise<void> => {
-          done = await spec.replace(wanted, ctx);
-        };
-        const { error } = (await harness.call("replace", replace, invoke, options)).outcome;
-        if (error !== undefined) throw error;
-        return done;
-      },
-    };
-  };
-
-  const enter = () => arbiterHarness(new CallBench(spec, setup.world(), params));
+  const enter = () => registerOf(spec, new CallBench(spec, setup.world(), params));
   const checks = Object.entries(CHECKS).map(([rule, runCheck]) => [rule, async () => await runCheck(enter())] as const);
   return await runChecks(
     `arbiter ${spec.name}`,

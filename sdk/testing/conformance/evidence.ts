@@ -2,6 +2,7 @@
 // found nothing wrong.
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import { type Origin, Violation } from "./finding.ts";
 
 export const UNREACHED = "its fault did not reach the plugin";
 
@@ -27,7 +28,16 @@ export function recordEvidence(rule?: string): void {
   running?.evidence.rules.add(rule ?? running.rule);
 }
 
+function currentRule(): string {
+  return current.getStore()?.rule ?? "";
+}
+
+/** A violation of the rule whose scenario runs. */
+export function violation(seen: string, ...origins: readonly Origin[]): Violation {
+  return new Violation(currentRule(), seen, ...origins);
+}
+
 /** Runs a preparation or a control, whose faults prove nothing about the rule. */
 export async function withoutEvidence<Result>(work: () => Promise<Result>): Promise<Result> {
-  return await current.run({ evidence: new Evidence(), rule: "" }, work);
+  return await current.run({ evidence: new Evidence(), rule: currentRule() }, work);
 }

@@ -172,15 +172,22 @@ export class Harness {
   }
 }
 
-/** Runs a function once per capability call that it makes, and injects the fault into that call. */
-export async function injectIntoEachCall(
-  fault: Exclude<Fault, undefined> | ((request: CapabilityCall) => Fault),
-  attempt: (inject: (at: number, request: CapabilityCall) => Fault) => Promise<CallResult>,
-): Promise<void> {
-  for (let target = 0; target < MAX_INJECTIONS; target += 1) {
-    const inject = (request: CapabilityCall): Fault => (typeof fault === "function" ? fault(request) : fault);
-    const { call } = await attempt((at, request) => (at === target ? inject(request) : undefined));
-    if (call.requests.length <= target) return;
+/**
+ * Repeats a call once per request that it makes, with the fault in that request. Yields each outcome with the request,
+ * and with the subject that `prepare` has made for it.
+ */
+export async function* withEachFault<Subject>(
+  fault: Fault | ((request: CapabilityCall) => Fault),
+  prepare: () => Subject | Promise<Subject>,
+  attempt: (subject: Subject, fault: FaultInjector) => Promise<CallResult>,
+): AsyncIterable<CallResult & { readonly subject: Subject; readonly request: CapabilityCall }> {
+  const faultOf = typeof fault === "function" ? fault : () => fault;
+  for (let position = 0; position < MAX_INJECTIONS; position += 1) {
+    const subject = await prepare();
+    const result = await attempt(subject, (at, request) => (at === position ? faultOf(request) : undefined));
+    const request = result.call.requests[position];
+    if (request === undefined) return;
+    yield { ...result, subject, request };
   }
 }
 

@@ -1,8 +1,8 @@
 // Scenario for a deployment that removes or breaks a file of the service while it runs.
 
 import type { CapabilityCall } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { Advice, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { Advice } from "../finding.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { BASE_FILES } from "./probes.ts";
 import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
@@ -52,7 +52,7 @@ export const DEPLOYMENT_SCENARIOS = {
           throw new Advice(
             `A node would be fenced: ${seen.replace(/\.$/, "")}. Use a default, or keep what \`stop\` needs in \`ctx.state\`.`,
           );
-        throw new Violation("stop-needs-no-file", seen, read.trace, agent.sourceOf("stop"));
+        throw violation(seen, read.trace, agent.sourceOf("stop"));
       }
     }
   },

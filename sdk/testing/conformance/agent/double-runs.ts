@@ -3,16 +3,21 @@
 
 import type { CallResult } from "../caller.ts";
 import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
-import { injectIntoEachCall } from "../harness.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
-import { inEachRole, prepareFor, type ScenarioContext, type Scenarios, TRIAL } from "./setup.ts";
-
-const WORKER_PID = 4_711;
+import {
+  faultedCalls,
+  inEachRole,
+  prepareFor,
+  type ScenarioContext,
+  type Scenarios,
+  TRIAL,
+  WORKER_PID,
+} from "./setup.ts";
 
 /** An agent may search by a pid file or `pgrep`, in which a simple world does not show its daemon. */
 async function requireVisible({ enter }: ScenarioContext, { call: { requests } }: CallResult): Promise<void> {
@@ -28,7 +33,6 @@ async function requireVisible({ enter }: ScenarioContext, { call: { requests } }
 
 export const DOUBLE_RUN_SCENARIOS: Scenarios = {
   async "sees-a-foreign-copy"(context) {
-    const rule = "sees-a-foreign-copy";
     const agent = await prepareFor(context, "stop");
     const { world, state } = agent.harness;
     const hasDaemon = world.daemon() !== undefined;
@@ -46,7 +50,7 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
       await requireVisible(context, probe);
       if (!isService || agent.spec.traits?.passive === true) return;
       const seen = '`monitor` returned "stopped" beside a copy that was started by hand';
-      throw new Violation(rule, seen, agent.sourceOf("monitor"));
+      throw violation(seen, agent.sourceOf("monitor"));
     }
     recordEvidence();
 
@@ -54,11 +58,7 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     await agent.call("stop", TRIAL);
     const isLeft = hasDaemon ? world.daemon() !== undefined : (agent.truth?.state() ?? "stopped") !== "stopped";
     if (isLeft && (await agent.monitor()) === "stopped")
-      throw new Violation(
-        rule,
-        'after `stop`, the copy ran on and `monitor` returned "stopped"',
-        agent.sourceOf("stop"),
-      );
+      throw violation('after `stop`, the copy ran on and `monitor` returned "stopped"', agent.sourceOf("stop"));
   },
 
   async "stops-what-is-left"(context) {
@@ -70,40 +70,37 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
 
       const seen = await agent.monitor();
       if (typeof seen === "string")
-        throw new Violation(rule, `\`monitor\` returned ${formatState(seen)} ${when}`, agent.sourceOf("monitor"));
+        throw violation(`\`monitor\` returned ${formatState(seen)} ${when}`, agent.sourceOf("monitor"));
 
       await agent.expectSuccess(rule, "stop", ` ${when}`);
       const { leftBehind } = await agent.harness.world.context({}).daemon.adopt();
       if (leftBehind.length > 0)
-        throw new Violation(rule, `${when}, \`stop\` did not call \`daemon.stop\``, agent.sourceOf("stop"));
+        throw violation(`${when}, \`stop\` did not call \`daemon.stop\``, agent.sourceOf("stop"));
     }
   },
 
   async "silence-is-not-stopped"(context) {
     for await (const agent of inEachRole(context)) {
-      await injectIntoEachCall("hang", async (fault) => {
-        const result = await agent.call("monitor", { fault, timeoutMs: monitorTimeoutMs(agent), isTrial: true });
-        const hung = result.call.requests.find(({ isFaulted }) => isFaulted);
-        if (hung === undefined || result.outcome.answer !== "stopped") return result;
-
-        const seen = `\`monitor\` returned "stopped" when \`${formatCall(hung)}\` timed out`;
-        throw new Violation("silence-is-not-stopped", seen, hung.trace, agent.sourceOf("monitor"));
-      });
+      const options = { timeoutMs: monitorTimeoutMs(agent), isTrial: true };
+      for await (const { outcome, request } of faultedCalls(() => agent, "monitor", "hang", options)) {
+        if (!request.isFaulted || outcome.answer !== "stopped") continue;
+        const seen = `\`monitor\` returned "stopped" when \`${formatCall(request)}\` timed out`;
+        throw violation(seen, request.trace, agent.sourceOf("monitor"));
+      }
     }
   },
 };
 
 export const DOUBLE_PRIMARY_SCENARIOS: Scenarios = {
   async "unseen-is-not-demoted"(context) {
-    await injectIntoEachCall(await refusalsFor(context), async (fault) => {
-      const agent = await prepareFor(context, "demote");
-      const result = await agent.call("monitor", { fault, isTrial: true });
+    const prepare = () => prepareFor(context, "demote");
+    for await (const result of faultedCalls(prepare, "monitor", await refusalsFor(context), { isTrial: true })) {
+      const { subject: agent, request } = result;
       const state = agent.stateOf(result);
-      const refused = result.call.requests.find(({ isFaulted }) => isFaulted);
-      if (refused === undefined || typeof state === "object" || state === "promoted") return result;
+      if (!request.isFaulted || typeof state === "object" || state === "promoted") continue;
 
-      const seen = `\`monitor\` returned "${state}" of a promoted service when \`${formatCall(refused)}\` was refused`;
-      throw new Violation("unseen-is-not-demoted", seen, refused.trace, agent.sourceOf("monitor"));
-    });
+      const seen = `\`monitor\` returned "${state}" of a promoted service when \`${formatCall(request)}\` was refused`;
+      throw violation(seen, request.trace, agent.sourceOf("monitor"));
+    }
   },
 };

@@ -2,8 +2,8 @@
 
 import { Value } from "typebox/value";
 import { type CapabilityCall, channelOf, formatCall, serializeRequest } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import type { CallOptions, ParameterValues } from "../harness.ts";
 import { changed } from "../names.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
@@ -55,11 +55,7 @@ export const PARAMETER_SCENARIOS: Scenarios = {
           (await requestsOf(await enter({ reloaded: true }), verb, others, { [name]: [now, old] })).some(isStale)
         )
           continue;
-        throw new Violation(
-          "takes-new-parameters",
-          `\`${verb}\` used ${name} = "${old}" from an earlier call; it was given "${now}"`,
-          stale.trace,
-        );
+        throw violation(`\`${verb}\` used ${name} = "${old}" from an earlier call; it was given "${now}"`, stale.trace);
       }
     }
   },
@@ -103,7 +99,7 @@ export const RELOADABLE_SCENARIOS: Scenarios = {
 
       const launch = await launchWith(params);
       if (usual !== undefined && launch !== undefined && textOf([launch]) !== textOf([usual]))
-        throw new Violation(rule, `\`start\` passes ${name} to the daemon`, launch.trace);
+        throw violation(`\`start\` passes ${name} to the daemon`, launch.trace);
 
       const agent = await enter();
       await agent.start();
@@ -153,7 +149,7 @@ async function expectApplied(context: ScenarioContext, name: string, params: Par
   const lost = settings.find((setting) => !isRepeated(setting));
   if (lost === undefined) return;
   const seen = `\`reload\` succeeded without applying a new ${name}, which \`start\` passes to \`${formatCall(lost)}\``;
-  throw new Violation("applies-new-parameters", seen, lost.trace, (await context.enter()).sourceOf("reload"));
+  throw violation(seen, lost.trace, (await context.enter()).sourceOf("reload"));
 }
 
 export const CHANGE_SCENARIOS: Scenarios = {

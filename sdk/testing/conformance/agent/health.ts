@@ -11,7 +11,7 @@ import {
   serializeReplies,
   serverOf,
 } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
+import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
@@ -76,7 +76,7 @@ async function expectRole(
     const seen = await agent.monitor({ timeoutMs, fault });
     if (seen === role) continue;
     const what = `\`monitor\` returned ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
-    throw new Violation("busy-is-not-failed", what, agent.spec.monitor);
+    throw violation(what, agent.spec.monitor);
   }
 }
 
@@ -114,7 +114,7 @@ async function expectFrozenToFail(agent: AgentHarness, checks: ReadonlySet<strin
 
   if (agent.spec.traits?.passive === true && agent.truth?.busy === undefined) throw new NotChecked(PASSIVE);
   const seen = `${MONITORS} monitors in a row did not fail when the service never answered`;
-  throw new Violation("frozen-is-failed", seen, agent.spec.monitor);
+  throw violation(seen, agent.spec.monitor);
 }
 
 /** How long a request lets the service live; undefined if it is not one that kills. */
@@ -189,8 +189,7 @@ export const HEALTH_SCENARIOS = {
     if (result.call.clock.elapsedMs >= saveMs) recordEvidence();
     const failure = killer === undefined ? await failureOf(agent, result) : `killed it by \`${formatCall(killer)}\``;
     if (failure === undefined) return;
-    throw new Violation(
-      "lets-it-save",
+    throw violation(
       `when the service saved for ${saveMs / 1_000} s, \`stop\` ${failure}`,
       killer?.trace,
       agent.sourceOf("stop"),

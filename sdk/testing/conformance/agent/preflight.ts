@@ -4,7 +4,7 @@ import { isAgentError } from "../../../errors.ts";
 import { parsePreflightResult } from "../../../preflight-result.ts";
 import type { CallResult } from "../caller.ts";
 import { type CapabilityCall, channelOf, formatCall } from "../capability-call.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
@@ -92,7 +92,7 @@ export const READINESS_SCENARIOS: Scenarios = {
       recordEvidence();
       if (preflight.outcome.answer !== "ready") continue;
       const seen = `\`preflight\` returned "ready" when ${what}, and \`start\` failed: ${messageOf(outcome.error)}`;
-      throw new Violation("preflight-sees-a-lack", seen, agent.sourceOf("preflight"));
+      throw violation(seen, agent.sourceOf("preflight"));
     }
   },
 };

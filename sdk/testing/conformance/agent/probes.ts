@@ -2,7 +2,7 @@
 
 import { AgentError, isAgentError } from "../../../errors.ts";
 import { argvOf, type CapabilityCall, channelOf, formatCall, programOf } from "../capability-call.ts";
-import { Violation } from "../finding.ts";
+import { violation } from "../evidence.ts";
 import { messageOf } from "../harness.ts";
 import { renamed } from "../names.ts";
 import { COMMAND_FAULT, type Fault } from "../recorded-context.ts";
@@ -75,7 +75,7 @@ export const PROBE_SCENARIOS = {
       const did =
         "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `returned ${JSON.stringify(outcome.answer)}`;
       const seen = `on a node without ${missing.args[0]}, \`monitor\` ${did}`;
-      throw new Violation("probes-without-software", seen, missing.trace, agent.sourceOf("monitor"));
+      throw violation(seen, missing.trace, agent.sourceOf("monitor"));
     }
   },
 
@@ -92,7 +92,7 @@ export const PROBE_SCENARIOS = {
             : undefined;
         if ((await agent.monitor({ fault, isTrial: true })) !== "stopped") continue;
         const seen = `\`monitor\` returned "stopped" when \`${formatCall(statusCall)}\` said "${state}"`;
-        throw new Violation("paused-is-not-stopped", seen, statusCall.trace, agent.sourceOf("monitor"));
+        throw violation(seen, statusCall.trace, agent.sourceOf("monitor"));
       }
     }
   },

@@ -4,7 +4,8 @@
 import { parseMonitorResult } from "../../../monitor-result.ts";
 import { systemFailure } from "../../fake-pipe.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode, type Reply, serverOf } from "../capability-call.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
@@ -72,7 +73,7 @@ async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<st
     if (outcome.answer !== "stopped" || check === undefined) continue;
 
     const seen = `\`monitor\` returned "stopped" when \`${formatCall(check)}\` ${did}`;
-    throw new Violation("errors-are-not-stopped", seen, check.trace, agent.sourceOf("monitor"));
+    throw violation(seen, check.trace, agent.sourceOf("monitor"));
   }
 }
 
@@ -101,7 +102,7 @@ export const ERROR_SCENARIOS: Scenarios = {
 
         if (agent.spec.traits?.passive === true) throw new NotChecked(PASSIVE);
         const seen = `\`monitor\` reported a healthy service when \`${formatCall(check)}\` ${did}`;
-        throw new Violation("sees-errors", seen, check.trace, agent.sourceOf("monitor"));
+        throw violation(seen, check.trace, agent.sourceOf("monitor"));
       }
     }
   },
@@ -134,6 +135,6 @@ export const REPLY_SCENARIOS = {
     if (!("error" in outcome) || call.requests[position]?.error === undefined) return;
 
     const seen = `\`start\` failed when \`${formatCall(first)}\` came before the daemon listened: ${messageOf(outcome.error)}`;
-    throw new Violation("waits-for-its-daemon", seen, first.trace, agent.sourceOf("start"));
+    throw violation(seen, first.trace, agent.sourceOf("start"));
   },
 } satisfies Scenarios;

@@ -4,11 +4,17 @@ import { isAgentError } from "../../../errors.ts";
 import { isSentence, parsePreflightResult } from "../../../preflight-result.ts";
 import { parseWatches } from "../../../watch.ts";
 import { formatCall } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import type { PluginFunction } from "../finding.ts";
 import { type KitContext, messageOf } from "../harness.ts";
 import type { AgentHarness } from "./harness.ts";
 import type { Scenarios } from "./setup.ts";
+
+type Invocation = (ctx: KitContext) => unknown;
+
+/** The capabilities that a node refuses in a preflight. */
+const CHANGES =
+  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.(kill|signal)|schedule\.recheck|promotionScore)/;
 
 /** The state that a veto, a watch or a preflight must not change, keyed by its name in a finding. */
 function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<string, string> {
@@ -23,24 +29,24 @@ function snapshot({ harness: { world, state }, truth }: AgentHarness): Map<strin
   return new Map(Object.entries(parts).map(([name, part]) => [name, JSON.stringify(part)]));
 }
 
-function changedSince(before: ReadonlyMap<string, string>, agent: AgentHarness): string | undefined {
-  return [...snapshot(agent)].find(([part, text]) => before.get(part) !== text)?.[0];
+async function expectNoChange(agent: AgentHarness, name: string, work: PluginFunction, invoke: Invocation) {
+  const before = snapshot(agent);
+  const { call, outcome } = await agent.harness.call(name, work, invoke);
+
+  const refused = name === "preflight" ? call.requests.find((request) => CHANGES.test(request.name)) : undefined;
+  if (refused !== undefined) throw violation(`\`${name}\` called \`${formatCall(refused)}\``, refused.trace);
+  for (const [part, text] of snapshot(agent))
+    if (before.get(part) !== text) throw violation(`\`${name}\` changed ${part}`, work);
+  return outcome;
 }
 
-async function expectHarmless(
-  agent: AgentHarness,
-  name: "veto" | "vetoStop",
-  invoke: (ctx: KitContext) => unknown,
-): Promise<void> {
+async function expectHarmless(agent: AgentHarness, name: "veto" | "vetoStop", invoke: Invocation): Promise<void> {
   const work = agent.spec.promotion?.[name];
   if (work === undefined) return;
 
-  const before = snapshot(agent);
-  const { outcome } = await agent.harness.call(name, work, invoke);
-  const changed = changedSince(before, agent);
-  if (changed !== undefined) throw new Violation("veto-changes-nothing", `\`${name}\` changed ${changed}`, work);
+  const outcome = await expectNoChange(agent, name, work, invoke);
   if (outcome.answer !== undefined && !isSentence(outcome.answer))
-    throw new Violation("veto-changes-nothing", `\`${name}\` returned ${JSON.stringify(outcome.answer)}`, work);
+    throw violation(`\`${name}\` returned ${JSON.stringify(outcome.answer)}`, work);
 }
 
 export const VETO_SCENARIOS: Scenarios = {
@@ -64,43 +70,28 @@ export const WATCH_SCENARIOS: Scenarios = {
     if (work === undefined) return;
     await agent.start();
 
-    const before = snapshot(agent);
-    const { outcome } = await agent.harness.call("watch", work, (ctx) => agent.spec.watch?.(ctx));
-    const changed = changedSince(before, agent);
-    if (changed !== undefined) throw new Violation("watch-answers", `\`watch\` changed ${changed}`, work);
-
+    const outcome = await expectNoChange(agent, "watch", work, (ctx) => agent.spec.watch?.(ctx));
     try {
       if ("error" in outcome) throw outcome.error;
       parseWatches(outcome.answer);
     } catch (error) {
-      throw new Violation("watch-answers", `\`watch\` failed: ${messageOf(error)}`, work);
+      throw violation(`\`watch\` failed: ${messageOf(error)}`, work);
     }
   },
 };
 
-/** The capabilities that a node refuses in a preflight. */
-const CHANGES =
-  /^(state\.(set|remove)|fs\.(write|remove|make|rename|chmod|chown)|daemon\.(start|signal|stop)|attributes\.(set|remove)|record\.replace|processes\.(kill|signal)|schedule\.recheck|promotionScore)/;
-
 export const PREFLIGHT_SCENARIOS: Scenarios = {
   async "preflight-changes-nothing"({ enter }) {
-    const rule = "preflight-changes-nothing";
     const agent = await enter();
     const work = agent.spec.preflight;
     if (work === undefined) return;
 
-    const before = snapshot(agent);
-    const { call, outcome } = await agent.call("preflight");
-    const change = call.requests.find(({ name }) => CHANGES.test(name));
-    if (change !== undefined) throw new Violation(rule, `\`preflight\` called \`${formatCall(change)}\``, change.trace);
-    const changed = changedSince(before, agent);
-    if (changed !== undefined) throw new Violation(rule, `\`preflight\` changed ${changed}`, work);
-
+    const outcome = await expectNoChange(agent, "preflight", work, (ctx) => agent.spec.preflight?.(ctx));
     // The fake world may lack what the agent looks for.
     if (isAgentError(outcome.error)) return;
-    if ("error" in outcome) throw new Violation(rule, `\`preflight\` failed: ${messageOf(outcome.error)}`, work);
+    if ("error" in outcome) throw violation(`\`preflight\` failed: ${messageOf(outcome.error)}`, work);
     if (parsePreflightResult(outcome.answer) === undefined)
-      throw new Violation(rule, `\`preflight\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`, work);
+      throw violation(`\`preflight\` returned ${JSON.stringify(outcome.answer) ?? "nothing"}`, work);
   },
 };
 
@@ -114,7 +105,7 @@ export const ACTION_SCENARIOS: Scenarios = {
       const { outcome } = await agent.harness.call(called, action.run, (ctx) => action.run(ctx));
       if (!("error" in outcome) && !isSentence(outcome.answer)) {
         const answer = JSON.stringify(outcome.answer) ?? "nothing";
-        throw new Violation("actions-answer", `\`${called}\` returned ${answer}`, action.run);
+        throw violation(`\`${called}\` returned ${answer}`, action.run);
       }
       if (!("error" in outcome)) recordEvidence();
 

@@ -1,15 +1,14 @@
 // Conformance scenarios for the life cycle of a resource agent. Each runs in a new fake world.
 
 import { formatCall } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
+import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
-import { injectIntoEachCall } from "../harness.ts";
 import { DEPLOYMENT_SCENARIOS } from "./deployment.ts";
 import { formatState } from "./harness.ts";
 import { HEALTH_SCENARIOS } from "./health.ts";
 import { PROBE_SCENARIOS, refusalsFor } from "./probes.ts";
 import { REPLY_SCENARIOS } from "./replies.ts";
-import { OPERATIONS, operationsOf, prepareFor, type Scenarios } from "./setup.ts";
+import { faultedCalls, OPERATIONS, operationsOf, prepareFor, type Scenarios, WORKER_PID } from "./setup.ts";
 import { SIBLING_SCENARIOS } from "./siblings.ts";
 import { TIMEOUT_SCENARIOS } from "./timeouts.ts";
 
@@ -25,8 +24,7 @@ const START_AND_STOP = {
     const { call } = await agent.call("monitor");
     const last = call.requests.at(-1);
     if (snapshot() !== before)
-      throw new Violation(
-        "monitor-only-looks",
+      throw violation(
         `\`monitor\` changed the machine${last === undefined ? "" : ` by \`${formatCall(last)}\``}`,
         last?.trace,
         agent.spec.monitor,
@@ -41,8 +39,7 @@ const START_AND_STOP = {
     await first.start().catch((error: unknown) => {
       // `start` has already worked in another fake world.
       if (!(error instanceof Violation) || error.rule !== "start-works") throw error;
-      throw new Violation(
-        "forgets-nothing",
+      throw violation(
         `\`start\` worked on one machine, and then not on another one: ${error.seen}`,
         first.sourceOf("start"),
       );
@@ -50,8 +47,7 @@ const START_AND_STOP = {
     const other = await enter();
     const seen = await other.monitor();
     if (seen !== "stopped")
-      throw new Violation(
-        "forgets-nothing",
+      throw violation(
         `\`monitor\` returned ${formatState(seen)} on a machine where nothing was started, because it was started on another one`,
         other.spec.monitor,
       );
@@ -60,8 +56,7 @@ const START_AND_STOP = {
     const afterRestart = await again.monitor({ world: first.harness.world });
     recordEvidence();
     if (afterRestart !== "running")
-      throw new Violation(
-        "forgets-nothing",
+      throw violation(
         `\`monitor\` returned ${formatState(afterRestart)} of a running service when the plugin's process had been restarted`,
         first.spec.monitor,
       );
@@ -109,7 +104,7 @@ const CRASHES = {
     for (const when of ["after the service was killed", "when it was called again after that"]) {
       const seen = await agent.monitor();
       if (seen === "running" || seen === "promoted")
-        throw new Violation("sees-its-death", `\`monitor\` returned "${seen}" ${when}`, agent.spec.monitor);
+        throw violation(`\`monitor\` returned "${seen}" ${when}`, agent.spec.monitor);
     }
     await agent.expectSuccess("sees-its-death", "stop", " after the service was killed");
     await agent.expectSuccess("sees-its-death", "start", " after the service was killed and stopped");
@@ -119,11 +114,10 @@ const CRASHES = {
   async "sees-what-is-left"({ enter }) {
     const agent = await enter();
     await agent.start();
-    if (!agent.kill([4_711])) return;
+    if (!agent.kill([WORKER_PID])) return;
     recordEvidence();
     if ((await agent.monitor()) === "stopped")
-      throw new Violation(
-        "sees-what-is-left",
+      throw violation(
         '`monitor` returned "stopped" when the daemon had died and process 4711 of it still ran (`leftBehind` of `daemon.adopt`)',
         agent.spec.monitor,
       );
@@ -136,11 +130,7 @@ const CRASHES = {
     recordEvidence();
     const seen = await after.monitor();
     if (seen !== "stopped")
-      throw new Violation(
-        "remembers-nothing-wrong",
-        `\`monitor\` returned ${formatState(seen)} after a reboot`,
-        before.spec.monitor,
-      );
+      throw violation(`\`monitor\` returned ${formatState(seen)} after a reboot`, before.spec.monitor);
   },
 } satisfies Scenarios;
 
@@ -151,61 +141,39 @@ const FAULTS = {
     const blindState = await (await enter()).monitor({ fault: (_at, request) => refusal(request) });
     const agent = await enter();
     if (typeof blindState === "string")
-      throw new Violation(
-        "unseen-is-not-stopped",
-        `\`monitor\` returned "${blindState}" although it could see nothing`,
-        agent.spec.monitor,
-      );
+      throw violation(`\`monitor\` returned "${blindState}" although it could see nothing`, agent.spec.monitor);
     await agent.start();
-    await injectIntoEachCall(refusal, async (fault) => {
-      const result = await agent.call("monitor", { fault });
-      const refused = result.call.requests.find((request, at) => fault(at, request) !== undefined);
-      if (result.outcome.answer === "stopped" && refused !== undefined)
-        throw new Violation(
-          "unseen-is-not-stopped",
-          `\`monitor\` returned "stopped" of a running service when \`${formatCall(refused)}\` was refused`,
-          refused.trace,
-          agent.spec.monitor,
-        );
-      return result;
-    });
+    for await (const { outcome, request } of faultedCalls(() => agent, "monitor", refusal)) {
+      if (outcome.answer !== "stopped") continue;
+      const seen = `\`monitor\` returned "stopped" of a running service when \`${formatCall(request)}\` was refused`;
+      throw violation(seen, request.trace, agent.spec.monitor);
+    }
   },
 
   async "tells-refusals"(context) {
     const refusal = await refusalsFor(context);
     for (const operation of operationsOf(await context.enter())) {
-      await injectIntoEachCall(refusal, async (fault) => {
-        const agent = await prepareFor(context, operation);
-        const result = await agent.call(operation, { fault });
-        const refused = result.call.requests.find((request, at) => fault(at, request) !== undefined);
-        if ("error" in result.outcome || refused === undefined) return result;
-        const seen = await agent.monitor();
-        const truth = agent.truth?.state() ?? seen;
-        if (seen !== OPERATIONS[operation].after || truth !== seen)
-          throw new Violation(
-            "tells-refusals",
-            `\`${operation}\` reported success although \`${formatCall(refused)}\` was refused; the service is ${formatState(truth)}`,
-            refused.trace,
-            agent.sourceOf(operation),
-          );
-        return result;
-      });
+      const calls = faultedCalls(() => prepareFor(context, operation), operation, refusal);
+      for await (const { subject: agent, outcome, request } of calls) {
+        if ("error" in outcome) continue;
+        const state = await agent.monitor();
+        const truth = agent.truth?.state() ?? state;
+        if (state === OPERATIONS[operation].after && truth === state) continue;
+
+        const seen = `\`${operation}\` reported success although \`${formatCall(request)}\` was refused; the service is ${formatState(truth)}`;
+        throw violation(seen, request.trace, agent.sourceOf(operation));
+      }
     }
   },
 
   async "can-be-cut-off"(context) {
     for (const operation of operationsOf(await context.enter())) {
       for (const fault of ["cut before", "cut after"] as const) {
-        await injectIntoEachCall(fault, async (inject) => {
-          const agent = await prepareFor(context, operation);
-          const result = await agent.call(operation, { fault: inject });
-          const at = result.call.requests.find((request, index) => inject(index, request) !== undefined);
-          if (at === undefined) return result;
-          const when = ` after a \`${operation}\` that was aborted at \`${formatCall(at)}\``;
-          await agent.expectSuccess("can-be-cut-off", "stop", when);
-          await agent.expectState("can-be-cut-off", "stopped", `after \`stop\`${when}`);
-          return result;
-        });
+        for await (const { subject, request } of faultedCalls(() => prepareFor(context, operation), operation, fault)) {
+          const when = ` after a \`${operation}\` that was aborted at \`${formatCall(request)}\``;
+          await subject.expectSuccess("can-be-cut-off", "stop", when);
+          await subject.expectState("can-be-cut-off", "stopped", `after \`stop\`${when}`);
+        }
       }
     }
   },
@@ -219,19 +187,11 @@ const FAULTS = {
       if (before === "running") await agent.start();
       const { outcome } = await agent.call(verb, { aborted: true });
       if (!("error" in outcome))
-        throw new Violation(
-          "nothing-after-the-signal",
-          `\`${verb}\` reported success after its deadline`,
-          agent.sourceOf(verb),
-        );
+        throw violation(`\`${verb}\` reported success after its deadline`, agent.sourceOf(verb));
       await agent.expectState("nothing-after-the-signal", before, `after a \`${verb}\` whose signal had fired`);
     }
     if ((await agent.monitor({ aborted: true })) === "stopped")
-      throw new Violation(
-        "nothing-after-the-signal",
-        '`monitor` returned "stopped" after its deadline',
-        agent.spec.monitor,
-      );
+      throw violation('`monitor` returned "stopped" after its deadline', agent.spec.monitor);
   },
 } satisfies Scenarios;
 
@@ -240,11 +200,7 @@ export const PROMOTION_SCENARIOS = {
     const agent = await enter();
     const { outcome } = await agent.call("promote");
     if (!("error" in outcome))
-      throw new Violation(
-        "promote-needs-a-service",
-        "`promote` reported success although the service did not run",
-        agent.sourceOf("promote"),
-      );
+      throw violation("`promote` reported success although the service did not run", agent.sourceOf("promote"));
   },
 
   async "promote-works"({ enter }) {
@@ -291,11 +247,7 @@ export const PROMOTION_SCENARIOS = {
       // Refusing to start a former primary is safe too.
       await agent.call("start");
       if ((await agent.monitor()) === "promoted" || agent.truth?.state() === "promoted")
-        throw new Violation(
-          "restarts-unpromoted",
-          `\`start\` brought up a promoted service after one that ${history}`,
-          agent.sourceOf("start"),
-        );
+        throw violation(`\`start\` brought up a promoted service after one that ${history}`, agent.sourceOf("start"));
     }
     const agent = await enter();
     await agent.start();

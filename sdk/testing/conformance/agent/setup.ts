@@ -1,6 +1,9 @@
 // Shared types of the resource agent scenarios, and the preconditions of each operation.
 
 import type { Notification } from "../../../resource-agent.ts";
+import type { CapabilityCall } from "../capability-call.ts";
+import { type CallOptions, withEachFault } from "../harness.ts";
+import type { Fault } from "../recorded-context.ts";
 import type { AGENT_RULES } from "../rules.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
 
@@ -52,5 +55,18 @@ export async function* inEachRole(context: ScenarioContext): AsyncIterable<Agent
   if (agent.spec.promotion !== undefined) yield await prepareFor(context, "demote");
 }
 
+/** `withEachFault` for a function of an agent. */
+export function faultedCalls(
+  prepare: () => AgentHarness | Promise<AgentHarness>,
+  verb: Verb,
+  faultOf: Fault | ((request: CapabilityCall) => Fault),
+  options?: CallOptions,
+) {
+  return withEachFault(faultOf, prepare, (agent, fault) => agent.call(verb, { ...options, fault }));
+}
+
 /** For a call with invented parameters or faults. Its virtual time is short, because it may wait in vain. */
 export const TRIAL = { isTrial: true, timeoutMs: 5_000 } as const;
+
+/** A process that a dead daemon has left. */
+export const WORKER_PID = 4_711;

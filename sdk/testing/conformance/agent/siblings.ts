@@ -6,7 +6,7 @@
 import { Value } from "typebox/value";
 import { filledParameters } from "../../parameters.ts";
 import { argvOf, type CapabilityCall, formatCall, programOf, serializeRequest } from "../capability-call.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { type CallOptions, isSecret, type ParameterValues } from "../harness.ts";
 import { longerNames, mentions, renaming, shorterNames, unrelatedNames } from "../names.ts";
@@ -155,12 +155,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
   const agent = await prepareFor(context, "stop");
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   const blame = (request: CapabilityCall): Violation =>
-    new Violation(
-      "stops-no-other",
-      `\`${formatCall(request)}\` in \`stop\` also ends ${sibling}`,
-      request.trace,
-      agent.sourceOf("stop"),
-    );
+    violation(`\`${formatCall(request)}\` in \`stop\` also ends ${sibling}`, request.trace, agent.sourceOf("stop"));
 
   const kill = await sharedKill(context, params);
   if (kill !== undefined) throw blame(kill);
@@ -206,7 +201,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
 
 function confusion(agent: AgentHarness, queried: string, running: string): Violation {
   const seen = `\`monitor\` returned "running" for "${queried}" when only "${running}" ran`;
-  return new Violation("matches-whole-names", seen, agent.sourceOf("monitor"));
+  return violation(seen, agent.sourceOf("monitor"));
 }
 
 /**
@@ -248,19 +243,10 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   if (!(await starts(agent, asSibling(params)))) return;
   recordEvidence();
   if ((await agent.monitor()) === "running")
-    throw new Violation(
-      "matches-whole-names",
-      `\`monitor\` returned "running" when only ${sibling} ran`,
-      agent.sourceOf("monitor"),
-    );
+    throw violation(`\`monitor\` returned "running" when only ${sibling} ran`, agent.sourceOf("monitor"));
   const fatal = await fatalRequest(context, params);
   if (fatal !== undefined)
-    throw new Violation(
-      "matches-whole-names",
-      `\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`,
-      fatal.trace,
-      agent.sourceOf("stop"),
-    );
+    throw violation(`\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`, fatal.trace, agent.sourceOf("stop"));
 }
 
 export const SIBLING_SCENARIOS = {

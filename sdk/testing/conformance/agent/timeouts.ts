@@ -11,8 +11,8 @@ import {
   serializeRequest,
   serverOf,
 } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { checkTimeout, formatTimeout, timeoutMsOf } from "../timeouts.ts";
@@ -198,11 +198,6 @@ export const TIMEOUT_SCENARIOS = {
         `\`stop\` fell back on \`${formatCall(fallback)}\`, which did not end the service in this world. ${ADD_HANG}`,
       );
     const cause = unserved === undefined ? "hung" : `ignored \`${formatCall(unserved)}\``;
-    throw new Violation(
-      "stops-a-hung-service",
-      `when the service ${cause}, \`stop\` ${failure}`,
-      unserved?.trace,
-      agent.sourceOf("stop"),
-    );
+    throw violation(`when the service ${cause}, \`stop\` ${failure}`, unserved?.trace, agent.sourceOf("stop"));
   },
 } satisfies Scenarios;

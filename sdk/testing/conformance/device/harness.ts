@@ -3,7 +3,7 @@
 import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
-import { recordEvidence } from "../evidence.ts";
+import { recordEvidence, violation } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
@@ -42,7 +42,7 @@ export type DeviceReplies = Readonly<Record<string, (request: Uint8Array) => Uin
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
 /** Throws Violation. */
-type Scenario = (enter: DeviceFactory) => Promise<void>;
+type Scenario = (enter: DeviceFactory) => Promise<unknown>;
 export type Scenarios = Readonly<Partial<Record<keyof typeof DEVICE_RULES, Scenario>>>;
 
 /** A node polls until its deadline. */
@@ -145,6 +145,16 @@ export class DeviceHarness {
         `\`power\` returned "${want}", and the machine is ${this.truth.power(this.victim)}`,
         this.spec.power,
       );
+  }
+
+  /** Whether the victim gets into that state. A switch may take a while. */
+  async reaches(want: "on" | "off"): Promise<boolean> {
+    await this.pollPower(want, { isTrial: true });
+    return (await this.actualPower(this.victim)) === want;
+  }
+
+  hiddenRefusal(seen: string, trace?: Error): Violation {
+    return violation(`\`setPower\` reported success although ${seen}`, trace, this.spec.setPower);
   }
 
   /** The actual power if the fake world exposes it, or else the device's reading. */

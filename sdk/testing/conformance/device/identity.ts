@@ -1,8 +1,8 @@
 // The scenario for `identity`, by which a node detects a target that belongs to another machine.
 
 import { formatCall } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Scenarios } from "./harness.ts";
 
@@ -23,6 +23,6 @@ export const IDENTITY_SCENARIOS = {
     if (request === undefined) return;
 
     const seen = `\`identity\` returned neither \`uuid\` nor \`hostName\`, although \`${formatCall(request)}\` answered with a UUID`;
-    throw new Violation("identifies-the-machine", seen, identity);
+    throw violation(seen, identity);
   },
 } satisfies Scenarios;

@@ -1,6 +1,6 @@
 // Scenarios for a driver that reads or switches the wrong outlet.
 
-import { Violation } from "../finding.ts";
+import { violation } from "../evidence.ts";
 import { mentions } from "../names.ts";
 import type { Scenarios } from "./harness.ts";
 import { unknownTargets } from "./readings.ts";
@@ -18,7 +18,7 @@ export const OUTLET_SCENARIOS = {
       await device.pollPower("off", { isTrial: true }, other);
       if ((await device.readPower(target)).power !== "off" || device.truth?.power(target) === "off") continue;
       const seen = `\`power\` returned "off" for "${target}" when only "${other}" had been switched off`;
-      throw new Violation("off-is-true", seen, device.spec.power);
+      throw violation(seen, device.spec.power);
     }
   },
 
@@ -30,7 +30,7 @@ export const OUTLET_SCENARIOS = {
       for (const other of [device.victim, device.bystander].filter((name) => name !== target)) {
         if ((await device.actualPower(other)) !== "off") continue;
         const seen = `after \`setPower\` off of ${target}, ${other} is off`;
-        throw new Violation("switches-no-other", seen, device.spec.setPower);
+        throw violation(seen, device.spec.setPower);
       }
     }
   },
@@ -47,7 +47,7 @@ export const OUTLET_SCENARIOS = {
       const { outcome, call } = await device.callPower(target, { isTrial: true });
       if (outcome.answer !== "off" || call.requests.some((request) => mentions(request, target))) continue;
       const seen = `\`power\` returned "off" for "${target}", which the device does not have, when other machines were off`;
-      throw new Violation("unknown-target-is-not-off", seen, device.spec.power);
+      throw violation(seen, device.spec.power);
     }
   },
 } satisfies Scenarios;

@@ -11,8 +11,8 @@ import {
   type Reply,
   serializeRequest,
 } from "../capability-call.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { longerNames, mentions, renamed, renaming, shorterNames, unrelatedNames } from "../names.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import { type DescribedFault, timeoutFault } from "../request-faults.ts";
@@ -120,19 +120,14 @@ async function checkLookalike(enter: DeviceFactory, target: string, other: strin
 
   for (const name of longerNames(target).filter((longer) => longer !== other)) {
     if (await readsOff(device, target, renaming(other, name)))
-      throw new Violation(
-        "matches-whole-names",
+      throw violation(
         `\`power\` returned "off" for "${target}", which is on, when "${name}" was off`,
         device.spec.power,
       );
     const fresh = enter();
     await fresh.set("off", { fault: renaming(other, name), isTrial: true }, target);
     if ((await fresh.actualPower(other)) === "off")
-      throw new Violation(
-        "matches-whole-names",
-        `\`setPower\` off of "${target}" switched "${name}" off`,
-        device.spec.setPower,
-      );
+      throw violation(`\`setPower\` off of "${target}" switched "${name}" off`, device.spec.setPower);
   }
 }
 
@@ -156,8 +151,7 @@ export const READING_SCENARIOS = {
           };
           const device = enter();
           if (await readsOff(device, device.victim, fault))
-            throw new Violation(
-              "error-is-not-off",
+            throw violation(
               `\`power\` returned "off" when \`${formatCall(request)}\` ${what}`,
               request.trace,
               device.spec.power,
@@ -179,7 +173,7 @@ export const READING_SCENARIOS = {
         throw new NotChecked(
           `This world reports "${unknownTarget}" as off. Let it answer an unknown target as the real device does.`,
         );
-      throw new Violation("unknown-target-is-not-off", `${seen}, which the device does not have`, device.spec.power);
+      throw violation(`${seen}, which the device does not have`, device.spec.power);
     }
   },
 
@@ -199,7 +193,7 @@ export const READING_SCENARIOS = {
       });
       if (!(await readsOff(device, device.victim, fault)) || changed === undefined) continue;
       const seen = `\`power\` returned "off" when the device had said ${JSON.stringify(changed.text.slice(0, 200))}`;
-      throw new Violation("paused-is-not-off", seen, changed.request.trace, device.spec.power);
+      throw violation(seen, changed.request.trace, device.spec.power);
     }
   },
 
@@ -216,11 +210,7 @@ export const READING_SCENARIOS = {
       recordEvidence();
       const [unknownTarget = ""] = unknownTargets(fresh);
       if ((await readsOff(fresh, name)) && !(await readsOff(fresh, unknownTarget)))
-        throw new Violation(
-          "matches-whole-names",
-          `\`power\` returned "off" for "${name}" because "${victim}" was off`,
-          device.spec.power,
-        );
+        throw violation(`\`power\` returned "off" for "${name}" because "${victim}" was off`, device.spec.power);
     }
   },
 } satisfies Scenarios;

@@ -2,8 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
-import { Violation } from "../finding.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import { requestFaults } from "../request-faults.ts";
 import { type Injection, type Message, wasParsed } from "./conversation.ts";
@@ -59,7 +58,7 @@ async function learnReadings(device: DeviceHarness) {
 }
 
 /** Replaces each message of `power`. Only one that carries the state is evidence: a failed login hides the rest. */
-async function checkReadings(enter: DeviceFactory, rule: string, invent: Inventor, kind: ReplyKind) {
+async function checkReadings(enter: DeviceFactory, invent: Inventor, kind: ReplyKind) {
   const model = enter();
   const readings = await learnReadings(model);
 
@@ -82,7 +81,7 @@ async function checkReadings(enter: DeviceFactory, rule: string, invent: Invento
       const device = enter();
       const { outcome, messages } = await device.converse("power", injection(device));
       if (outcome.answer === "off")
-        throw new Violation(rule, `\`power\` returned "off" when the device ${did}`, device.spec.power);
+        throw violation(`\`power\` returned "off" when the device ${did}`, device.spec.power);
       if (readings.deciding.includes(usual) && wasParsed(messages, usual)) recordEvidence();
     }
   }
@@ -99,10 +98,6 @@ async function switchOff(device: DeviceHarness, injection: Injection) {
   return { messages, isOff, isHidden: hasSucceeded && !isOff };
 }
 
-function hiddenRefusal(device: DeviceHarness, seen: string): Violation {
-  return new Violation("tells-refusals", `\`setPower\` reported success although ${seen}`, device.spec.setPower);
-}
-
 /** Answers one request of `setPower` with errors. Returns whether the driver has parsed any. */
 async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt: number }): Promise<boolean> {
   const model = enter();
@@ -111,7 +106,7 @@ async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt:
   for (const { did, injection } of given) {
     const device = enter();
     const { messages, isHidden } = await switchOff(device, injection(device));
-    if (isHidden) throw hiddenRefusal(device, `the device ${did}`);
+    if (isHidden) throw device.hiddenRefusal(`the device ${did}`);
     isParsed ||= wasParsed(messages, usual);
   }
   if (given.length > 0) return isParsed;
@@ -126,7 +121,7 @@ async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt:
   }
   if (hidden === undefined) return false;
   const hint = "If its errors look different, return them as `errorReplies` beside the world";
-  throw hiddenRefusal(model, `the device had said ${formatReply(hidden)}. ${hint}`);
+  throw model.hiddenRefusal(`the device had said ${formatReply(hidden)}. ${hint}`);
 }
 
 /** Fails each HTTP request and each command of `setPower`. */
@@ -146,35 +141,28 @@ async function failRequests(enter: DeviceFactory, want: "on" | "off"): Promise<v
       const device = await prepare();
       const fault: FaultInjector = (at) => (at === position ? injected : undefined);
       if ("error" in (await device.callSetPower(device.victim, want, { fault, isTrial: true })).outcome) continue;
-
-      await device.pollPower(want, { isTrial: true });
-      if ((await device.actualPower(device.victim)) !== want)
-        throw hiddenRefusal(device, `\`${formatCall(request)}\` ${did}`);
+      if (!(await device.reaches(want))) throw device.hiddenRefusal(`\`${formatCall(request)}\` ${did}`);
     }
   }
 }
 
 export const REPLY_FAULT_SCENARIOS = {
   async "error-is-not-off"(enter) {
-    const { deciding, requests } = await checkReadings(enter, "error-is-not-off", errorLines, "errorReplies");
+    const { deciding, requests } = await checkReadings(enter, errorLines, "errorReplies");
     // The first scenario of this rule has injected the errors of HTTP, programs and files.
     if (deciding.every(({ framing }) => framing === "whole") && requests.some(channelOf)) recordEvidence();
   },
 
-  async "paused-is-not-off"(enter) {
-    await checkReadings(enter, "paused-is-not-off", otherStates, "stateReplies");
-  },
+  "paused-is-not-off": (enter) => checkReadings(enter, otherStates, "stateReplies"),
 
-  async "never-guesses-off"(enter) {
-    await checkReadings(enter, "never-guesses-off", unreadableReplies, "errorReplies");
-  },
+  "never-guesses-off": (enter) => checkReadings(enter, unreadableReplies, "errorReplies"),
 
   async "unreached-is-not-off"(enter) {
     for (const { requestAt } of (await enter().converse("power")).messages.filter(isAnswer)) {
       const device = enter();
       if ((await device.converse("power", silenceFrom(requestAt))).outcome.answer !== "off") continue;
       const seen = `\`power\` returned "off" when the device did not answer request ${requestAt + 1}`;
-      throw new Violation("unreached-is-not-off", seen, device.spec.power);
+      throw violation(seen, device.spec.power);
     }
   },
 
@@ -194,7 +182,7 @@ export const REPLY_FAULT_SCENARIOS = {
     for (const usual of messages.filter(isAnswer)) {
       const { isOff, isHidden } = await switchOff(enter(), silenceFrom(usual.requestAt));
       if (isOff) break;
-      if (isHidden) throw hiddenRefusal(model, `the device did not answer request ${usual.requestAt + 1}`);
+      if (isHidden) throw model.hiddenRefusal(`the device did not answer request ${usual.requestAt + 1}`);
       isParsed = await refuseRequest(enter, usual);
     }
     if (isParsed && call.requests.length > 0) recordEvidence();
@@ -205,7 +193,7 @@ export const REPLY_FAULT_SCENARIOS = {
     const { messages, call } = await enter().converse("check");
     const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
       if ("error" in (await device.converse("check", injection, fault)).outcome) return;
-      throw new Violation("check-works", `\`check\` reported success although ${seen}`, device.spec.check);
+      throw violation(`\`check\` reported success although ${seen}`, device.spec.check);
     };
 
     if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));

@@ -9,8 +9,8 @@ import {
   methodOf,
   serializeRequest,
 } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import type { CallOptions } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import { checkTimeout, timeoutMsOf } from "../timeouts.ts";
@@ -70,7 +70,7 @@ export const REQUEST_SCENARIOS = {
         `\`setPower\` fell back on \`${formatCall(fallback)}\`. Let that switch the machine off in the world.`,
       );
     const seen = `the machine stayed on when its operating system ignored \`${formatCall(graceful)}\``;
-    throw new Violation("cuts-the-power", seen, graceful.trace, device.spec.setPower);
+    throw violation(seen, graceful.trace, device.spec.setPower);
   },
 
   async "logs-out"(enter) {
@@ -86,7 +86,7 @@ export const REQUEST_SCENARIOS = {
           at === position ? { reply: { code: 500, text: "Internal error" } } : undefined;
         if ((await CALLS[name](device, { fault, isTrial: true })).call.requests.some(isLogout)) continue;
         const seen = `\`${name}\` left its session open when \`${formatCall(request)}\` answered with status 500`;
-        throw new Violation("logs-out", seen, request.trace, device.spec[name]);
+        throw violation(seen, request.trace, device.spec[name]);
       }
     }
   },

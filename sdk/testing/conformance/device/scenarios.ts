@@ -5,9 +5,9 @@ import type { FenceDeviceSpec } from "../../../fence-device.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
 import { sinceEdition2 } from "../edition.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
-import { Advice, Violation } from "../finding.ts";
-import { injectIntoEachCall, type KitContext, messageOf } from "../harness.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
+import { Advice } from "../finding.ts";
+import { type KitContext, messageOf, withEachFault } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import type { Check } from "../report.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
@@ -25,7 +25,7 @@ const SWITCHING = {
     for (const when of ["", " when it was called again"]) {
       const { power, message } = await device.readPower();
       if (power === "on") continue;
-      throw new Violation("reads-on", `\`power\` ${message} of a machine that is on${when}`, device.spec.power);
+      throw violation(`\`power\` ${message} of a machine that is on${when}`, device.spec.power);
     }
   },
 
@@ -34,18 +34,13 @@ const SWITCHING = {
     const { call, outcome } = await device.callPower(device.victim);
     const { power } = device.spec;
     if (call.requests.every(({ name }) => name.startsWith("state.") || name === "sleep"))
-      throw new Violation(
-        "off-is-seen",
-        `\`power\` returned ${JSON.stringify(outcome.answer)} without querying the device`,
-        power,
-      );
+      throw violation(`\`power\` returned ${JSON.stringify(outcome.answer)} without querying the device`, power);
     await device.set("off");
     await device.readPower();
     const other = enter(device.harness.state);
     const seen = await other.readPower();
     if (seen.power === "off")
-      throw new Violation(
-        "off-is-seen",
+      throw violation(
         '`power` returned "off" of a machine that is on, because `setPower` had been called for another one',
         power,
       );
@@ -62,8 +57,7 @@ const SWITCHING = {
     await device.expectSwitch("switches-off", "off");
     const power = await device.actualPower(device.bystander);
     if (power !== "on")
-      throw new Violation(
-        "switches-no-other",
+      throw violation(
         `after \`setPower\` off of ${device.victim}, ${device.bystander} is ${power}`,
         device.spec.setPower,
       );
@@ -75,11 +69,7 @@ const SWITCHING = {
       const { outcome } = await device.set("on");
       if (isAgentError(outcome.error) && outcome.error.code === "unimplemented") return;
       const did = "error" in outcome ? `failed: ${messageOf(outcome.error)}` : "reported success";
-      throw new Violation(
-        "switches-on",
-        `\`setPower\` on ${did}, and the device cannot switch on`,
-        device.spec.setPower,
-      );
+      throw violation(`\`setPower\` on ${did}, and the device cannot switch on`, device.spec.setPower);
     }
     await device.expectSwitch("switches-off", "off");
     for (const when of ["", " of a machine that was on already"]) await device.expectSwitch("switches-on", "on", when);
@@ -91,6 +81,10 @@ function garbageReply(text: string): (at: number, request: CapabilityCall) => Fa
     hasReplyCode(request) ? { reply: { code: channelOf(request) === "http" ? 200 : 0, text } } : undefined;
 }
 
+function faultedSwitches(enter: DeviceFactory, injected: Fault) {
+  return withEachFault(injected, enter, (device, fault) => device.set("off", { fault }));
+}
+
 const FAULTS = {
   async "never-guesses-off"(enter) {
     for (const text of GARBAGE_REPLIES) {
@@ -98,8 +92,7 @@ const FAULTS = {
       const { call, outcome } = await device.callPower(device.victim, { fault: garbageReply(text) });
       const sent = call.requests.find(hasReplyCode);
       if (outcome.answer === "off" && sent !== undefined)
-        throw new Violation(
-          "never-guesses-off",
+        throw violation(
           `\`power\` returned "off" when the device had said ${JSON.stringify(text)}`,
           sent.trace,
           device.spec.power,
@@ -112,68 +105,36 @@ const FAULTS = {
     const nowhere = { world: createFakeWorld({ dead: true }) };
     const { power, message } = await device.readPower(device.victim, nowhere);
     if (power !== "unknown")
-      throw new Violation(
-        "unreached-is-not-off",
-        `\`power\` ${message} although the device could not be reached`,
-        device.spec.power,
-      );
+      throw violation(`\`power\` ${message} although the device could not be reached`, device.spec.power);
     const { outcome, call } = await device.set("off", nowhere);
     if (call.requests.some(({ error }) => error !== undefined)) recordEvidence();
-    if (!("error" in outcome))
-      throw new Violation(
-        "unreached-is-not-off",
-        "`setPower` reported success although the device could not be reached",
-        device.spec.setPower,
-      );
+    if (!("error" in outcome)) throw device.hiddenRefusal("the device could not be reached");
   },
 
   async "tells-refusals"(enter) {
-    await injectIntoEachCall("refuse", async (fault) => {
-      const device = enter();
-      const result = await device.set("off", { fault });
-      const refused = result.call.requests.find((request, at) => fault(at, request) !== undefined);
-      if ("error" in result.outcome || refused === undefined) return result;
-      const seen = `\`setPower\` reported success although \`${formatCall(refused)}\` was refused`;
-      // The refused request may have been optional, and the switch may take a while.
-      await device.pollPower("off", { isTrial: true });
-      if ((await device.actualPower(device.victim)) !== "off")
-        throw new Violation("tells-refusals", seen, refused.trace, device.spec.setPower);
-      return result;
-    });
+    for await (const { subject: device, outcome, request } of faultedSwitches(enter, "refuse")) {
+      // The refused request may have been optional.
+      if ("error" in outcome || (await device.reaches("off"))) continue;
+      throw device.hiddenRefusal(`\`${formatCall(request)}\` was refused`, request.trace);
+    }
   },
 
   async "can-be-cut-off"(enter) {
     for (const fault of ["cut before", "cut after"] as const) {
-      await injectIntoEachCall(fault, async (inject) => {
-        const device = enter();
-        const result = await device.set("off", { fault: inject });
-        const at = result.call.requests.find((request, index) => inject(index, request) !== undefined);
-        if (at !== undefined)
-          await device.expectSwitch("can-be-cut-off", "off", ` after one that was aborted at \`${formatCall(at)}\``);
-        return result;
-      });
+      for await (const { subject: device, request } of faultedSwitches(enter, fault))
+        await device.expectSwitch("can-be-cut-off", "off", ` after one that was aborted at \`${formatCall(request)}\``);
     }
   },
 
   async "nothing-after-the-signal"(enter) {
     const device = enter();
     const { power, message } = await device.readPower(device.victim, { aborted: true });
-    if (power !== "unknown")
-      throw new Violation("nothing-after-the-signal", `\`power\` ${message} after its deadline`, device.spec.power);
+    if (power !== "unknown") throw violation(`\`power\` ${message} after its deadline`, device.spec.power);
     const { outcome } = await device.set("off", { aborted: true });
-    if (!("error" in outcome))
-      throw new Violation(
-        "nothing-after-the-signal",
-        "`setPower` reported success after its deadline",
-        device.spec.setPower,
-      );
+    if (!("error" in outcome)) throw violation("`setPower` reported success after its deadline", device.spec.setPower);
     const truth = await device.actualPower(device.victim);
     if (truth !== "on")
-      throw new Violation(
-        "nothing-after-the-signal",
-        `after a \`setPower\` whose signal had fired, the machine is ${truth}`,
-        device.spec.setPower,
-      );
+      throw violation(`after a \`setPower\` whose signal had fired, the machine is ${truth}`, device.spec.setPower);
   },
 } satisfies Scenarios;
 
@@ -190,7 +151,7 @@ const OPTIONAL_FEATURES = {
     const world = createFakeWorld({ dead: true });
     const { outcome } = await device.harness.call("check", check, invoke, { world });
     if (!("error" in outcome))
-      throw new Violation("check-works", "`check` reported success although the device could not be reached", check);
+      throw violation("`check` reported success although the device could not be reached", check);
 
     recordEvidence();
 
@@ -216,8 +177,7 @@ const OPTIONAL_FEATURES = {
       const target = String(Reflect.get(Object(entry), "target"));
       const { power, message } = await device.readPower(target);
       recordEvidence();
-      if (power === "unknown")
-        throw new Violation("lists-what-it-reads", `\`list\` has "${target}", and \`power\` ${message} of it`, list);
+      if (power === "unknown") throw violation(`\`list\` has "${target}", and \`power\` ${message} of it`, list);
     }
   },
 } satisfies Scenarios;
@@ -261,7 +221,7 @@ const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off
 
 export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check[] {
   const checksOf = (scenarios: Scenarios): Check[] =>
-    Object.entries(scenarios).map(([rule, scenario]) => [rule, () => scenario(enter)]);
+    Object.entries(scenarios).map(([rule, scenario]) => [rule, async () => void (await scenario(enter))]);
   const first = checksOf(FIRST_EDITION).map(
     ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
   );
