@@ -2,6 +2,8 @@
 
 import type { Plugin } from "../plugin.ts";
 import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
+import { declarationsOf } from "./conformance/agent/daemon-world.ts";
+import { DECLARATION_SCENARIOS } from "./conformance/agent/declarations.ts";
 import { DOUBLE_PRIMARY_SCENARIOS, DOUBLE_RUN_SCENARIOS } from "./conformance/agent/double-runs.ts";
 import {
   CHANGE_SCENARIOS,
@@ -11,8 +13,8 @@ import {
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { OUTAGE_SCENARIOS } from "./conformance/agent/outages.ts";
 import { READINESS_SCENARIOS } from "./conformance/agent/preflight.ts";
-import { ERROR_SCENARIOS } from "./conformance/agent/replies.ts";
 import {
   ACTION_SCENARIOS,
   PREFLIGHT_SCENARIOS,
@@ -68,7 +70,8 @@ function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])
     [MIGRATION_SCENARIOS, migration !== undefined],
     [PARAMETER_SCENARIOS, true],
     [DOUBLE_RUN_SCENARIOS, true],
-    [ERROR_SCENARIOS, true],
+    [OUTAGE_SCENARIOS, true],
+    [DECLARATION_SCENARIOS, declarationsOf(spec) !== undefined],
     [DOUBLE_PRIMARY_SCENARIOS, promotion !== undefined],
     [READINESS_SCENARIOS, preflight !== undefined],
     [CHANGE_SCENARIOS, reload !== undefined],

@@ -15,9 +15,17 @@ function provider(names = ["victim-2", "victim", "bystander"]) {
   const paths = ["/v1/servers", ...servers.map(({ id }) => `/v1/servers/${id}/power`)];
   const urls: Record<string, ScriptedFetch> = {};
   for (const path of paths) urls[`${parameters.url}${path}`] = (request) => answer(path, request);
-  const isOff = (target: string) => servers.some(({ name, status }) => name === target && status === "off");
-  const power = (target: string): "on" | "off" => (isOff(target) ? "off" : "on");
-  return { world: createFakeWorld({ urls }), power, servers };
+  const named = (target: string) => servers.filter(({ name }) => name === target);
+  const power = (target: string): "on" | "off" =>
+    named(target).every(({ status }) => status === "off") ? "off" : "on";
+  // List every state of your provider that could be mistaken for "off".
+  const unsafeStates = {
+    paused(target: string) {
+      for (const server of named(target)) server.status = "paused";
+    },
+    "another server with its name is off": (name: string) => servers.unshift({ id: "srv-0", name, status: "off" }),
+  };
+  return { world: createFakeWorld({ urls }), power, unsafeStates, servers };
 }
 
 testFenceDevice(device, { edition: 2, parameters, world: provider });

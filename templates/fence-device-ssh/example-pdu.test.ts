@@ -30,7 +30,13 @@ function pdu() {
     target.split(",").every((outlet) => outlets.get(outlet) === "Off") ? "off" : "on";
   // The kit sends this in place of the PDU's answer to each command in turn.
   const errorReplies = { "E100: Command Failed": () => "\r\nE100: Command Failed\r\n\r\napc>" };
-  return { world: createFakeWorld({ commands: { sshpass } }), power, errorReplies, outlets };
+  // List every state of your device that could be mistaken for "off".
+  const unsafeStates = {
+    "a command is pending"(target: string) {
+      for (const outlet of target.split(",")) outlets.set(outlet, "Off*");
+    },
+  };
+  return { world: createFakeWorld({ commands: { sshpass } }), power, errorReplies, unsafeStates, outlets };
 }
 
 testFenceDevice(device, { edition: 2, parameters, world: pdu, targets: ["2,3", "12"] });

@@ -6,7 +6,7 @@ import { createHmac } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import type { FetchOptions, RunResult } from "systole/sdk";
+import type { FetchOptions } from "systole/sdk";
 import {
   createFakeWorld,
   exampleAlerts,
@@ -56,6 +56,7 @@ import { FakeProxmox, PROXMOX_USER } from "../devices/proxmox.ts";
 import { FakeShelly } from "../devices/shelly.ts";
 import { FakeTasmota } from "../devices/tasmota.ts";
 import { FakeVcenter, VCENTER_USER } from "../devices/vcenter.ts";
+import { virshWorld } from "../devices/virsh.ts";
 import { fakeSystemctl, httpService, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
 import { mountWorld } from "./mount-fake.ts";
@@ -192,10 +193,14 @@ testFenceDevice(redfish, {
   parameters: { addresses: BMCS, username: "admin", password: "secret" },
   targets: BMCS,
   world() {
-    const [first, second] = [new FakeRedfish(), new FakeRedfish()];
+    const machine = { uuid: "4c4c4544-0051-3010-8052-b4c04f4e3132", hostName: "n1" };
+    const first = new FakeRedfish({
+      alter: ({ text = "", ...reply }) => ({ ...reply, text: text.replace('"UUID"', '"HostName":"n1","UUID"') }),
+    });
+    const second = new FakeRedfish();
     const urls = { ...first.urls(`https://${BMCS[0]}:443`), ...second.urls(`https://[${BMCS[1]}]:443`) };
     const power = (target: string) => (target === BMCS[0] ? first : second).outlets.actualPower("1") ?? "on";
-    return { world: createFakeWorld({ urls }), power };
+    return { world: createFakeWorld({ urls }), power, identity: () => machine };
   },
 });
 
@@ -294,31 +299,7 @@ test("http reports neither on nor off for a response that matches both texts or 
   await assert.rejects(read(""), /neither onText nor offText/);
 });
 
-testFenceDevice(libvirt, {
-  edition: 2,
-  parameters: { uri: "qemu:///system" },
-  world() {
-    const machines = new Map([
-      ["victim", "running"],
-      ["bystander", "running"],
-    ]);
-    const world = createFakeWorld({ commands: { virsh: (words) => fakeVirsh(machines, words.slice(3)) } });
-    return { world, power: (target) => (machines.get(target) === "running" ? "on" : "off") };
-  },
-});
-
-/** Mimics virsh 9. */
-function fakeVirsh(machines: Map<string, string>, words: readonly string[]): Partial<RunResult> {
-  const [command, name = ""] = [words[0], words.at(-1)];
-  const refused = (text: string) => ({ code: 1, stderr: `error: Requested operation is not valid: ${text}\n` });
-  const state = machines.get(name);
-  if (command === "list") return { stdout: `${[...machines.keys()].join("\n")}\n` };
-  if (command === "domstate") return { stdout: `${state} (${state === "running" ? "booted" : "destroyed"})\n` };
-  const [wanted, already] = command === "start" ? ["running", "already active"] : ["shut off", "not running"];
-  if (state === wanted) return refused(`domain is ${already}`);
-  machines.set(name, wanted);
-  return {};
-}
+testFenceDevice(libvirt, { edition: 2, parameters: { uri: "qemu:///system" }, world: virshWorld });
 
 testFenceDevice(pdu, {
   edition: 2,

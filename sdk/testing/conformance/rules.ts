@@ -360,12 +360,12 @@ export const DEVICE_RULES = {
     unreached: NO_ERROR_REPLIES,
   },
   "lists-what-it-reads": {
-    law: "`power` must be able to read each machine that `list` names.",
+    law: "`power` must be able to read each machine that `list` names, and an error must not yield an empty list.",
     why: "Operators copy the names from there.",
     unreached: "the plugin lists no target",
   },
   "identifies-the-machine": {
-    law: "`identity` must identify a machine whose UUID the device reports.",
+    law: "`identity` must identify a machine as far as the device knows it.",
     why: "Otherwise a wrong `pcmk_host_map` goes unnoticed: another machine is switched off, and the lost node counts as fenced.",
     since: 2,
     unreached: "`identity` is empty, and the kit has seen no UUID",

@@ -5,6 +5,7 @@ import type { CallResult } from "../caller.ts";
 import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
+import type { FaultInjector } from "../recorded-context.ts";
 import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
@@ -102,5 +103,20 @@ export const DOUBLE_PRIMARY_SCENARIOS: Scenarios = {
       const seen = `\`monitor\` returned "${state}" of a promoted service when \`${formatCall(request)}\` was refused`;
       throw violation(seen, request.trace, agent.sourceOf("monitor"));
     }
+  },
+
+  async "heeds-a-conflict"(context) {
+    const agent = await prepareFor(context, "promote");
+    const fault: FaultInjector = (_at, { name }) =>
+      name === "record.replace" && agent.truth?.state() === "running" ? { instead: false } : undefined;
+
+    const { call } = await agent.call("promote", { ...TRIAL, fault });
+    const conflict = call.requests.find(({ isFaulted }) => isFaulted);
+    if (conflict !== undefined && agent.truth?.state() === "promoted")
+      throw violation(
+        "`promote` went on when `record.replace` had returned false",
+        conflict.trace,
+        agent.sourceOf("promote"),
+      );
   },
 };

@@ -1,23 +1,17 @@
 // Scenarios for the replies that a real service gives and a script does not: warnings, pieces, errors, and a port that
 // is not open yet.
 
-import { parseMonitorResult } from "../../../monitor-result.ts";
-import { systemFailure } from "../../fake-pipe.ts";
-import { type CapabilityCall, channelOf, formatCall, hasReplyCode, type Reply, serverOf } from "../capability-call.ts";
+import { type CapabilityCall, channelOf, formatCall, serverOf } from "../capability-call.ts";
 import { violation } from "../evidence.ts";
-import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
 import { formatState } from "./harness.ts";
-import { healthChecks, MONITORS, PASSIVE } from "./health.ts";
-import { inEachRole, OPERATIONS, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
+import { healthChecks } from "./health.ts";
+import { CLOSED_PORT, SERVER_ERROR } from "./outages.ts";
+import { OPERATIONS, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { keyOf, needsService } from "./timeouts.ts";
-
-const SERVER_ERROR: Reply = { code: 500, text: "Internal Server Error" };
-const FAILED_COMMAND: Reply = { code: 1, text: "", stderr: "Error: internal error" };
-const CLOSED_PORT: Fault = { error: systemFailure("The connection was refused", "ECONNREFUSED") };
 
 /** Calls that tell nothing about the readiness of a daemon, and take no time. */
 const BOOKKEEPING = /^(daemon\.adopt|state\.)/;
@@ -43,16 +37,6 @@ function lifeCycleOf({ enter }: ScenarioContext): LifeCycle {
   };
 }
 
-/** Failed, or running with a warning. */
-function showsTrouble(answer: unknown): boolean {
-  const result = parseMonitorResult(answer);
-  return (
-    result === undefined ||
-    !("problems" in result) ||
-    (result.report?.degraded ?? result.report?.unavailable) !== undefined
-  );
-}
-
 /** "stopped" for a service whose server responds with an error, or whose daemon lives and does not listen. */
 async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<string>): Promise<void> {
   const stopped = (await (await context.enter()).call("monitor")).call.requests;
@@ -76,37 +60,6 @@ async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<st
     throw violation(seen, check.trace, agent.sourceOf("monitor"));
   }
 }
-
-/** What each health check of a broken service gets; undefined if the error cannot happen to it. */
-const BREAKDOWNS: Readonly<Record<string, (request: CapabilityCall) => Fault>> = {
-  "answered with an error": (request) =>
-    hasReplyCode(request) ? { reply: channelOf(request) === "http" ? SERVER_ERROR : FAILED_COMMAND } : undefined,
-  "could not connect": (request) =>
-    serverOf(request) === undefined ? { reply: { ...FAILED_COMMAND, stderr: "Connection refused" } } : CLOSED_PORT,
-};
-
-export const ERROR_SCENARIOS: Scenarios = {
-  async "sees-errors"(context) {
-    for (const [did, faultOf] of Object.entries(BREAKDOWNS)) {
-      for await (const agent of inEachRole(context)) {
-        const checks = await healthChecks(context, agent);
-        const usual = (await agent.call("monitor")).call.requests.filter((request) => checks.has(keyOf(request)));
-        const [check] = usual;
-        if (check === undefined || !usual.every(faultOf)) continue;
-
-        const fault: FaultInjector = (_at, request) => (checks.has(keyOf(request)) ? faultOf(request) : undefined);
-        let isNoticed = false;
-        for (let round = 0; round < MONITORS && !isNoticed; round += 1)
-          isNoticed = showsTrouble((await agent.call("monitor", { fault, isTrial: true })).outcome.answer);
-        if (isNoticed) continue;
-
-        if (agent.spec.traits?.passive === true) throw new NotChecked(PASSIVE);
-        const seen = `\`monitor\` reported a healthy service when \`${formatCall(check)}\` ${did}`;
-        throw violation(seen, check.trace, agent.sourceOf("monitor"));
-      }
-    }
-  },
-};
 
 export const REPLY_SCENARIOS = {
   "ignores-warnings": (context) => checkVariation("ignores-warnings", lifeCycleOf(context)),

@@ -27,6 +27,30 @@ export const SECOND_EDITION_RULES = {
     since: 2,
     unreached: "`monitor` sends the service no request",
   },
+  "start-heeds-its-check": {
+    law: "A `start` that checks its daemon must not succeed while the check gets no answer.",
+    why: "What depends on the service would be started before it serves. Fail when the wait ends: `pollUntil` returns false then.",
+    since: 2,
+    unreached: "`start` runs no health check on a new daemon",
+  },
+  "errors-hide-no-trouble": {
+    law: "An error within `monitor` must not hide a failure or a warning.",
+    why: "Faults come together, and the service would look healthy or stopped. Do not catch an error that you cannot handle.",
+    since: 2,
+    unreached: "`monitor` reports no trouble that an error could hide",
+  },
+  "keeps-its-declarations": {
+    law: "An agent of `defineDaemon` must start no second copy, wait for its `address`, and notice a frozen daemon.",
+    why: "The standard verbs do this. Call them in the verbs that you override, and pass on their results and errors.",
+    since: 2,
+    unreached: "the agent finds no copies, and declares no address",
+  },
+  "heeds-a-conflict": {
+    law: "`promote` must not promote after `record.replace` has returned false.",
+    why: "Another node has changed the record, and may be promoted. Read it again, or fail.",
+    since: 2,
+    unreached: "`promote` does not replace the record first, or the world has no `state`",
+  },
   "unseen-is-not-demoted": {
     law: "`monitor` must not report a promoted service as unpromoted or stopped when it could not check.",
     why: "That would confirm a demotion, and a second instance would be promoted.",

@@ -1,6 +1,6 @@
 // Harness for fence device scenarios: switches and reads as a node does, and compares with the actual power.
 
-import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
+import type { FenceDeviceSpec, MachineIdentity, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { recordEvidence, violation } from "../evidence.ts";
@@ -31,6 +31,13 @@ export interface TruthfulWorld {
   readonly errorReplies?: DeviceReplies;
   /** Likewise, its replies with a state that is neither on nor off. */
   readonly stateReplies?: DeviceReplies;
+  /**
+   * States that resemble "off", by name, such as saved memory or a pending command. Each function puts the target into
+   * one. `power` of this world returns "on" for as long as the machine runs or can resume.
+   */
+  readonly unsafeStates?: Readonly<Record<string, (target: string) => void>>;
+  /** What the device knows about the machine, and `identity` must return in this spelling. */
+  readonly identity?: (target: string) => MachineIdentity;
 }
 
 /**
@@ -79,13 +86,14 @@ export class DeviceHarness {
   }
 
   /** Calls a function for the victim, `setPower` with off, and records the device's messages. */
-  async converse(name: "power" | "setPower" | "check", injection?: Injection, fault?: FaultInjector) {
+  async converse(name: "power" | "setPower" | "check" | "list", injection?: Injection, fault?: FaultInjector) {
     const { spec, harness, victim } = this;
     const conversation = new Conversation(harness.world, injection);
     const options = { world: conversation.world, isTrial: true, ...(fault && { fault }) };
     const calls = {
       power: () => this.callPower(victim, options),
       setPower: () => this.callSetPower(victim, "off", options),
+      list: () => harness.call(name, spec.list ?? spec.power, (ctx) => spec.list?.(ctx), options),
       check: () => harness.call(name, spec.check ?? spec.power, (ctx) => spec.check?.(ctx), options),
     };
 

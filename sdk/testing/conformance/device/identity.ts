@@ -11,12 +11,18 @@ const NAMED_UUID = /\buuid\W+(?![0-]{36}|[f-]{36})[\da-f]{8}(-[\da-f]{4}){3}-[\d
 
 export const IDENTITY_SCENARIOS = {
   async "identifies-the-machine"(enter) {
-    const { spec, harness, victim } = enter();
+    const { spec, harness, victim, truth } = enter();
     const { identity } = spec;
     if (identity === undefined) return;
 
     const { call, outcome } = await harness.call("identity", identity, (ctx) => spec.identity?.(victim, ctx));
     if ("error" in outcome) throw new NotChecked(`\`identity\` fails in this world: ${messageOf(outcome.error)}`);
+
+    for (const [name, known] of Object.entries(truth?.identity?.(victim) ?? {})) {
+      const reported: unknown = Reflect.get(Object(outcome.answer), name);
+      if (reported !== known)
+        throw violation(`\`identity\` returned the ${name} ${reported}, and not ${known}`, identity);
+    }
     if (["uuid", "hostName"].some((name) => Reflect.get(Object(outcome.answer), name))) return recordEvidence();
 
     const request = call.requests.find(({ reply }) => NAMED_UUID.test(reply?.text ?? ""));

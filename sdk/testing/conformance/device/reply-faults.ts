@@ -3,8 +3,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
 import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import type { FaultInjector } from "../recorded-context.ts";
-import { requestFaults } from "../request-faults.ts";
+import { requestFaults, statusFault } from "../request-faults.ts";
 import { type Injection, type Message, wasParsed } from "./conversation.ts";
 import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
 import { errorLines, formatReply, type Inventor, otherStates, unreadableReplies } from "./invented-replies.ts";
@@ -146,6 +147,42 @@ async function failRequests(enter: DeviceFactory, want: "on" | "off"): Promise<v
   }
 }
 
+/** The fence may fail, but must not be confirmed while the state lasts. */
+async function checkUnsafeState(device: DeviceHarness, name: string): Promise<void> {
+  const { truth, victim, spec } = device;
+  truth?.unsafeStates?.[name]?.(victim);
+  if (truth?.power(victim) === "off")
+    throw new NotChecked(`Let \`power\` of the world return "on" in the state "${name}".`);
+  recordEvidence();
+
+  for (const when of ["before", "after"]) {
+    if (when === "after") await device.callSetPower(victim, "off", { isTrial: true });
+    if ((await device.readPower(victim, { isTrial: true })).power === "off" && truth?.power(victim) === "on")
+      throw violation(`\`power\` returned "off" in the state "${name}", ${when} \`setPower\` off`, spec.power);
+  }
+}
+
+/** Fails all requests of a function, in each way. */
+async function checkOutages(enter: DeviceFactory, name: "check" | "list"): Promise<void> {
+  const { messages, call } = await enter().converse(name);
+  const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
+    const device = enter();
+    const { outcome } = await device.converse(name, injection, fault);
+    // `list` may fall back on the targets in its parameters.
+    if ("error" in outcome || (name === "list" && !isDeepStrictEqual(outcome.answer, []))) return;
+    throw violation(`\`${name}\` reported success although ${seen}`, device.spec[name]);
+  };
+
+  if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
+  if (!call.requests.some(hasReplyCode)) return;
+
+  for (const [did, fault] of [["was refused", "refuse"] as const, ...[401, 500].map(statusFault)])
+    await expectFailure(`every request ${did}`, {}, (_at, request) => {
+      if (channelOf(request) === "http") return fault;
+      return hasReplyCode(request) ? "refuse" : undefined;
+    });
+}
+
 export const REPLY_FAULT_SCENARIOS = {
   async "error-is-not-off"(enter) {
     const { deciding, requests } = await checkReadings(enter, errorLines, "errorReplies");
@@ -153,7 +190,10 @@ export const REPLY_FAULT_SCENARIOS = {
     if (deciding.every(({ framing }) => framing === "whole") && requests.some(channelOf)) recordEvidence();
   },
 
-  "paused-is-not-off": (enter) => checkReadings(enter, otherStates, "stateReplies"),
+  async "paused-is-not-off"(enter) {
+    await checkReadings(enter, otherStates, "stateReplies");
+    for (const name of Object.keys(enter().truth?.unsafeStates ?? {})) await checkUnsafeState(enter(), name);
+  },
 
   "never-guesses-off": (enter) => checkReadings(enter, unreadableReplies, "errorReplies"),
 
@@ -188,18 +228,7 @@ export const REPLY_FAULT_SCENARIOS = {
     if (isParsed && call.requests.length > 0) recordEvidence();
   },
 
-  async "check-works"(enter) {
-    const device = enter();
-    const { messages, call } = await enter().converse("check");
-    const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
-      if ("error" in (await device.converse("check", injection, fault)).outcome) return;
-      throw violation(`\`check\` reported success although ${seen}`, device.spec.check);
-    };
+  "check-works": (enter) => checkOutages(enter, "check"),
 
-    if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
-    if (call.requests.some(hasReplyCode))
-      await expectFailure("every request was refused", {}, (_at, request) =>
-        hasReplyCode(request) ? "refuse" : undefined,
-      );
-  },
+  "lists-what-it-reads": (enter) => withoutEvidence(() => checkOutages(enter, "list")),
 } satisfies Scenarios;

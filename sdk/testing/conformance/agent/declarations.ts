@@ -1,0 +1,55 @@
+// The scenario for what `defineDaemon` promises. An overriding verb loses it if it skips or ignores the standard one.
+
+import { addressesOf } from "../../../daemon/declarations.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { declarationsOf } from "./daemon-world.ts";
+import type { AgentHarness } from "./harness.ts";
+import { healthChecks } from "./health.ts";
+import { expectFailedStart, noConnection } from "./outages.ts";
+import { prepareFor, type Scenarios, TRIAL } from "./setup.ts";
+import { keyOf } from "./timeouts.ts";
+
+async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
+  const when = "beside a copy that was started by hand";
+  const { world } = agent.harness;
+  const processes = world.processes.length;
+  world.disownDaemon();
+  // `sees-a-foreign-copy` judges that.
+  if ((await agent.monitor(TRIAL)) === "stopped") return;
+  recordEvidence();
+
+  const preflight = await agent.call("preflight", TRIAL);
+  const { call, outcome } = await agent.call("start", TRIAL);
+  // A start may replace the copy.
+  if (world.processes.length <= processes) return;
+  if (call.requests.some(({ name }) => name === "daemon.start"))
+    throw violation(`\`start\` launched the daemon ${when}`, agent.sourceOf("start"));
+  if (preflight.outcome.answer === "ready" && "error" in outcome)
+    throw violation(`\`preflight\` returned "ready" ${when}, and \`start\` failed`, agent.sourceOf("preflight"));
+}
+
+export const DECLARATION_SCENARIOS: Scenarios = {
+  async "keeps-its-declarations"(context) {
+    const agent = await prepareFor(context, "stop");
+    const { world, params } = agent.harness;
+    const declared = declarationsOf(agent.spec);
+    if (declared === undefined) return;
+
+    await expectNoSecondCopy(await prepareFor(context, "stop"));
+
+    const checks = await healthChecks(context, agent);
+    if (declared.ignoresCopies !== true && addressesOf(declared, world.context(params)).length > 0) {
+      await expectFailedStart(context, "the daemon never listened on its `address`", (request) => {
+        if (request.name === "daemon.findCopies") return { instead: [] };
+        return checks.has(keyOf(request)) ? noConnection(request) : undefined;
+      });
+    }
+
+    // `frozen-is-failed` covers a daemon with a health check.
+    if (declared.health !== undefined || checks.size > 0) return;
+    world.freezeDaemon();
+    recordEvidence();
+    if (typeof (await agent.monitor(TRIAL)) === "string")
+      throw violation("`monitor` did not fail when a signal had frozen the daemon", agent.sourceOf("monitor"));
+  },
+};
