@@ -40,12 +40,12 @@ test("keys are unique, and outlast formatting and edits of other functions", () 
 });
 
 test("only a violated rule of a loaded plugin is a catch", () => {
-  const outcomeWith = (...verdicts: object[]) => outcomeOf(JSON.stringify({ reports: [{ verdicts }] }), ["ignored"]).is;
+  const outcomeWith = (...verdicts: object[]) => outcomeOf(JSON.stringify({ reports: [{ verdicts }] })).is;
   const broken = (rule: string) => ({ rule, is: "broken", finding: { rule, law: "", why: "", seen: "" } });
   const unchecked = { rule: "migrates", is: "unchecked", because: "" };
 
   assert.equal(outcomeWith(broken("start-works")), "caught");
-  assert.equal(outcomeWith({ rule: "start-works", is: "kept" }, unchecked, broken("ignored")), "passed");
+  assert.equal(outcomeWith({ rule: "start-works", is: "kept" }, unchecked), "passed");
   assert.equal(outcomeWith(unchecked), "inconclusive");
   assert.equal(outcomeWith(broken("is-well-defined")), "inconclusive");
   for (const text of ["", "Killed", '{"error":{"code":"plugin-syntax"}}'])

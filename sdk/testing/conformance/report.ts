@@ -63,7 +63,6 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "unseen-is-not-demoted": ["unseen-is-not-stopped", "promote-works"],
   "start-heeds-its-check": ["sees-errors", "frozen-is-failed"],
   "errors-hide-no-trouble": ["unseen-is-not-stopped", "sees-errors"],
-  "keeps-its-declarations": ["start-heeds-its-check"],
   "preflight-says-ready": ["preflight-changes-nothing"],
   "preflight-sees-a-lack": ["preflight-changes-nothing", "preflight-says-ready"],
   "applies-new-parameters": ["reload-keeps-it-running"],

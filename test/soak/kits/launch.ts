@@ -18,7 +18,7 @@ function timeoutArguments(kit: Kit, release: string): string[] {
   return ["--verbose", "--signal=KILL", TIMEOUTS[kit], process.execPath, join(release, `${kit}-program.mjs`)];
 }
 
-async function exchange(child: ChildProcess, subject: Subject, request: object): Promise<Outcome> {
+async function exchange(child: ChildProcess, request: object): Promise<Outcome> {
   let output = "";
   let stderr = "";
   child.on("message", (message) => {
@@ -31,7 +31,7 @@ async function exchange(child: ChildProcess, subject: Subject, request: object):
   // If it cannot be sent, stderr says why.
   child.send(request, () => undefined);
   await once(child, "close");
-  return outcomeOf(output || `no output: ${stderr}`, subject.ignoredRules);
+  return outcomeOf(output || `no output: ${stderr}`);
 }
 
 export async function runKit(kit: Kit, release: string, subject: Subject): Promise<Outcome> {
@@ -40,10 +40,10 @@ export async function runKit(kit: Kit, release: string, subject: Subject): Promi
 
   if (kit === "quick") {
     const { child, outside } = await startIsolated(["timeout", ...args], [release, ROOT, dirname(process.execPath)]);
-    return await exchange(child, subject, { file, outside });
+    return await exchange(child, { file, outside });
   }
   return await confirmedOutcome(() => {
     const child = spawn("timeout", args, { cwd: ROOT, stdio: ["ignore", "ignore", "pipe", "ipc"] });
-    return exchange(child, subject, { file, setup: { ...realServiceOf(subject), ...LATEST_EDITION } });
+    return exchange(child, { file, setup: { ...realServiceOf(subject), ...LATEST_EDITION } });
   });
 }

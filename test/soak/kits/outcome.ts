@@ -22,13 +22,11 @@ const Output = Type.Object({
 const LOAD_RULE = "is-well-defined";
 
 /** `text`: the output of `systole conform --json`, or why there is none. */
-export function outcomeOf(text: string, ignoredRules: readonly string[] = []): Outcome {
+export function outcomeOf(text: string): Outcome {
   const output: unknown = tryOrUndefined(() => JSON.parse(text));
   if (!Value.Check(Output, output)) return { is: "inconclusive", detail: text.trim() };
 
-  const verdicts = output.reports
-    .flatMap((report) => report.verdicts)
-    .filter(({ rule }) => !ignoredRules.includes(rule));
+  const verdicts = output.reports.flatMap((report) => report.verdicts);
   const findings = verdicts.flatMap((verdict) => (verdict.is === "broken" ? [verdict.finding] : []));
   const rules = [...new Set(findings.map(({ rule }) => rule))];
   const detail = findings.map(({ rule, seen }) => `${rule}: ${seen}`).join("; ");

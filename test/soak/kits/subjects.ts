@@ -11,13 +11,11 @@ export interface Subject {
   readonly file: string;
   /** The file that calls its kit, unless that is beside it. */
   readonly test?: string;
-  /** Rules that it violates by design. They catch none of its mutants. */
-  readonly ignoredRules?: readonly string[];
 }
 
 /** A daemon, a driver that makes requests, and one that runs commands. */
 const BUNDLED_PLUGINS = [
-  { file: "plugins/agents/process.ts", ignoredRules: ["sees-a-foreign-copy"] },
+  { file: "plugins/agents/process.ts" },
   { file: "plugins/fence/redfish.ts" },
   { file: "plugins/fence/libvirt.ts" },
 ];

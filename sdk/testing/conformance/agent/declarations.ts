@@ -37,16 +37,21 @@ export const DECLARATION_SCENARIOS: Scenarios = {
 
     await expectNoSecondCopy(await prepareFor(context, "stop"));
 
+    // `start-heeds-its-check` and `frozen-is-failed` cover the rest.
+    if (declared.health !== undefined) return;
+
     const checks = await healthChecks(context, agent);
-    if (declared.ignoresCopies !== true && addressesOf(declared, world.context(params)).length > 0) {
+    const ctx = world.context(params);
+    const searches = declared.copies === undefined || declared.copies(ctx) !== undefined;
+    if (searches && addressesOf(declared, ctx).length > 0) {
       await expectFailedStart(context, "the daemon never listened on its `address`", (request) => {
         if (request.name === "daemon.findCopies") return { instead: [] };
         return checks.has(keyOf(request)) ? noConnection(request) : undefined;
       });
     }
 
-    // `frozen-is-failed` covers a daemon with a health check.
-    if (declared.health !== undefined || checks.size > 0) return;
+    // `frozen-is-failed` covers a daemon that `monitor` asks.
+    if (checks.size > 0) return;
     world.freezeDaemon();
     recordEvidence();
     if (typeof (await agent.monitor(TRIAL)) === "string")

@@ -6,7 +6,6 @@ import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
 import type { FaultInjector } from "../recorded-context.ts";
-import { declarationsOf } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
@@ -46,8 +45,6 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     state.clear();
     const probe = await agent.call("monitor");
     if (agent.stateOf(probe) === "stopped") {
-      if (declarationsOf(agent.spec)?.ignoresCopies === true)
-        throw new NotChecked('With `ignoresCopies`, a copy that was started by hand reads as "stopped".');
       await requireVisible(context, probe);
       if (!isService || agent.spec.traits?.passive === true) return;
       const seen = '`monitor` returned "stopped" beside a copy that was started by hand';

@@ -19,7 +19,7 @@ import { declarationsOf } from "./daemon-world.ts";
 import type { AgentHarness } from "./harness.ts";
 import { healthChecks, MONITORS, PASSIVE } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
-import { faultedCalls, inEachRole, prepareFor, type ScenarioContext, type Scenarios, WORKER_PID } from "./setup.ts";
+import { inEachRole, prepareFor, type ScenarioContext, type Scenarios, WORKER_PID } from "./setup.ts";
 import { keyOf } from "./timeouts.ts";
 
 export const SERVER_ERROR: Reply = { code: 500, text: "Internal Server Error" };
@@ -27,8 +27,8 @@ const FAILED_COMMAND: Reply = { code: 1, text: "", stderr: "Error: internal erro
 export const CLOSED_PORT: Fault = { error: systemFailure("The connection was refused", "ECONNREFUSED") };
 const RESET: Fault = { error: systemFailure("The connection was reset", "ECONNRESET") };
 
-/** Short sleeps are stretched, so that a start which waits in vain polls at most this often. */
-const MAX_POLLS = 40;
+/** Bounds the cost of a function that polls in vain. */
+const MAX_POLLS = 20;
 /** Requests that only publish what `monitor` has found. */
 const PUBLISHES = /^(promotionScore|(attributes|state)\.(set|remove)|schedule\.recheck)$/;
 
@@ -54,7 +54,7 @@ const BREAKDOWNS: Readonly<Record<string, (request: CapabilityCall) => Fault>> =
   "lost its connection": (request) => (serverOf(request) === undefined ? undefined : RESET),
 };
 
-/** Starts a daemon that never gets ready. `faultOf` applies once it runs. */
+/** Starts a daemon that never gets ready. Once it runs, `faultOf` applies, and short sleeps are stretched. */
 export async function expectFailedStart(
   context: ScenarioContext,
   when: string,
@@ -132,17 +132,21 @@ export const OUTAGE_SCENARIOS: Scenarios = {
         disturb(agent);
         return agent;
       };
-      const { answer } = (await (await prepare()).call("monitor", { isTrial: true })).outcome;
+      const usual = await (await prepare()).call("monitor", { isTrial: true });
+      const { answer } = usual.outcome;
       if (answer === "stopped" || !showsTrouble(answer)) continue;
 
       // A warning may come from an optional check, and be lost with it.
       const hasFailed = parseMonitorResult(answer)?.state === "failed";
-      const faultOf = (request: CapabilityCall) =>
-        hasFailed || PUBLISHES.test(request.name) ? refusal(request) : undefined;
-      for await (const { subject, outcome, request } of faultedCalls(prepare, "monitor", faultOf, { isTrial: true })) {
-        if (!request.isFaulted || (outcome.answer !== "stopped" && showsTrouble(outcome.answer))) continue;
+      for (const [position, request] of usual.call.requests.slice(0, MAX_POLLS).entries()) {
+        if (!hasFailed && !PUBLISHES.test(request.name)) continue;
+        const agent = await prepare();
+        const fault: FaultInjector = (at, next) => (at === position ? refusal(next) : undefined);
+        const { outcome } = await agent.call("monitor", { fault, isTrial: true });
+        if (outcome.answer !== "stopped" && showsTrouble(outcome.answer)) continue;
+
         const seen = `when the service ${did}, \`monitor\` returned ${JSON.stringify(answer)}, but ${JSON.stringify(outcome.answer)} once \`${formatCall(request)}\` was refused`;
-        throw violation(seen, request.trace, subject.sourceOf("monitor"));
+        throw violation(seen, request.trace, agent.sourceOf("monitor"));
       }
     }
   },

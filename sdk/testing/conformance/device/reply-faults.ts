@@ -176,11 +176,12 @@ async function checkOutages(enter: DeviceFactory, name: "check" | "list"): Promi
   if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
   if (!call.requests.some(hasReplyCode)) return;
 
-  for (const [did, fault] of [["was refused", "refuse"] as const, ...[401, 500].map(statusFault)])
-    await expectFailure(`every request ${did}`, {}, (_at, request) => {
-      if (channelOf(request) === "http") return fault;
-      return hasReplyCode(request) ? "refuse" : undefined;
-    });
+  // A driver that ignores the status can still parse this body.
+  const [, forbidden] = statusFault(403);
+  await expectFailure("every request was refused", {}, (_at, request) => {
+    if (channelOf(request) === "http") return forbidden;
+    return hasReplyCode(request) ? "refuse" : undefined;
+  });
 }
 
 export const REPLY_FAULT_SCENARIOS = {
