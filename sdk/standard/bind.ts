@@ -38,14 +38,15 @@ export function bindCalls(plugin: unknown, createDollar?: DollarFactory): unknow
 }
 
 function bindGroup(group: Record<string, unknown>, binding: Binding, depth: number): Record<string, unknown> {
-  const bound: Record<string, unknown> = {};
+  // The copy keeps members with a symbol as their key, such as the declarations of a daemon.
+  const bound = { ...group };
   for (const [name, member] of Object.entries(group)) {
     if (typeof member === "function") {
       const invoke = (args: readonly unknown[]): unknown => Reflect.apply(member, group, args);
       bound[name] = Object.assign((...args: unknown[]) => perform(invoke, args, binding), { [WRAPPED]: member });
     } else if (depth > 1 && name !== "parameters" && isRecord(member)) {
       bound[name] = bindGroup(member, binding, depth - 1);
-    } else bound[name] = member;
+    }
   }
   return bound;
 }

@@ -13,6 +13,8 @@ import {
   type TruthfulService,
 } from "systole/sdk/testing";
 import libvirt from "../../../plugins/fence/libvirt.ts";
+import { bindCalls } from "../../../sdk/standard/bind.ts";
+import { declarationsOf } from "../../../sdk/testing/conformance/agent/daemon-world.ts";
 import { virshWorld } from "../../devices/virsh.ts";
 
 const BASE = { name: "case", summary: "A server", parameters: Type.Object({}), command: "server" } as const;
@@ -53,6 +55,21 @@ testRule("keeps-its-declarations", (edition, isWrong) => {
     start: async ({ daemon }, standard) => void (await (isWrong ? daemon.start("server") : standard.start())),
   });
   return conformResourceAgent(agent, { edition });
+});
+
+testRule("sees-a-foreign-copy", (edition, isWrong) => {
+  const agent = defineDaemon({
+    ...BASE,
+    async monitor({ daemon }, standard) {
+      const { identity, leftBehind } = await daemon.adopt();
+      return isWrong && identity === undefined && leftBehind.length === 0 ? "stopped" : await standard.monitor();
+    },
+  });
+  return conformResourceAgent(agent, { edition });
+});
+
+test("a daemon that uses the standard APIs keeps its declarations", () => {
+  assert.deepEqual(declarationsOf(Reflect.get(Object(bindCalls(defineDaemon(BASE))), "spec")), BASE);
 });
 
 testRule("errors-hide-no-trouble", (edition, _isWrong, guard) => {

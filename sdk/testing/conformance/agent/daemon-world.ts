@@ -12,6 +12,13 @@ export function declarationsOf(agent: object): AnyDaemonSpec | undefined {
   return Reflect.get(agent, Symbol.for("systole.daemon"));
 }
 
+/** Whether the declarations promise a search for copies. */
+export function declaresSearch(agent: object, params: ParameterValues): boolean {
+  const spec = declarationsOf(agent);
+  if (spec?.copies === undefined) return spec !== undefined;
+  return spec.copies(createFakeWorld().context(params)) !== undefined;
+}
+
 export function daemonWorld(agent: object, params: ParameterValues) {
   const spec = declarationsOf(agent);
   if (spec === undefined) return undefined;

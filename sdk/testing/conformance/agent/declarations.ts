@@ -2,7 +2,7 @@
 
 import { addressesOf } from "../../../daemon/declarations.ts";
 import { recordEvidence, violation } from "../evidence.ts";
-import { declarationsOf } from "./daemon-world.ts";
+import { declarationsOf, declaresSearch } from "./daemon-world.ts";
 import type { AgentHarness } from "./harness.ts";
 import { healthChecks } from "./health.ts";
 import { expectFailedStart, noConnection } from "./outages.ts";
@@ -41,9 +41,7 @@ export const DECLARATION_SCENARIOS: Scenarios = {
     if (declared.health !== undefined) return;
 
     const checks = await healthChecks(context, agent);
-    const ctx = world.context(params);
-    const searches = declared.copies === undefined || declared.copies(ctx) !== undefined;
-    if (searches && addressesOf(declared, ctx).length > 0) {
+    if (declaresSearch(agent.spec, params) && addressesOf(declared, world.context(params)).length > 0) {
       await expectFailedStart(context, "the daemon never listened on its `address`", (request) => {
         if (request.name === "daemon.findCopies") return { instead: [] };
         return checks.has(keyOf(request)) ? noConnection(request) : undefined;

@@ -6,6 +6,7 @@ import { channelOf, formatCall, serializeReplies } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
 import type { FaultInjector } from "../recorded-context.ts";
+import { declaresSearch } from "./daemon-world.ts";
 import { formatState } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
@@ -34,11 +35,12 @@ async function requireVisible({ enter }: ScenarioContext, { call: { requests } }
 export const DOUBLE_RUN_SCENARIOS: Scenarios = {
   async "sees-a-foreign-copy"(context) {
     const agent = await prepareFor(context, "stop");
-    const { world, state } = agent.harness;
+    const { world, state, params } = agent.harness;
     const hasDaemon = world.daemon() !== undefined;
     // Otherwise the daemon, or the entry in `ctx.state`, may be only a marker that nobody else could start.
     const isService = hasDaemon
-      ? world.daemon()?.program !== "sleep" && (await healthChecks(context, agent)).size > 0
+      ? world.daemon()?.program !== "sleep" &&
+        (declaresSearch(agent.spec, params) || (await healthChecks(context, agent)).size > 0)
       : agent.truth !== undefined;
 
     if (hasDaemon) world.disownDaemon();
