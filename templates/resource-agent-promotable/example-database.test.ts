@@ -51,6 +51,27 @@ function machine(options: FakeWorldOptions = {}): TruthfulService {
 
 testResourceAgent(agent, { edition: 2, parameters, world: machine });
 
+test("a node without an address is not ready", async () => {
+  const context = machine({ node: "node3" }).world.context(parameters);
+  await assert.rejects(async () => await agent.spec.preflight?.(context), { code: "not-configured" });
+});
+
+test("a replica without a primary is degraded", async () => {
+  const { world } = machine();
+  await agent.spec.start(world.context(parameters));
+  assert.match(JSON.stringify(await agent.spec.monitor(world.context(parameters))), /"degraded"/);
+});
+
+test("the role of a busy server is never guessed", async () => {
+  const { world, busy } = machine();
+  const context = world.context(parameters);
+  await agent.spec.start(context);
+  busy?.("login");
+
+  const get = async (key: string) => (key === "role" ? assert.fail("unreadable") : undefined);
+  await assert.rejects(agent.spec.monitor({ ...context, state: { ...context.state, get } }), /unreadable/);
+});
+
 test("a replica follows the instance that was promoted", async () => {
   const { world } = machine();
   await agent.spec.start(world.context(parameters));
