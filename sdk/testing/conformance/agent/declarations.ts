@@ -1,6 +1,7 @@
 // The scenario for what `defineDaemon` promises. An overriding verb loses it if it skips or ignores the standard one.
 
 import { addressesOf } from "../../../daemon/declarations.ts";
+import { channelOf } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { declarationsOf, declaresSearch } from "./daemon-world.ts";
 import type { AgentHarness } from "./harness.ts";
@@ -16,14 +17,17 @@ async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
   world.disownDaemon();
   // `sees-a-foreign-copy` judges that.
   if ((await agent.monitor(TRIAL)) === "stopped") return;
-  recordEvidence();
 
   const preflight = await agent.call("preflight", TRIAL);
   const { call, outcome } = await agent.call("start", TRIAL);
+  const launch = call.requests.findIndex(({ name }) => name === "daemon.start");
+  // A check after the launch may find a taken port or lock, which no fake daemon has.
+  if (launch >= 0 && call.requests.slice(launch).some(channelOf)) return;
+  recordEvidence();
+
   // A start may replace the copy.
   if (world.processes.length <= processes) return;
-  if (call.requests.some(({ name }) => name === "daemon.start"))
-    throw violation(`\`start\` launched the daemon ${when}`, agent.sourceOf("start"));
+  if (launch >= 0) throw violation(`\`start\` launched the daemon ${when}`, agent.sourceOf("start"));
   if (preflight.outcome.answer === "ready" && "error" in outcome)
     throw violation(`\`preflight\` returned "ready" ${when}, and \`start\` failed`, agent.sourceOf("preflight"));
 }

@@ -43,7 +43,7 @@ export const SECOND_EDITION_RULES = {
     law: "An agent of `defineDaemon` must start no second copy, wait for its `address`, and notice a frozen daemon.",
     why: "The standard verbs do this. Call them in the verbs that you override, and pass on their results and errors.",
     since: 2,
-    unreached: "the agent finds no copy that was started by hand",
+    unreached: "the agent finds no copy, or `start` looks for a conflict only after the launch",
   },
   "heeds-a-conflict": {
     law: "`promote` must not promote after `record.replace` has returned false.",
