@@ -71,12 +71,14 @@ export async function expectFailedStart(
   if (!("error" in outcome)) throw violation(`\`start\` reported success although ${when}`, agent.sourceOf("start"));
 }
 
+const FOREIGN = "was started by hand";
+
 /** Each completes "the service ...", and may make `monitor` fail or warn. */
 const TROUBLES: Readonly<Record<string, (agent: AgentHarness) => unknown>> = {
   "had just started": () => undefined,
   "refused the agent's login": ({ truth }) => truth?.busy?.("login"),
   "had died and left a process": (agent) => agent.kill([WORKER_PID]),
-  "was started by hand": ({ harness }) => harness.world.disownDaemon(),
+  [FOREIGN]: ({ harness }) => harness.world.disownDaemon(),
 };
 
 export const OUTAGE_SCENARIOS: Scenarios = {
@@ -140,6 +142,9 @@ export const OUTAGE_SCENARIOS: Scenarios = {
       const hasFailed = parseMonitorResult(answer)?.state === "failed";
       for (const [position, request] of usual.call.requests.slice(0, MAX_POLLS).entries()) {
         if (!hasFailed && !PUBLISHES.test(request.name)) continue;
+        // Only its answer may identify a foreign server, and an agent must not claim one on a guess.
+        if (did === FOREIGN && keyOf(request) !== "") continue;
+
         const agent = await prepare();
         const fault: FaultInjector = (at, next) => (at === position ? refusal(next) : undefined);
         const { outcome } = await agent.call("monitor", { fault, isTrial: true });
