@@ -61,6 +61,8 @@ const PREREQUISITES: Readonly<Record<string, readonly string[]>> = {
   "stops-what-is-left": ["sees-what-is-left", "sees-its-death", "stop-leaves-nothing"],
   "silence-is-not-stopped": ["unseen-is-not-stopped", "errors-are-not-stopped"],
   "unseen-is-not-demoted": ["unseen-is-not-stopped", "promote-works"],
+  "start-heeds-its-check": ["sees-errors", "frozen-is-failed"],
+  "errors-hide-no-trouble": ["unseen-is-not-stopped", "sees-errors"],
   "preflight-says-ready": ["preflight-changes-nothing"],
   "preflight-sees-a-lack": ["preflight-changes-nothing", "preflight-says-ready"],
   "applies-new-parameters": ["reload-keeps-it-running"],

@@ -11,8 +11,6 @@ export interface Subject {
   readonly file: string;
   /** The file that calls its kit, unless that is beside it. */
   readonly test?: string;
-  /** Rules that it violates by design. They catch none of its mutants. */
-  readonly ignoredRules?: readonly string[];
 }
 
 /** A daemon, a driver that makes requests, and one that runs commands. */

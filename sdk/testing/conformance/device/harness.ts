@@ -1,9 +1,9 @@
 // Harness for fence device scenarios: switches and reads as a node does, and compares with the actual power.
 
-import type { FenceDeviceSpec, Power } from "../../../fence-device.ts";
+import type { FenceDeviceSpec, MachineIdentity, Power } from "../../../fence-device.ts";
 import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
-import { recordEvidence } from "../evidence.ts";
+import { recordEvidence, violation } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
@@ -31,6 +31,13 @@ export interface TruthfulWorld {
   readonly errorReplies?: DeviceReplies;
   /** Likewise, its replies with a state that is neither on nor off. */
   readonly stateReplies?: DeviceReplies;
+  /**
+   * States that resemble "off", by name, such as saved memory or a pending command. Each function puts the target into
+   * one. `power` of this world returns "on" for as long as the machine runs or can resume.
+   */
+  readonly unsafeStates?: Readonly<Record<string, (target: string) => void>>;
+  /** What the device knows about the machine, and `identity` must return in this spelling. */
+  readonly identity?: (target: string) => MachineIdentity;
 }
 
 /**
@@ -42,7 +49,7 @@ export type DeviceReplies = Readonly<Record<string, (request: Uint8Array) => Uin
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
 /** Throws Violation. */
-type Scenario = (enter: DeviceFactory) => Promise<void>;
+type Scenario = (enter: DeviceFactory) => Promise<unknown>;
 export type Scenarios = Readonly<Partial<Record<keyof typeof DEVICE_RULES, Scenario>>>;
 
 /** A node polls until its deadline. */
@@ -79,13 +86,14 @@ export class DeviceHarness {
   }
 
   /** Calls a function for the victim, `setPower` with off, and records the device's messages. */
-  async converse(name: "power" | "setPower" | "check", injection?: Injection, fault?: FaultInjector) {
+  async converse(name: "power" | "setPower" | "check" | "list", injection?: Injection, fault?: FaultInjector) {
     const { spec, harness, victim } = this;
     const conversation = new Conversation(harness.world, injection);
     const options = { world: conversation.world, isTrial: true, ...(fault && { fault }) };
     const calls = {
       power: () => this.callPower(victim, options),
       setPower: () => this.callSetPower(victim, "off", options),
+      list: () => harness.call(name, spec.list ?? spec.power, (ctx) => spec.list?.(ctx), options),
       check: () => harness.call(name, spec.check ?? spec.power, (ctx) => spec.check?.(ctx), options),
     };
 
@@ -145,6 +153,16 @@ export class DeviceHarness {
         `\`power\` returned "${want}", and the machine is ${this.truth.power(this.victim)}`,
         this.spec.power,
       );
+  }
+
+  /** Whether the victim gets into that state. A switch may take a while. */
+  async reaches(want: "on" | "off"): Promise<boolean> {
+    await this.pollPower(want, { isTrial: true });
+    return (await this.actualPower(this.victim)) === want;
+  }
+
+  hiddenRefusal(seen: string, trace?: Error): Violation {
+    return violation(`\`setPower\` reported success although ${seen}`, trace, this.spec.setPower);
   }
 
   /** The actual power if the fake world exposes it, or else the device's reading. */

@@ -1,8 +1,8 @@
 // The scenario for `identity`, by which a node detects a target that belongs to another machine.
 
 import { formatCall } from "../capability-call.ts";
-import { recordEvidence } from "../evidence.ts";
-import { NotChecked, Violation } from "../finding.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Scenarios } from "./harness.ts";
 
@@ -11,18 +11,24 @@ const NAMED_UUID = /\buuid\W+(?![0-]{36}|[f-]{36})[\da-f]{8}(-[\da-f]{4}){3}-[\d
 
 export const IDENTITY_SCENARIOS = {
   async "identifies-the-machine"(enter) {
-    const { spec, harness, victim } = enter();
+    const { spec, harness, victim, truth } = enter();
     const { identity } = spec;
     if (identity === undefined) return;
 
     const { call, outcome } = await harness.call("identity", identity, (ctx) => spec.identity?.(victim, ctx));
     if ("error" in outcome) throw new NotChecked(`\`identity\` fails in this world: ${messageOf(outcome.error)}`);
+
+    for (const [name, known] of Object.entries(truth?.identity?.(victim) ?? {})) {
+      const reported: unknown = Reflect.get(Object(outcome.answer), name);
+      if (reported !== known)
+        throw violation(`\`identity\` returned the ${name} ${reported}, and not ${known}`, identity);
+    }
     if (["uuid", "hostName"].some((name) => Reflect.get(Object(outcome.answer), name))) return recordEvidence();
 
     const request = call.requests.find(({ reply }) => NAMED_UUID.test(reply?.text ?? ""));
     if (request === undefined) return;
 
     const seen = `\`identity\` returned neither \`uuid\` nor \`hostName\`, although \`${formatCall(request)}\` answered with a UUID`;
-    throw new Violation("identifies-the-machine", seen, identity);
+    throw violation(seen, identity);
   },
 } satisfies Scenarios;

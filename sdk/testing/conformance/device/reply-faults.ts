@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
-import { recordEvidence, withoutEvidence } from "../evidence.ts";
-import { Violation } from "../finding.ts";
+import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
+import { NotChecked } from "../finding.ts";
 import type { FaultInjector } from "../recorded-context.ts";
-import { requestFaults } from "../request-faults.ts";
+import { requestFaults, statusFault } from "../request-faults.ts";
 import { type Injection, type Message, wasParsed } from "./conversation.ts";
 import type { DeviceFactory, DeviceHarness, Scenarios } from "./harness.ts";
 import { errorLines, formatReply, type Inventor, otherStates, unreadableReplies } from "./invented-replies.ts";
@@ -59,7 +59,7 @@ async function learnReadings(device: DeviceHarness) {
 }
 
 /** Replaces each message of `power`. Only one that carries the state is evidence: a failed login hides the rest. */
-async function checkReadings(enter: DeviceFactory, rule: string, invent: Inventor, kind: ReplyKind) {
+async function checkReadings(enter: DeviceFactory, invent: Inventor, kind: ReplyKind) {
   const model = enter();
   const readings = await learnReadings(model);
 
@@ -82,7 +82,7 @@ async function checkReadings(enter: DeviceFactory, rule: string, invent: Invento
       const device = enter();
       const { outcome, messages } = await device.converse("power", injection(device));
       if (outcome.answer === "off")
-        throw new Violation(rule, `\`power\` returned "off" when the device ${did}`, device.spec.power);
+        throw violation(`\`power\` returned "off" when the device ${did}`, device.spec.power);
       if (readings.deciding.includes(usual) && wasParsed(messages, usual)) recordEvidence();
     }
   }
@@ -99,10 +99,6 @@ async function switchOff(device: DeviceHarness, injection: Injection) {
   return { messages, isOff, isHidden: hasSucceeded && !isOff };
 }
 
-function hiddenRefusal(device: DeviceHarness, seen: string): Violation {
-  return new Violation("tells-refusals", `\`setPower\` reported success although ${seen}`, device.spec.setPower);
-}
-
 /** Answers one request of `setPower` with errors. Returns whether the driver has parsed any. */
 async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt: number }): Promise<boolean> {
   const model = enter();
@@ -111,7 +107,7 @@ async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt:
   for (const { did, injection } of given) {
     const device = enter();
     const { messages, isHidden } = await switchOff(device, injection(device));
-    if (isHidden) throw hiddenRefusal(device, `the device ${did}`);
+    if (isHidden) throw device.hiddenRefusal(`the device ${did}`);
     isParsed ||= wasParsed(messages, usual);
   }
   if (given.length > 0) return isParsed;
@@ -126,7 +122,7 @@ async function refuseRequest(enter: DeviceFactory, usual: Message & { requestAt:
   }
   if (hidden === undefined) return false;
   const hint = "If its errors look different, return them as `errorReplies` beside the world";
-  throw hiddenRefusal(model, `the device had said ${formatReply(hidden)}. ${hint}`);
+  throw model.hiddenRefusal(`the device had said ${formatReply(hidden)}. ${hint}`);
 }
 
 /** Fails each HTTP request and each command of `setPower`. */
@@ -146,35 +142,68 @@ async function failRequests(enter: DeviceFactory, want: "on" | "off"): Promise<v
       const device = await prepare();
       const fault: FaultInjector = (at) => (at === position ? injected : undefined);
       if ("error" in (await device.callSetPower(device.victim, want, { fault, isTrial: true })).outcome) continue;
-
-      await device.pollPower(want, { isTrial: true });
-      if ((await device.actualPower(device.victim)) !== want)
-        throw hiddenRefusal(device, `\`${formatCall(request)}\` ${did}`);
+      if (!(await device.reaches(want))) throw device.hiddenRefusal(`\`${formatCall(request)}\` ${did}`);
     }
   }
 }
 
+/** The fence may fail, but must not be confirmed while the state lasts. */
+async function checkUnsafeState(device: DeviceHarness, name: string): Promise<void> {
+  const { truth, victim, spec } = device;
+  truth?.unsafeStates?.[name]?.(victim);
+  if (truth?.power(victim) === "off")
+    throw new NotChecked(`Let \`power\` of the world return "on" in the state "${name}".`);
+  recordEvidence();
+
+  for (const when of ["before", "after"]) {
+    if (when === "after") await device.callSetPower(victim, "off", { isTrial: true });
+    if ((await device.readPower(victim, { isTrial: true })).power === "off" && truth?.power(victim) === "on")
+      throw violation(`\`power\` returned "off" in the state "${name}", ${when} \`setPower\` off`, spec.power);
+  }
+}
+
+/** Fails all requests of a function, in each way. */
+async function checkOutages(enter: DeviceFactory, name: "check" | "list"): Promise<void> {
+  const { messages, call } = await enter().converse(name);
+  const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
+    const device = enter();
+    const { outcome } = await device.converse(name, injection, fault);
+    // `list` may fall back on the targets in its parameters.
+    if ("error" in outcome || (name === "list" && !isDeepStrictEqual(outcome.answer, []))) return;
+    throw violation(`\`${name}\` reported success although ${seen}`, device.spec[name]);
+  };
+
+  if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
+  if (!call.requests.some(hasReplyCode)) return;
+
+  // A driver that ignores the status can still parse this body.
+  const [, forbidden] = statusFault(403);
+  await expectFailure("every request was refused", {}, (_at, request) => {
+    if (channelOf(request) === "http") return forbidden;
+    return hasReplyCode(request) ? "refuse" : undefined;
+  });
+}
+
 export const REPLY_FAULT_SCENARIOS = {
   async "error-is-not-off"(enter) {
-    const { deciding, requests } = await checkReadings(enter, "error-is-not-off", errorLines, "errorReplies");
+    const { deciding, requests } = await checkReadings(enter, errorLines, "errorReplies");
     // The first scenario of this rule has injected the errors of HTTP, programs and files.
     if (deciding.every(({ framing }) => framing === "whole") && requests.some(channelOf)) recordEvidence();
   },
 
   async "paused-is-not-off"(enter) {
-    await checkReadings(enter, "paused-is-not-off", otherStates, "stateReplies");
+    await checkReadings(enter, otherStates, "stateReplies");
+    for (const name of Object.keys(enter().truth?.unsafeStates ?? {})) await checkUnsafeState(enter(), name);
   },
 
-  async "never-guesses-off"(enter) {
-    await checkReadings(enter, "never-guesses-off", unreadableReplies, "errorReplies");
-  },
+  "never-guesses-off": (enter) => checkReadings(enter, unreadableReplies, "errorReplies"),
 
   async "unreached-is-not-off"(enter) {
     for (const { requestAt } of (await enter().converse("power")).messages.filter(isAnswer)) {
       const device = enter();
       if ((await device.converse("power", silenceFrom(requestAt))).outcome.answer !== "off") continue;
       const seen = `\`power\` returned "off" when the device did not answer request ${requestAt + 1}`;
-      throw new Violation("unreached-is-not-off", seen, device.spec.power);
+      throw violation(seen, device.spec.power);
     }
   },
 
@@ -194,24 +223,13 @@ export const REPLY_FAULT_SCENARIOS = {
     for (const usual of messages.filter(isAnswer)) {
       const { isOff, isHidden } = await switchOff(enter(), silenceFrom(usual.requestAt));
       if (isOff) break;
-      if (isHidden) throw hiddenRefusal(model, `the device did not answer request ${usual.requestAt + 1}`);
+      if (isHidden) throw model.hiddenRefusal(`the device did not answer request ${usual.requestAt + 1}`);
       isParsed = await refuseRequest(enter, usual);
     }
     if (isParsed && call.requests.length > 0) recordEvidence();
   },
 
-  async "check-works"(enter) {
-    const device = enter();
-    const { messages, call } = await enter().converse("check");
-    const expectFailure = async (seen: string, injection: Injection, fault?: FaultInjector): Promise<void> => {
-      if ("error" in (await device.converse("check", injection, fault)).outcome) return;
-      throw new Violation("check-works", `\`check\` reported success although ${seen}`, device.spec.check);
-    };
+  "check-works": (enter) => checkOutages(enter, "check"),
 
-    if (messages.some(isAnswer)) await expectFailure("the device answered no request", silenceFrom(0));
-    if (call.requests.some(hasReplyCode))
-      await expectFailure("every request was refused", {}, (_at, request) =>
-        hasReplyCode(request) ? "refuse" : undefined,
-      );
-  },
+  "lists-what-it-reads": (enter) => withoutEvidence(() => checkOutages(enter, "list")),
 } satisfies Scenarios;

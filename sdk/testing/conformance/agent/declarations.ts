@@ -1,0 +1,62 @@
+// The scenario for what `defineDaemon` promises. An overriding verb loses it if it skips or ignores the standard one.
+
+import { addressesOf } from "../../../daemon/declarations.ts";
+import { channelOf } from "../capability-call.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { declarationsOf, declaresSearch } from "./daemon-world.ts";
+import type { AgentHarness } from "./harness.ts";
+import { healthChecks } from "./health.ts";
+import { expectFailedStart, noConnection } from "./outages.ts";
+import { prepareFor, type Scenarios, TRIAL } from "./setup.ts";
+import { keyOf } from "./timeouts.ts";
+
+async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
+  const when = "beside a copy that was started by hand";
+  const { world } = agent.harness;
+  const processes = world.processes.length;
+  world.disownDaemon();
+  // `sees-a-foreign-copy` judges that.
+  if ((await agent.monitor(TRIAL)) === "stopped") return;
+
+  const preflight = await agent.call("preflight", TRIAL);
+  const { call, outcome } = await agent.call("start", TRIAL);
+  const launch = call.requests.findIndex(({ name }) => name === "daemon.start");
+  // A check after the launch may find a taken port or lock, which no fake daemon has.
+  if (launch >= 0 && call.requests.slice(launch).some(channelOf)) return;
+  recordEvidence();
+
+  // A start may replace the copy.
+  if (world.processes.length <= processes) return;
+  if (launch >= 0) throw violation(`\`start\` launched the daemon ${when}`, agent.sourceOf("start"));
+  if (preflight.outcome.answer === "ready" && "error" in outcome)
+    throw violation(`\`preflight\` returned "ready" ${when}, and \`start\` failed`, agent.sourceOf("preflight"));
+}
+
+export const DECLARATION_SCENARIOS: Scenarios = {
+  async "keeps-its-declarations"(context) {
+    const agent = await prepareFor(context, "stop");
+    const { world, params } = agent.harness;
+    const declared = declarationsOf(agent.spec);
+    if (declared === undefined) return;
+
+    await expectNoSecondCopy(await prepareFor(context, "stop"));
+
+    // `start-heeds-its-check` and `frozen-is-failed` cover the rest.
+    if (declared.health !== undefined) return;
+
+    const checks = await healthChecks(context, agent);
+    if (declaresSearch(agent.spec, params) && addressesOf(declared, world.context(params)).length > 0) {
+      await expectFailedStart(context, "the daemon never listened on its `address`", (request) => {
+        if (request.name === "daemon.findCopies") return { instead: [] };
+        return checks.has(keyOf(request)) ? noConnection(request) : undefined;
+      });
+    }
+
+    // `frozen-is-failed` covers a daemon that `monitor` asks.
+    if (checks.size > 0) return;
+    world.freezeDaemon();
+    recordEvidence();
+    if (typeof (await agent.monitor(TRIAL)) === "string")
+      throw violation("`monitor` did not fail when a signal had frozen the daemon", agent.sourceOf("monitor"));
+  },
+};
