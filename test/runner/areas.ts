@@ -48,7 +48,7 @@ export const AREAS = {
     gate: ["process/plugins", "process/drop-ins", "process/conform"],
   },
   agents: {
-    paths: /agent|ocf|recipe|ip-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers/,
+    paths: /agent|ocf|recipe|-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers/,
     gate: ["interop/web-failover", "interop/ocf-apache", "interop/mistyped-agents", "interop/systemd"],
   },
   databases: {
