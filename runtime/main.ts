@@ -10,7 +10,7 @@ import { AclGate } from "./api/acl/gate.ts";
 import { watchForBooth } from "./api/booth-access.ts";
 import type { Invitations } from "./api/invitations.ts";
 import type { RemoteInvitations } from "./api/joining/remote-invitations.ts";
-import { JoinServer } from "./api/joining/server.ts";
+import type { JoinServer } from "./api/joining/server.ts";
 import { observeMetrics } from "./api/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
 import { attachMachineChecks, attachObservers } from "./api/observers/attach.ts";
@@ -35,7 +35,7 @@ import { pluginSettings } from "./node/config/plugin-settings.ts";
 import { refuseForeignManager } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
-import { collectNodeReport } from "./node/diagnostics/node-report.ts";
+import type { collectNodeReport } from "./node/diagnostics/node-report.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import {
   endIfOutdated,
@@ -256,6 +256,9 @@ function openObservers({ log, secrets }: ProcessParts, closers: Closers) {
   return { observers, subscribers, jobs, onChange };
 }
 
+const nodeReport: typeof collectNodeReport = async (sources) =>
+  (await import("./node/diagnostics/node-report.ts")).collectNodeReport(sources);
+
 function observerFindings({ disabled }: Observers): Finding[] {
   return disabled.map(({ name, error }) => ({
     topic: "cluster",
@@ -275,17 +278,25 @@ interface ServerDeps extends Omit<NodeApiDeps, "invitations" | "remoteInvitation
 /** Opens the control socket, the join server and the metrics server. Returns a function that closes them. */
 async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): Promise<() => Promise<void>> {
   const { host, config, redactor, log, audit, subscribers } = deps;
-  const joinServer = new JoinServer(deps);
+  let joinServer: JoinServer | undefined;
+  const joiningDeps = async () => {
+    const { JoinServer } = await import("./api/joining/server.ts");
+    joinServer ??= new JoinServer(deps);
+    return { ...deps, joinServer };
+  };
+
   let loaded: Invitations | undefined;
   const invitations = async (): Promise<Invitations> => {
     const { Invitations } = await import("./api/invitations.ts");
-    loaded ??= new Invitations({ ...deps, joinServer });
+    const joining = await joiningDeps();
+    loaded ??= new Invitations(joining);
     return loaded;
   };
   let loadedRemote: RemoteInvitations | undefined;
   const remoteInvitations = async (): Promise<RemoteInvitations> => {
     const { RemoteInvitations } = await import("./api/joining/remote-invitations.ts");
-    loadedRemote ??= new RemoteInvitations({ ...deps, joinServer });
+    const joining = await joiningDeps();
+    loadedRemote ??= new RemoteInvitations(joining);
     return loadedRemote;
   };
 
@@ -439,7 +450,7 @@ async function assemble(
       return [...findings, ...clusterSecrets.replica.findings, ...observerFindings(observers)];
     },
     nodeReport: (cib) =>
-      collectNodeReport({ config, plugins, redactor, cib, plans: reporting.recentPlans(), version: buildVersion() }),
+      nodeReport({ config, plugins, redactor, cib, plans: reporting.recentPlans(), version: buildVersion() }),
     settings: new NodeSettings({ config, keys, network, plugins }),
   });
 

@@ -1,0 +1,254 @@
+// Compares two versions of a plugin. Both monitor each recently monitored resource, or read the power state of each
+// target of a device, and must agree. State and attribute changes of these calls are discarded.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import type { PluginProof, ProbeComparison } from "../../model/plugins/schema.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome } from "../../services/calls.ts";
+import { canFence, deviceOn, readDevices, targetName } from "../../services/fencer/devices.ts";
+import { AgentCalls } from "../calls/agents.ts";
+import type { Bmcs } from "../calls/bmcs.ts";
+import type { CallPlan } from "../calls/calls.ts";
+import { PREFIX, planDeviceCall } from "../calls/devices.ts";
+import type { InstanceDeps } from "../calls/instance.ts";
+import { openStartRecords } from "../calls/started.ts";
+import { openLimits } from "../capabilities/limits.ts";
+import { privateRecords } from "../capabilities/record.ts";
+import type { InstanceState, StateStore } from "../capabilities/state.ts";
+import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
+import type { ArbiterSetting } from "../types.ts";
+import { configuredUses, nodeNames } from "./parameter-fit.ts";
+import { BUSY, NOT_READ, OBSERVED_STATES, proofOf } from "./proof.ts";
+
+/** An observation takes no longer than this, whatever the operation's timeout. */
+const MAX_OBSERVATION_MS = 30_000;
+/** Between two rounds of a shadow run. */
+const SHADOW_INTERVAL_MS = 1_000;
+/** A resource may change between two observations, so only this many differences in a row count. */
+const MAX_ATTEMPTS = 3;
+const RETRY_MS = 100;
+
+/** Bounds one call of a device. */
+const DEVICE_TIMEOUT_MS = 10_000;
+/** No device call of a round begins after this time, because the requesting node waits for a bounded time. */
+const DEVICE_ROUND_MS = 15_000;
+/** Per device and round. */
+const MAX_DEVICE_CALLS = 32;
+/** However long the shadow run is: BMCs are slow, and allow few sessions. */
+const MAX_DEVICE_ROUNDS = 4;
+
+type Probe =
+  | { readonly kind: "resource-agent"; readonly subject: string; readonly call: AgentCall }
+  | { readonly kind: "fence-device"; readonly subject: string; readonly call: DeviceCall };
+
+interface Observation {
+  readonly result: string;
+  readonly reason?: string;
+}
+
+export interface ProbeOptions {
+  readonly deps: InstanceDeps;
+  /** The queue of the node's own device calls. */
+  readonly enqueue: Bmcs["enqueue"];
+  readonly arbiter: () => ArbiterSetting | undefined;
+  /** Fires when the plugin host closes. */
+  readonly signal: AbortSignal;
+}
+
+export class Comparison {
+  readonly #options: ProbeOptions;
+  readonly #monitors: ReadonlyMap<string, AgentCall>;
+  readonly #cib: () => Element;
+
+  /** `monitors`: the last call of each resource. */
+  constructor(options: ProbeOptions, monitors: ReadonlyMap<string, AgentCall>, cib: () => Element) {
+    this.#options = options;
+    this.#monitors = monitors;
+    this.#cib = cib;
+  }
+
+  /** Compares once, or repeatedly until `shadowMs` is over or the versions differ. */
+  async compare(present: RunningPlugin, candidate: RunningPlugin, shadowMs = 0): Promise<PluginProof> {
+    const endMs = performance.now() + shadowMs;
+    const isDevice = present.manifest.kind === "fence-device";
+    const intervalMs = Math.max(SHADOW_INTERVAL_MS, isDevice ? shadowMs / MAX_DEVICE_ROUNDS : 0);
+    for (let rounds = 1; ; rounds += 1) {
+      const comparisons = await (isDevice ? this.#readDevices(present, candidate) : this.#monitor(present, candidate));
+      const over = performance.now() + intervalMs > endMs || this.#options.signal.aborted;
+      if (over || comparisons.some(({ agree }) => !agree)) return proofOf(comparisons, rounds);
+      await pause(intervalMs, this.#options.signal);
+    }
+  }
+
+  /** The resources that are configured or still run, by id. */
+  async #monitor(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
+    const { kind, name } = present.manifest;
+    if (kind !== "resource-agent") return [];
+    const { nodeName, states } = this.#options.deps;
+    const here = configuredUses(this.#cib(), present.manifest).filter(({ node = nodeName }) => node === nodeName);
+    const configured = new Map(here.map(({ id, parameters }) => [id, parameters]));
+    const records = openStartRecords(states);
+    const probes = [...this.#monitors.values()].flatMap((last): Probe[] => {
+      const { id, type } = last.resource;
+      if (type !== name) return [];
+      // The last monitor of a stopped resource may be older than its parameters.
+      const parameters = records.mayRun(id) ? last.parameters : configured.get(baseId(id));
+      return parameters === undefined ? [] : [{ kind, subject: id, call: { ...last, parameters } }];
+    });
+    const compared = await Promise.all(probes.map((probe) => this.#compareOne(probe, present, candidate)));
+    return compared.sort((a, b) => (a.subject < b.subject ? -1 : 1));
+  }
+
+  /** The devices that this node may use, each with one call at a time. */
+  async #readDevices(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
+    const endMs = performance.now() + DEVICE_ROUND_MS;
+    const hasCheck = [present, candidate].some(({ manifest }) => manifest.functions.includes("check"));
+    const devices = deviceProbes(this.#cib(), present.manifest.name, this.#options.deps.nodeName, hasCheck);
+    const read = async (probes: readonly Probe[]): Promise<ProbeComparison[]> => {
+      const compared: ProbeComparison[] = [];
+      for (const probe of probes) {
+        const isDue = compared.length < MAX_DEVICE_CALLS && performance.now() < endMs;
+        const unread = { subject: probe.subject, verb: probe.call.verb, present: NOT_READ, candidate: NOT_READ };
+        compared.push(isDue ? await this.#compareOne(probe, present, candidate, endMs) : { ...unread, agree: true });
+      }
+      return compared;
+    };
+    return (await Promise.all(devices.map(read))).flat();
+  }
+
+  async #compareOne(
+    probe: Probe,
+    present: RunningPlugin,
+    candidate: RunningPlugin,
+    endMs = Number.POSITIVE_INFINITY,
+  ): Promise<ProbeComparison> {
+    const { signal } = this.#options;
+    for (let probes = 1; ; probes += 1) {
+      const first = this.#observe(probe, present);
+      // Not every driver says which BMC it talks to, so the queue alone does not keep the two apart.
+      if (probe.kind === "fence-device") await first;
+      const [before, after] = await Promise.all([first, this.#observe(probe, candidate, true)]);
+      const agree = agrees(before, after);
+      if (agree || probes >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
+        const reason = agree ? undefined : (after.reason ?? before.reason);
+        const comparison = { present: before.result, candidate: after.result, agree };
+        return { subject: probe.subject, verb: probe.call.verb, ...comparison, ...given({ reason }) };
+      }
+      await pause(RETRY_MS, signal);
+    }
+  }
+
+  #plan(probe: Probe, running: RunningPlugin, isCandidate: boolean): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
+    const deps = discardingDeps(this.#options.deps);
+    const plugins = { load: async () => running };
+    if (probe.kind === "resource-agent") {
+      if (isCandidate) dropRecordedDefaults(deps.states, probe.call.resource.id);
+      return new AgentCalls(plugins, deps).plan(probe.call);
+    }
+    // Queued as a reading, because a `check` that has to be skipped would count as passed.
+    return this.#options.enqueue({ ...probe.call, verb: "power" }, planDeviceCall(probe.call, plugins, deps));
+  }
+
+  #observe(probe: Probe, running: RunningPlugin, isCandidate = false): Promise<Observation> {
+    const timeoutMs = Math.min(Math.max(probe.call.timeoutMs, 1), MAX_OBSERVATION_MS);
+    const late: Observation = { result: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
+    const perform = (signal: AbortSignal): Promise<Observation> => {
+      const response = this.#plan(probe, running, isCandidate).perform(signal);
+      const observed = response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) }));
+      return unlessAborted(observed, signal).catch(() => late);
+    };
+    return withDeadline(timeoutMs, perform, this.#options.signal);
+  }
+}
+
+/**
+ * A new version is tested with its own defaults. If it does not find the service with those, the next start would be
+ * that of another service.
+ */
+function dropRecordedDefaults(states: StateStore, resource: string): void {
+  const records = openStartRecords(states);
+  const record = records.of(resource);
+  if (record !== undefined) records.update(resource, { ...record, defaults: {} });
+}
+
+/**
+ * For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor.
+ */
+function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolean): Probe[][] {
+  const nodes = nodeNames(cib);
+  const own = nodes.indexOf(self);
+  const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
+  return readDevices(cib, momentNow())
+    .filter(({ type, bannedFrom }) => type === `${PREFIX}${name}` && !bannedFrom.includes(self))
+    .map((configured) => {
+      const device = deviceOn(configured, self);
+      const { id, type, parameters } = device;
+      const probe = (subject: string, what: Pick<DeviceCall, "verb" | "target">): Probe => ({
+        kind: "fence-device",
+        subject,
+        call: { id: 0, device: { id, type, parameters }, ...what, timeoutMs: DEVICE_TIMEOUT_MS, isMonitor: true },
+      });
+      const powers = others
+        .filter((node) => canFence(device, node))
+        .map((node) => probe(`${node} through ${id}`, { verb: "power", target: targetName(device, node) }));
+      return hasCheck ? [...powers, probe(id, { verb: "check" })] : powers;
+    });
+}
+
+function observationOf(outcome: AgentOutcome | DeviceOutcome): Observation {
+  const reason = "reason" in outcome && outcome.reason !== undefined ? { reason: outcome.reason } : {};
+  if ("isBusy" in outcome) return { result: BUSY };
+  if (outcome.outcome === "state") return { result: outcome.state, ...reason };
+  if (outcome.outcome === "power") return { result: outcome.power };
+  return { result: outcome.outcome === "done" ? "answers" : outcome.outcome, ...reason };
+}
+
+/** The new version must match every successful observation. Where the current one fails, any result is accepted. */
+function agrees(present: Observation, candidate: Observation): boolean {
+  if (present.result === BUSY) return false;
+  return present.result === candidate.result || !OBSERVED_STATES.has(present.result);
+}
+
+/** Dependencies that discard all changes. */
+function discardingDeps(deps: InstanceDeps): InstanceDeps {
+  const copies = new Map<string, InstanceState>();
+  const states: StateStore = {
+    of(instance) {
+      const copy = copies.get(instance) ?? copyOnWrite(deps.states.of(instance));
+      copies.set(instance, copy);
+      return copy;
+    },
+    instances: () => deps.states.instances(),
+  };
+  return {
+    ...deps,
+    states,
+    limits: openLimits(() => undefined),
+    ...privateRecords(deps),
+    onAttribute: () => undefined,
+    onReport: () => undefined,
+    onRecheck: () => undefined,
+    onEvent: () => undefined,
+  };
+}
+
+function copyOnWrite(state: InstanceState): InstanceState {
+  const written = new Map<string, string | undefined>();
+  return {
+    get: (key) => (written.has(key) ? written.get(key) : state.get(key)),
+    set(key, value, more) {
+      for (const [name, text] of Object.entries({ ...more, [key]: value })) written.set(name, text);
+    },
+    remove(...keys) {
+      for (const key of keys) written.set(key, undefined);
+    },
+  };
+}
+
+function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return sleep(ms, undefined, { signal }).catch(() => undefined);
+}
