@@ -18,7 +18,6 @@ import { paths } from "./shared/container/paths.ts";
 import {
   findMain,
   inspect,
-  rememberMain,
   removeContainer,
   removeRuntimeFiles,
   runContainer,
@@ -28,6 +27,7 @@ import { checkOwner, preflight } from "./shared/container/preflight.ts";
 import { awaitExit } from "./shared/frozen.ts";
 import { checkTimeMs } from "./shared/http.ts";
 import { untilRunning } from "./shared/startup.ts";
+import { storeProcess } from "./shared/stored-process.ts";
 
 /** Podman waits for conmon to report the exit. */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
@@ -81,7 +81,7 @@ export default defineResourceAgent({
     // Identified first: Podman can end conmon, and report success, while a thread of the container hangs on a volume.
     const { verified: known } = await findMain(ctx);
     if (known !== undefined) {
-      await rememberMain(ctx, known);
+      await storeProcess(ctx, known);
       await thawConmon(ctx, known);
     }
 

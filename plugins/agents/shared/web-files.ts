@@ -3,6 +3,7 @@
 
 import type { FileReader, ResourcePaths } from "systole/sdk";
 import { nginxStatements } from "./binds.ts";
+import { parentOf, resolvePath } from "./path-names.ts";
 
 /** A configuration can name a file anywhere. */
 export const ANY_FILE = "/**";
@@ -16,14 +17,6 @@ const HAPROXY_AUTHORITY = /^(ca-file|ca-verify-file|ca-sign-file|crl-file)$/;
 const HAPROXY_FILE = /^(-f|file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
 /** HAProxy loads these beside a certificate. An OCSP response is left out, because each node renews its own. */
 const CERTIFICATE_EXTRAS = [".key", ".issuer", ".sctl", ".rsa", ".ecdsa", ".dsa"];
-
-function parentOf(path: string): string {
-  return path.replace(/\/[^/]*$/, "");
-}
-
-function resolve(directory: string, path: string): string {
-  return path.startsWith("/") ? path : `${directory.replace(/\/$/, "")}/${path}`;
-}
 
 class Listing {
   readonly #fs: FileReader;
@@ -75,7 +68,7 @@ class Listing {
 
   /** The path itself, unless it is a directory. */
   async filesAt(path: string, pattern = "*"): Promise<string[]> {
-    return (await this.typeOf(path)) === "directory" ? await this.expand(resolve(path, pattern)) : [path];
+    return (await this.typeOf(path)) === "directory" ? await this.expand(resolvePath(path, pattern)) : [path];
   }
 
   result(): ResourcePaths {
@@ -99,7 +92,7 @@ async function readNginx(listing: Listing, path: string, base: string): Promise<
     if (end === "}") open.pop();
     else if (name !== "include") open.at(-1)?.push({ name, args, block });
     else
-      for (const file of await listing.expand(resolve(base, args[0] ?? "")))
+      for (const file of await listing.expand(resolvePath(base, args[0] ?? "")))
         for (const directive of await readNginx(listing, file, base)) open.at(-1)?.push(directive);
     if (end === "{") open.push(block);
   }
@@ -149,7 +142,7 @@ export async function nginxPaths(fs: FileReader, configuration: string): Promise
 
   for (const { name, args, block } of withNested(await readNginx(listing, configuration, base))) {
     const file = args.at(name === "js_import" ? -1 : 0) ?? "";
-    if (NGINX_FILE.test(name) && !/^(off$|data:|engine:|store:|$)/.test(file)) listing.add(resolve(base, file));
+    if (NGINX_FILE.test(name) && !/^(off$|data:|engine:|store:|$)/.test(file)) listing.add(resolvePath(base, file));
     if (name.endsWith("_by_lua_file")) listing.add(file);
     if (name === "http") for (const page of errorPages(block)) listing.add(page);
   }
@@ -176,12 +169,12 @@ async function addCertificate(listing: Listing, path: string): Promise<void> {
 async function addHaproxyLine(listing: Listing, words: readonly string[], bases: Bases): Promise<void> {
   for (const [index, word] of words.entries()) {
     for (const [, map = ""] of word.matchAll(/\bmap(?:_\w+)?\(([^,)@]+)[,)]/g))
-      listing.add(resolve(bases["default-path"], map));
+      listing.add(resolvePath(bases["default-path"], map));
 
     // The directive errorfile has a status first, unlike the option. A second word is a name, as that of an ACL.
     const value = words[index === 0 && word === "errorfile" ? 2 : index + 1];
     if (value === undefined || value.startsWith("@") || (index === 1 && words[0] !== "default-server")) continue;
-    const below = (base = "") => resolve(resolve(bases["default-path"], base), value);
+    const below = (base = "") => resolvePath(resolvePath(bases["default-path"], base), value);
 
     if (HAPROXY_FILE.test(word)) listing.add(below());
     if (HAPROXY_AUTHORITY.test(word))

@@ -29,8 +29,9 @@ const PROCESS_MEMORY_ID: MountId = -1;
 
 export interface Mount {
   readonly id: MountId;
+  readonly parent: MountId;
   readonly device: string;
-  /** The directory of the file system that is mounted, as the table escapes it. */
+  /** The directory of the file system that is mounted. */
   readonly root: string;
   readonly point: string;
   readonly type: string;
@@ -39,16 +40,20 @@ export interface Mount {
   readonly options: readonly string[];
 }
 
-function parseMounts(table: string): Mount[] {
+function unescaped(field: string): string {
+  const bytes = field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
+  return Buffer.from(bytes, "latin1").toString();
+}
+
+export function parseMounts(table: string): Mount[] {
   return table.split("\n").flatMap((line) => {
     const fields = line.split(" ");
-    const [id, , device, root = "", escaped, options = ""] = fields;
-    if (device === undefined || escaped === undefined) return [];
+    const [id, parent, device, root = "", point, options = ""] = fields;
+    if (device === undefined || point === undefined) return [];
 
-    const bytes = escaped.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
-    const point = Buffer.from(bytes, "latin1").toString();
+    const paths = { root: unescaped(root), point: unescaped(point) };
     const [type = "", source = ""] = fields.slice(fields.indexOf("-") + 1);
-    return [{ id: Number(id), device, root, point, type, source, options: options.split(",") }];
+    return [{ id: Number(id), parent: Number(parent), device, ...paths, type, source, options: options.split(",") }];
   });
 }
 

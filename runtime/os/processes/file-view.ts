@@ -2,6 +2,7 @@
 // read, so a file system that hangs cannot block this. Source: proc_pid_mountinfo(5).
 
 import { join, relative } from "node:path";
+import { parseMounts } from "../files/mounts.ts";
 import { procText } from "./proc.ts";
 
 /**
@@ -14,16 +15,8 @@ export function isWithin(directory: string, path: string): boolean {
   return `${path}/`.startsWith(directory.replace(/\/?$/, "/"));
 }
 
-function unescaped(field: string): string {
-  const bytes = field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
-  return Buffer.from(bytes, "latin1").toString();
-}
-
 export function fileViewOf(pid: number | "self"): FileView {
-  const mounts = (procText(`${pid}/mountinfo`)?.match(/.+/g) ?? []).map((line) => {
-    const [id, parent, device, root = "", point = ""] = line.split(" ", 5).map(unescaped);
-    return { id, parent, device, root, point };
-  });
+  const mounts = parseMounts(procText(`${pid}/mountinfo`) ?? "");
   mounts.sort((a, b) => a.point.length - b.point.length);
 
   return (path) => {

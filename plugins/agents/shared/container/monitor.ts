@@ -4,6 +4,7 @@ import { inspectProcess, isAgentError, quotedOutput } from "systole/sdk";
 import { frozenHealth } from "../frozen.ts";
 import { type Health, urlHealth } from "../http.ts";
 import type { Observation } from "../startup.ts";
+import { storeProcess } from "../stored-process.ts";
 import type { Ctx } from "./manifest.ts";
 import {
   type Container,
@@ -13,7 +14,6 @@ import {
   lacksImage,
   lastOutput,
   podmanError,
-  rememberMain,
 } from "./podman.ts";
 
 /** Shares of a monitor's time. */
@@ -72,7 +72,7 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);
   const container = await inspect(ctx, podmanMs).catch((error: Error) => error);
   const { wasStarted, main, verified } = await findMain(ctx);
-  if (verified !== undefined) await rememberMain(ctx, verified);
+  if (verified !== undefined) await storeProcess(ctx, verified);
 
   if (container instanceof Error) {
     if (main !== undefined) return await worstHealth(ctx, [unseen(container)], healthMs);

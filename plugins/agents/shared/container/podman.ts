@@ -2,6 +2,7 @@
 // behaviour of Podman 4.3.
 
 import { AgentError, inspectProcess, type LiveProcess, quotedOutput } from "systole/sdk";
+import { storedProcess } from "../stored-process.ts";
 import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
 
 /** Its value is the id of the resource that has created the container. */
@@ -9,8 +10,6 @@ const OWNER_LABEL = "systole.resource";
 const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}}`;
 /** Podman also takes a name for the prefix of an id. */
 const NOT_FOUND = /no such (container|object)|more than one result/i;
-/** State key for the identity of the container's first process. Podman can forget it while a thread of it hangs. */
-const MAIN = "main-process";
 const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
 
 export interface Container {
@@ -54,15 +53,6 @@ export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | 
   return { id, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
 }
 
-function identityText({ identity: { pid, startTicks, bootId } }: LiveProcess): string {
-  return `${pid} ${startTicks} ${bootId}`;
-}
-
-/** A full disk must fail no monitor and no stop. */
-export async function rememberMain({ log, state }: Ctx, main: LiveProcess): Promise<void> {
-  await state.set(MAIN, identityText(main)).catch(({ message }: Error) => log.warn(message));
-}
-
 interface MainProcess {
   /** Since the last stop or boot. */
   readonly wasStarted: boolean;
@@ -73,9 +63,8 @@ interface MainProcess {
 
 /** Finds the container's first process without Podman: by its stored identity, or else by the pid file. */
 export async function findMain(ctx: Ctx): Promise<MainProcess> {
-  const stored = (await ctx.state.get(MAIN)) ?? "";
-  const known = await inspectProcess(ctx, Number.parseInt(stored, 10));
-  if (known !== undefined && identityText(known) === stored) return { wasStarted: true, main: known, verified: known };
+  const known = await storedProcess(ctx);
+  if (known !== undefined) return { wasStarted: true, main: known, verified: known };
 
   const file = runtimeFile(ctx, "pid");
   const text = await ctx.fs.readText(file);

@@ -2,6 +2,7 @@
 // the directory to which later paths are relative.
 
 import { isAgentError } from "systole/sdk";
+import { resolvePath } from "../path-names.ts";
 import { type Configured, DIRECTIVE_PATTERN } from "./parameters.ts";
 
 /** Ends a loop of includes. */
@@ -18,15 +19,6 @@ export interface Configuration {
   readonly unreadable: string[];
   /** The data directory. */
   directory: string;
-}
-
-export function resolvePath(directory: string, path: string): string {
-  const names: string[] = [];
-  for (const name of (path.startsWith("/") ? path : `${directory}/${path}`).split("/")) {
-    if (name === "..") names.pop();
-    else if (name !== "" && name !== ".") names.push(name);
-  }
-  return `/${names.join("/")}`;
 }
 
 /** An include can be anywhere, so `grep` reads it: the agent then needs no permission for whole files. */

@@ -1,8 +1,9 @@
 // The files of a Redis server that is down: its log, its runtime directory, and a missing or damaged append-only file.
 
 import { AgentError } from "systole/sdk";
+import { resolvePath } from "../path-names.ts";
 import { recordHighWater } from "../replication/follower.ts";
-import { dataFiles, readConfiguration, resolvePath } from "./configuration.ts";
+import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 import { primaryToCopy } from "./upstream.ts";
 

@@ -2,8 +2,9 @@
 
 import type { ResourcePaths } from "systole/sdk";
 import { findHungDisk, type HungDisk } from "../disks.ts";
+import { resolvePath } from "../path-names.ts";
 import type { Connection } from "./client.ts";
-import { type Configuration, dataFiles, readConfiguration, resolvePath } from "./configuration.ts";
+import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
 import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { isAlive, withServerBriefly } from "./server.ts";
