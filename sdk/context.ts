@@ -333,6 +333,19 @@ export interface Log {
   error(text: string): void;
 }
 
+/** What the configuration says about a resource on this node, at the time of the call. */
+export interface Placement {
+  /**
+   * Its constraints keep it off this node for good, or it is deleted. A similar server here is then another service.
+   * Moves, standby, and rules on dates or transient attributes do not count.
+   */
+  readonly isExcluded: boolean;
+  /** In a monitor: it is unmanaged, in maintenance or deleted. A service that is found running must be left as it is. */
+  readonly isUnmanaged: boolean;
+  /** The addresses that groups and mandatory colocations tie to it, unless they could be meant for another server. */
+  readonly virtualIps: readonly string[];
+}
+
 /** The part of `ctx` that needs no permission. */
 export interface BaseContext<Parameters> {
   /** Validated parameters, defaults filled in. */
@@ -341,6 +354,8 @@ export interface BaseContext<Parameters> {
   readonly node: string;
   /** Id of the resource or fence device. A clone instance has its number, as in `db:0`. */
   readonly resource: string;
+  /** Only for the operations of a resource agent. Absent on a node of 0.2.0. */
+  readonly placement?: Placement | undefined;
   /** Fires at the call's deadline, or when the call is cancelled. */
   readonly signal: AbortSignal;
   readonly log: Log;

@@ -32,6 +32,7 @@ export type {
   FetchResult,
   HostCrypto,
   Log,
+  Placement,
   Processes,
   ProcessIdentity,
   ProcessQuery,

@@ -1,7 +1,7 @@
 // Control of one systemd unit through `systemctl`, shared by the class `systemd` and by agents that run units.
 // Sources: systemctl(1), systemd.unit(5), proc(5), and the behaviour of systemd 252.
 
-import type { RunResult } from "./context.ts";
+import type { Placement, RunResult } from "./context.ts";
 import type { PreflightResult } from "./preflight-result.ts";
 import { quotedOutput } from "./quoted-output.ts";
 import { planUnitDropIn, type Systemctl, unitStopArguments } from "./systemd-ordering.ts";
@@ -48,6 +48,8 @@ const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by 
 const mainProcesses = new Map<string, { readonly pid: string; readonly startTicks: string }>();
 /** By unit name: its main name, and the run for which the drop-in was checked. */
 const lastSeen = new Map<string, { readonly id: string; readonly invocation: string }>();
+/** The units whose drop-in a monitor has seen. The release of a resource removes it, possibly in another process. */
+const withDropIn = new Set<string>();
 /** Adoptions share a reload of systemd. One for each unit could make their probes time out. */
 let sharedReload: Promise<RunResult> | undefined;
 
@@ -102,14 +104,21 @@ export class SystemdUnit {
 
   /**
    * Like `show`, but resolves to "running" without a query while the last known main process lives. An active unit
-   * that the cluster has not started gets the drop-in.
+   * that the cluster has not started gets the drop-in, unless its resource is unmanaged.
    */
-  async monitor(): Promise<RunResult | "running"> {
+  async monitor(placement?: Placement): Promise<RunResult | "running"> {
+    if (withDropIn.has(this.#name) && !(await this.#hasDropIn())) this.#forget();
+
     const main = mainProcesses.get(this.#name);
     if (main !== undefined && (await this.#startTicks(main.pid)) === main.startTicks) return "running";
     mainProcesses.delete(this.#name);
     const result = await this.show();
     if (unitProperty(result, "ActiveState") !== "active") return result;
+
+    if (placement?.isUnmanaged) {
+      lastSeen.set(this.#name, { id: unitProperty(result, "Id"), invocation: "" });
+      return result;
+    }
 
     try {
       await this.#adopt(result);
@@ -166,13 +175,17 @@ export class SystemdUnit {
    * would wait for each other.
    */
   async prepareStop(): Promise<readonly string[]> {
-    mainProcesses.delete(this.#name);
-    lastSeen.delete(this.#name);
-    if ((await this.#access.readText(this.#dropIn)) !== undefined) {
-      await this.#access.remove(this.#dropIn);
-      await this.#output(["daemon-reload"]);
-    }
+    await this.release();
     return await unitStopArguments(this.#output, this.#name);
+  }
+
+  /** Removes the drop-in, which leaves the unit to systemd. */
+  async release(): Promise<void> {
+    this.#forget();
+    if (!(await this.#hasDropIn())) return;
+
+    await this.#access.remove(this.#dropIn);
+    await this.#output(["daemon-reload"]);
   }
 
   /**
@@ -182,6 +195,14 @@ export class SystemdUnit {
   prepareReload(): readonly string[] {
     mainProcesses.delete(this.#name);
     return ["reload", this.#name];
+  }
+
+  #forget(): void {
+    for (const memory of [mainProcesses, lastSeen, withDropIn]) memory.delete(this.#name);
+  }
+
+  async #hasDropIn(): Promise<boolean> {
+    return (await this.#access.readText(this.#dropIn)) !== undefined;
   }
 
   async #writeDropIn(): Promise<"current" | "written" | "refused"> {
@@ -194,9 +215,11 @@ export class SystemdUnit {
   async #adopt(shown: RunResult): Promise<void> {
     const invocation = unitProperty(shown, "InvocationID");
     const isChecked = invocation === (lastSeen.get(this.#name)?.invocation ?? "");
-    const isLoaded = unitProperty(shown, "DropInPaths").includes(DROP_IN);
+    const isLoaded = unitProperty(shown, "DropInPaths").includes(DROP_IN) && (await this.#hasDropIn());
+    if (isLoaded) withDropIn.add(this.#name);
 
     if (!isChecked && !isLoaded && (await this.#writeDropIn()) !== "refused") {
+      withDropIn.add(this.#name);
       // A reload that has begun may miss the file.
       await sharedReload;
       sharedReload ??= this.#access.systemctl(["daemon-reload"]).finally(() => {

@@ -52,14 +52,13 @@ export default defineResourceAgent({
   permissions,
   exclusive: { reason: "Two servers would corrupt shared data, or each accept writes that the other lacks." },
   timeouts: { monitor: "30s", start: "15min", stop: "15min" },
-  reloadable: ["localClients"],
   preflight,
   paths,
 
   async monitor(ctx) {
     const { identity, leftBehind } = await ctx.daemon.adopt();
     if (leftBehind.length > 0) return { failed: `The server has exited, and left pids ${leftBehind.join(", ")}.` };
-    if (identity !== undefined) return await serverHealth(ctx, identity.pid);
+    if (identity !== undefined) return await serverHealth(ctx);
 
     const stray = await strayServer(ctx);
     return stray === undefined ? "stopped" : { failed: describeStray(stray) };

@@ -187,7 +187,7 @@ export default defineResourceAgent({
   timeouts: { monitor: "20s", start: "100s", stop: "100s" },
   async monitor(ctx) {
     const { unit } = ctx.params;
-    const shown = await unitOf(ctx).monitor();
+    const shown = await unitOf(ctx).monitor(ctx.placement);
     if (shown === "running") return shown;
     const { load, active, isActive, detail } = parseState(unit, shown);
     if (isActive) return "running";

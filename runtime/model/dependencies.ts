@@ -47,6 +47,8 @@ interface Side {
 interface Relation extends Pick<Dependency, "constraint" | "kind" | "mandatory"> {
   readonly primary: Side;
   readonly dependent: Side;
+  /** A colocation that nodes with an equal attribute satisfy. */
+  readonly spansNodes?: boolean;
   /** Completes the sentence. */
   readonly remark?: string | undefined;
 }
@@ -112,6 +114,8 @@ interface Index {
   readonly anchors: Index["primaries"];
   /** By the id of a resource: the lists of those that must run on its node. */
   readonly followers: ReadonlyMap<string, readonly (readonly string[])[]>;
+  /** By the id of an outermost resource: the lists of its outermost anchors and followers. */
+  readonly partners: Index["primaries"];
   readonly located: readonly LocatedResources[];
 }
 
@@ -133,18 +137,26 @@ function readIndex(cib: Element): Index {
 
   const names = new Names(cib);
   const followers = new Map<string, (readonly string[])[]>();
-  for (const { kind, mandatory, primary, dependent } of constraintsOf(cib).flatMap((one) => relationsOf(one, names))) {
+  const partners = new Map<string, (readonly string[])[]>();
+  const outermostOf = ({ ids }: Side) => ids.map((id) => names.outermost.get(id) ?? id);
+  const relations = constraintsOf(cib).flatMap((constraint) => relationsOf(constraint, names));
+  for (const { kind, mandatory, primary, dependent, spansNodes } of relations) {
     if (kind !== "anti-colocation") for (const id of dependent.ids) append(primaries, id, primary.ids);
     if (kind === "order") for (const id of dependent.ids) append(predecessors, id, primary.ids);
     if (kind !== "colocation" || !mandatory) continue;
 
-    for (const id of dependent.ids) append(anchors, id, primary.ids);
     for (const id of primary.ids) append(followers, id, dependent.ids);
+    if (spansNodes) continue;
+
+    for (const id of dependent.ids) append(anchors, id, primary.ids);
+    const [leading, following] = [outermostOf(primary), outermostOf(dependent)];
+    for (const id of leading) append(partners, id, following);
+    for (const id of following) append(partners, id, leading);
   }
 
   const locations = constraintsOf(cib).filter(({ name }) => name === "rsc_location");
   const located = locations.map((constraint) => ({ constraint, ids: locatedBy(constraint, names) }));
-  return { primaries, predecessors, anchors, followers, located };
+  return { primaries, predecessors, anchors, followers, partners, located };
 }
 
 /**
@@ -184,6 +196,11 @@ export function followersOfClone(cib: Element, primitive: string): string[] {
 
   const followers = lineage.flatMap((resource) => indexOf(cib).followers.get(idOf(resource))?.flat() ?? []);
   return [...new Set(followers.flatMap((id) => primitivesIn(places.get(id)?.element).map(idOf)))];
+}
+
+/** The outermost resources that a mandatory colocation puts on one node with this outermost one, in either direction. */
+export function partnersOf(cib: Element, outermost: string): string[] {
+  return indexOf(cib).partners.get(outermost)?.flat() ?? [];
 }
 
 export interface LocatedResources {
@@ -271,8 +288,9 @@ function colocations(colocation: Element, names: Names): Relation[] {
     if (Number(score) === 0) return [];
     const mandatory = /INFINITY$/i.test(score) || Math.abs(Number(score)) >= 1_000_000;
     const kind = score.startsWith("-") ? "anti-colocation" : "colocation";
-    const remark = attribute === "#uname" ? "" : `, by the node attribute ${attribute}`;
-    return [{ constraint: idOf(colocation), kind, mandatory, primary, dependent, remark }];
+    const spansNodes = attribute !== "#uname";
+    const remark = spansNodes ? `, by the node attribute ${attribute}` : "";
+    return [{ constraint: idOf(colocation), kind, mandatory, primary, dependent, remark, spansNodes }];
   };
 
   if (rsc !== undefined) {

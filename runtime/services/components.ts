@@ -7,6 +7,7 @@ import { earliest } from "../kernel/machine.ts";
 import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
+import { placementOn } from "../model/cib/placement.ts";
 import { quorumRequestOf } from "../model/records/quorum.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
@@ -139,6 +140,7 @@ export class Components {
       nextCallId: () => this.nextCallId(),
       gatherMonitors,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
+      placement: (node, resource) => placementOn(node, resource, this.kernel.cib, this.rules.momentAt(this.nowMs)),
     };
   }
 

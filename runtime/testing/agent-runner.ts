@@ -7,6 +7,7 @@ import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk
 import { withFailedReload } from "../model/history/failed-reload.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, ResourceIdentity } from "../services/calls.ts";
+import { placementOf } from "../services/executor/placement-meta.ts";
 import { notificationOf } from "../services/notifications.ts";
 import { type AgentHost, baseName } from "../sim/environment.ts";
 import type { ResourceState } from "../sim/observations.ts";
@@ -128,7 +129,7 @@ export class AgentRunner implements AgentHost {
     if (call.verb === "start" || call.verb === "migrateFrom") this.#recorded.set(call.resource.id, call.resource);
 
     const running = this.#deps.calls.begin({
-      context: inCluster(context, this.#deps.node, call.resource.id),
+      context: inCluster({ ...context, placement: placementOf(call) }, this.#deps.node, call.resource.id),
       invoke: async (ctx) => {
         if (fault === "hang") await new Promise(() => undefined);
         if (fault === "fail") throw new Error(`The ${call.verb} fails (injected fault).`);

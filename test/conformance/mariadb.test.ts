@@ -116,21 +116,22 @@ test("without its option file, a stop does not take the server on the default di
   assert.equal(world.processes.length, 1);
 });
 
-test("a server is degraded if only its own node can reach it, or find its binary log", async () => {
-  const isHealthy = async (host: string, options = "", localClients = false) => {
+test("a server is degraded if it does not listen on its virtual IP, or only its own node can find its binary log", async () => {
+  const isHealthy = async (host: string, options = "", virtualIps = ["192.0.2.10"]) => {
     const world = worldWith({
       mariadbd: printing(options),
       "mariadb-admin": () => ({ stdout: "mysqld is alive\n" }),
       ss: () => ({ stdout: host && `LISTEN 0 80 ${host}:3306 *:* users:(("mariadbd",pid=${pid},fd=20))\n` }),
     });
-    const ctx = world.context({ ...PARAMETERS, localClients });
+    const placement = { isExcluded: false, isUnmanaged: false, virtualIps };
+    const ctx = { ...world.context(PARAMETERS), placement };
     const { pid }: { pid: number } = await ctx.daemon.start("mariadbd");
     return (await spec.monitor(ctx)) === "running";
   };
 
-  assert.deepEqual(
-    [await isHealthy("127.0.0.1"), await isHealthy(""), await isHealthy("", "", true)],
-    [false, false, true],
-  );
+  for (const host of ["127.0.0.1", "", "192.0.2.1", "[::]"])
+    assert.deepEqual([await isHealthy(host), await isHealthy(host, "", [])], [false, true], host);
+  for (const host of ["0.0.0.0", "192.0.2.10", "[2001:db8::a]"])
+    assert.ok(await isHealthy(host, "", ["192.0.2.10", "2001:DB8:0::A"]), host);
   assert.deepEqual([await isHealthy("*", "--log-bin"), await isHealthy("*", "--log-bin=db")], [false, true]);
 });

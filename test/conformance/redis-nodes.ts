@@ -26,9 +26,10 @@ export function twoNodes() {
   const params: { -readonly [Name in keyof Parameters]?: Parameters[Name] } = {};
   const manifest = { changedAtMs: 0 };
   const stat = () => ({ stdout: `${manifest.changedAtMs / 1_000}` });
+  const listeners = { stdout: "LISTEN 0 511 *:6379 *:*" };
   const route = { stdout: "192.0.2.0/24 dev eth0", code: 0 };
   const nodeOf = (node: string) => {
-    const { world, redis } = redisWorld({ node, record, commands: { stat, ip: () => route } });
+    const { world, redis } = redisWorld({ node, record, commands: { stat, ip: () => route, ss: () => listeners } });
     const context = () => {
       const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
       const nodes = async () => [
@@ -83,7 +84,20 @@ export function twoNodes() {
     two.world.others.delete(one.node);
     two.redis.isStreaming = false;
   };
-  return { one, two, params, manifest, route, inMaintenance, lostAtMs, setPrimary, losePrimary, promote, replicate };
+  return {
+    one,
+    two,
+    params,
+    manifest,
+    route,
+    listeners,
+    inMaintenance,
+    lostAtMs,
+    setPrimary,
+    losePrimary,
+    promote,
+    replicate,
+  };
 }
 
 export async function replicating(renamed: readonly string[] = []) {

@@ -40,8 +40,8 @@ test("paths follow includes and changes of the directory, and the running server
 });
 
 test("a primary that clients cannot reach is degraded", async () => {
-  const { one, route } = await replicating();
-  route.stdout = "2: eth0 inet 192.0.2.10/24 scope global secondary eth0";
+  const { one, listeners } = await replicating();
+  const placement = { isExcluded: false, isUnmanaged: false, virtualIps: ["192.0.2.10"] };
   const { password: _, ...withoutPassword } = PARAMS;
   for (const [bind, protection, params, isDegraded] of [
     ["127.0.0.1 -::1", "no", PARAMS, true],
@@ -51,7 +51,9 @@ test("a primary that clients cannot reach is degraded", async () => {
     ["*", "no", withoutPassword, false],
   ] as const) {
     Object.assign(one.redis.settings, { bind, "protected-mode": protection });
-    assert.equal((await spec.monitor(one.world.context(params))) !== "promoted", isDegraded, `${bind} ${protection}`);
+    listeners.stdout = bind.replace(/\S+/g, `LISTEN 0 511 $&:${PARAMS.port} *:*\n`);
+    const report = await spec.monitor({ ...one.world.context(params), placement });
+    assert.equal(report !== "promoted", isDegraded, `${bind} ${protection}`);
   }
 });
 

@@ -47,7 +47,7 @@ const skip = requires({ arping: "iputils-arping", sysctl: "procps", ss: "iproute
 inNamespaces("ip-address and the node's routes", { skip }, () => {
   sh("mount -t sysfs sysfs /sys");
 
-  test("an adopted address is set up like a started one, also after an earlier stop, but not by a probe", async (t) => {
+  test("an adopted address is set up like a started one, also after an earlier stop, but not by a probe or while unmanaged", async (t) => {
     reset();
     const before = routes();
     const resource = node(t);
@@ -56,6 +56,7 @@ inNamespaces("ip-address and the node's routes", { skip }, () => {
     for (let round = 0; round < 2; round += 1) {
       sh("ip address add 192.0.2.10/24 dev eth0; ip address add 2001:db8::10/64 dev eth0 nodad");
       for (const agent of [vip, version6]) assert.equal(await agent.state(PROBE), "running");
+      assert.equal(await vip.state({ meta: { systole_placement_unmanaged: "true" } }), "running");
       assert.deepEqual(routes(), before);
 
       for (const agent of [vip, version6]) assert.equal(await agent.state(), "running");

@@ -38,6 +38,10 @@ test("a server keeps its included port and its unsaved keys, although appendonly
 
   writeFileSync(included, `port ${port}\nappendonly yes\n`);
   const resource = agents.resource("redis", { configuration, user: "root", siteDefaults: "true" });
+  const excluded = { meta: { systole_placement_excluded: "true" } };
+  await resource.does("stop", excluded);
+  assert.equal(await resource.state(excluded), "stopped");
+
   assert.match(await resource.state(), new RegExp(`pid ${server.pid}`));
   await resource.does("stop");
   await resource.does("start");

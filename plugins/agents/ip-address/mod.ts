@@ -102,11 +102,12 @@ async function fullMonitor(
   }
 
   const isRecurring = (await schedule.intervalMs()) > 0;
-  if (isRecurring && !(await isSetUp(ctx))) await adopt(ctx, found, addresses, nodes);
+  const mayChange = isRecurring && (!ctx.placement?.isUnmanaged || (await isSetUp(ctx)));
+  if (mayChange && !(await isSetUp(ctx))) await adopt(ctx, found, addresses, nodes);
   if (found.hasNeighbours) await keepAnnounced(ctx, found, addresses, nodes);
   if (isRecurring) await lookForDuplicates(ctx, found.hasNeighbours ? addresses : [], isRepeating(resource));
 
-  const ofSource = await keepSource(ctx, addresses, isRecurring ? "repair" : "check");
+  const ofSource = await keepSource(ctx, addresses, mayChange ? "repair" : "check");
   const degraded = (await duplicateWarning(ctx)) ?? (await announcementWarning(ctx)) ?? ofSource;
   return degraded === undefined ? "running" : { state: "running", degraded };
 }

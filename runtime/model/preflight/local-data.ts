@@ -24,7 +24,7 @@ import type { Steps } from "../steps.ts";
 import { abridged, plural } from "../values/wording.ts";
 import { isAnyWithin, mountPointsOf } from "./suppliers.ts";
 import { type DataLocation, type Survey, surveySchema } from "./survey.ts";
-import { allowedOn, cloneOf, hasMovingData, isPromotable, presencesIn } from "./targets.ts";
+import { hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "./targets.ts";
 
 const LOCAL_PATHS = "local-paths";
 /** In one message. The others follow when these are dealt with. */
@@ -61,17 +61,12 @@ function declaredLocal({ meta }: ConfiguredResource): string[] {
   return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));
 }
 
-/** A clone with an instance everywhere ties nothing together. */
-function isOnOneNode(resource: ConfiguredResource): boolean {
-  return cloneOf(resource) === undefined || isPromotable(resource);
-}
-
 export class LocalData {
   readonly #cib: Element;
   readonly #moment: Moment;
   readonly #primitives: ReadonlyMap<string, ConfiguredResource>;
   readonly #fresh: ((id: string, node: string) => Survey | undefined) | undefined;
-  readonly #allowedOn = cached((node) => allowedOn(this.#cib, node, this.#moment));
+  readonly #runnableOn = cached((node) => runnableOn(this.#cib, node, this.#moment, "current"));
   readonly #mountsOn = cached((node) => this.#readMounts(node));
   #mounts: readonly ConfiguredResource[] | undefined;
 
@@ -116,11 +111,10 @@ export class LocalData {
     return faults;
   }
 
-  /** By its locations, and by those of its group's members and of the resources that it must run with. */
   mayRun(resource: ConfiguredResource, node: string): boolean {
     const remote = remoteNodes(this.#cib).get(node);
     if (remote?.kind === "bundle" || (remote !== undefined && resource.meta.has("remote-node"))) return false;
-    return [...this.#anchors(resource), ...(resource.parent?.children ?? [])].every(this.#allowedOn(node));
+    return this.#runnableOn(node)(resource);
   }
 
   /** Whether the storage of one path would be on the next node of the resource, as far as this node can tell. */

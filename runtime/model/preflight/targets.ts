@@ -3,14 +3,16 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { given, memoize } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../agent-names.ts";
+import { changingIn } from "../cib/changing-rules.ts";
 import { configurationAt } from "../cib/configuration.ts";
+import { idOf } from "../cib/elements.ts";
 import { implyingBundle } from "../cib/implicit-resources.ts";
 import type { Moment } from "../cib/moment.ts";
 import { ruleAttributes } from "../cib/node-attributes.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { agentOf, type ConfiguredResource, isClone, isDisabled, writtenOperations } from "../cib/resources.ts";
 import { configuredNodes } from "../cib/sections.ts";
-import { locatedResources } from "../dependencies.ts";
+import { locatedResources, prerequisitesOf } from "../dependencies.ts";
 import { historiesOf } from "../history/entries.ts";
 import { traitsOf, traitValues } from "../plugins/traits.ts";
 import { type Definition, definitionOn, primitivesById } from "../records/preflight.ts";
@@ -42,11 +44,20 @@ export function isPromotable(resource: ConfiguredResource): boolean {
   return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
 }
 
+/** A clone with an instance everywhere ties nothing together. */
+export function isOnOneNode(resource: ConfiguredResource): boolean {
+  return cloneOf(resource) === undefined || isPromotable(resource);
+}
+
+/** `lasting`: without those of moves, and of rules whose result can change by itself. */
+type Bans = "current" | "lasting";
+
 /**
  * The ids that a location constraint bans from the node, and those that one allows there. Constraints on the promoted
  * role count as neither.
  */
-function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment) {
+function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment, bans: Bans) {
+  const isChanging = changingIn(cib);
   const { input } = configurationAt(cib, moment);
   const banned = new Set<string>();
   const allowed = new Set<string>();
@@ -57,23 +68,27 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
     const reference = childNamed(constraint, "rule");
     const rule = reference && input.resolve(reference);
     const { node, score = "0", role = "" } = { ...constraint.attributes, ...rule?.attributes };
-    const applies =
+    const isBan = (parseScore(score) ?? 0) <= -INFINITY;
+    const isTemporary =
+      bans === "lasting" && (idOf(constraint).startsWith("cli-") ? isBan : isChanging(rule ?? constraint));
+    const holds =
       rule === undefined
         ? sameText(node, attributes.get("#uname"))
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
+    const applies = isTemporary ? !isBan : holds;
     if (sameText(constraint.attributes["resource-discovery"], "exclusive"))
       for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
     if (!applies || isPromotedRole(role)) continue;
 
-    for (const id of ids) ((parseScore(score) ?? 0) <= -INFINITY ? banned : allowed).add(id);
+    for (const id of ids) (isBan ? banned : allowed).add(id);
   }
   return { banned, allowed, exclusive };
 }
 
 /** Tests resources against the location constraints for the node. */
-export function allowedOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
+function allowedOn(cib: Element, node: string, moment: Moment, bans: Bans): (resource: ConfiguredResource) => boolean {
   const { symmetric } = propertiesIn(configurationAt(cib, moment));
-  const { banned, allowed, exclusive } = locationsOn(cib, ruleAttributes(cib, moment, node), moment);
+  const { banned, allowed, exclusive } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, bans);
 
   return (resource) => {
     const ids = lineageOf(resource).map(({ id }) => id);
@@ -82,13 +97,26 @@ export function allowedOn(cib: Element, node: string, moment: Moment): (resource
   };
 }
 
+/** Tests primitives by their locations, and by those of their groups and of the resources that they must run with. */
+export function runnableOn(cib: Element, node: string, moment: Moment, bans: Bans) {
+  const primitives = primitivesById(configurationAt(cib, moment));
+  const isAllowed = allowedOn(cib, node, moment, bans);
+  const groupOf = (id: string) => primitives.get(id)?.parent?.id ?? id;
+  const banned = new Set(
+    [...primitives.values()].filter((resource) => !isAllowed(resource)).map(({ id }) => groupOf(id)),
+  );
+
+  return ({ id }: ConfiguredResource): boolean =>
+    banned.size === 0 || ![id, ...prerequisitesOf(cib, id, "anchors")].some((anchor) => banned.has(groupOf(anchor)));
+}
+
 /**
  * The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and
  * nothing that runs in a container.
  */
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
-  const isAllowed = allowedOn(cib, node, moment);
+  const isAllowed = allowedOn(cib, node, moment, "current");
   const { maintenance } = propertiesIn(configuration);
   const isNodePaused = maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
 

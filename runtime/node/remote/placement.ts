@@ -4,10 +4,10 @@
 import type { ClusterNode } from "../../../sdk/mod.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
+import { changingIn } from "../../model/cib/changing-rules.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId, primitiveIds } from "../../model/cib/resources.ts";
 import { configSection, constraintsOf } from "../../model/cib/sections.ts";
-import { parameterNames } from "../../model/secrets.ts";
 import { clusterNodes, runningInstances } from "../../model/status/instances.ts";
 import { INFINITY } from "../../model/values/score.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -15,9 +15,6 @@ import { md5Hex } from "../../os/md5.ts";
 import { localZone, momentNow } from "../../os/time-zone.ts";
 import type { Cluster, Location } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
-
-/** The attributes that describe a node, and that no node can set. */
-const BUILT_IN = ["#uname", "#id", "#kind", "#cluster-name", "#site-name"];
 
 interface Placements {
   readonly cluster: Cluster;
@@ -55,14 +52,7 @@ export function nodesFor(resource: string, cib: Element, quorumState: QuorumStat
 }
 
 function readPlacements(cib: Element): Placements {
-  const nodes = configSection(cib, "nodes");
-  const fixed = new Set([...BUILT_IN, ...(nodes === undefined ? [] : parameterNames(nodes))]);
-  const isChanging = ({ name, attributes, children }: Element): boolean => {
-    const attribute = attributes["attribute"] ?? attributes["score-attribute"];
-    if (name === "date_expression" || (name === "rule" && "id-ref" in attributes)) return true;
-    return (attribute !== undefined && !fixed.has(attribute)) || children.some(isChanging);
-  };
-
+  const isChanging = changingIn(cib);
   const nowEpochSeconds = Math.floor(epochMs() / 1_000);
   return {
     cluster: readCluster(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone }),

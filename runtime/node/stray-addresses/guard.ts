@@ -7,10 +7,11 @@ import { backoff } from "../../kernel/backoff.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import type { Configuration } from "../../model/cib/configuration.ts";
+import type { NodeName } from "../../model/cib/placement.ts";
 import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import type { InterfaceAddress } from "../../os/watch/network.ts";
 import type { RequestOutcome } from "../../services/messages.ts";
-import { type NodeName, obstacleTo, resourceOf, rightfulHolder } from "./rules.ts";
+import { obstacleTo, resourceOf, rightfulHolder } from "./rules.ts";
 
 /** The status and the addresses arrive separately, so they have to disagree for this long. */
 export const CONFIRM_MS = 200;

@@ -5,6 +5,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { type Configuration, cachedPerConfiguration } from "../../model/cib/configuration.ts";
 import { isInMaintenance, unmanagedPrimitives } from "../../model/cib/guest-holds.ts";
+import type { NodeName } from "../../model/cib/placement.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { type ConfiguredResource, isClone } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
@@ -12,12 +13,6 @@ import { bindingOn, isVirtualIpPlugin, virtualIpsOf } from "../../model/cib/virt
 import { sameText } from "../../model/values/text.ts";
 import type { InterfaceAddress } from "../../os/watch/network.ts";
 import { historyOf, isActive, isHealthyOn } from "../../services/controller/status/history.ts";
-
-/** A remote node has its name as its id. */
-export interface NodeName {
-  readonly id: string;
-  readonly name: string;
-}
 
 interface Claim {
   readonly resource: ConfiguredResource;

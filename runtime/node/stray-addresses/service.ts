@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";
 import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import type { NodeName } from "../../model/cib/placement.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { Log } from "../../os/log.ts";
 import { announceAddresses } from "../../os/neighbours.ts";
@@ -21,7 +22,6 @@ import { ANNOUNCE_AFTER_MS } from "../address-announcer.ts";
 import type { NodeHost } from "../node-host.ts";
 import type { RemoteLinks } from "../remote/links.ts";
 import { CONFIRM_MS, StrayGuard } from "./guard.ts";
-import type { NodeName } from "./rules.ts";
 
 /** While a link is broken, or its daemon is of a release that cannot list addresses. */
 const RETRY_MS = 2_000;

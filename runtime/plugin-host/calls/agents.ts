@@ -9,6 +9,7 @@ import { errorText } from "../../os/errors.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
+import { placementOf } from "../../services/executor/placement-meta.ts";
 import { type Dispatch, Dispatcher } from "../../services/start-records/dispatcher.ts";
 import type { Attempt, Invocation, Obstacle } from "../../services/start-records/invocation.ts";
 import { readingOf } from "../../services/start-records/readings.ts";
@@ -31,6 +32,8 @@ export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
   /** Rejects with AgentError if the agent cannot run here. */
   run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome>;
+  /** Hands a service back to the system. `parameters`: those of its start. */
+  release?(resource: AgentCall["resource"], parameters: AgentCall["parameters"], signal: AbortSignal): Promise<void>;
   /** What the resource's script has printed last, while it runs. */
   describe(resource: string): string | undefined;
   watchesOf(resource: AgentCall["resource"]): readonly Watch[];
@@ -126,7 +129,8 @@ export class AgentCalls {
   ): Promise<AgentOutcome> {
     const { id } = call.resource;
     const endsMs = linkWait.postpone(performance.now() + call.timeoutMs);
-    const hadFailedReload = this.#records.of(id)?.failedReload !== undefined;
+    const record = this.#records.of(id);
+    const hadFailedReload = record?.failedReload !== undefined;
 
     const { lostSpawners } = resourceStarts;
     let step = steps.next();
@@ -157,12 +161,21 @@ export class AgentCalls {
       this.#plugins.forget(id);
       this.#invoked.delete(id);
     }
+    if (call.verb === "release") await this.#release(call, record?.parameters ?? {}, signal);
 
     const { daemons } = this.#deps;
     const { outcome } = step.value;
     return daemons.has(id)
       ? await withCause(call, outcome, () => daemons.describe(id, outcome.reason), endsMs())
       : outcome;
+  }
+
+  /** Nobody reads the outcome of a release, so a failure is an event. */
+  async #release({ resource }: AgentCall, parameters: AgentCall["parameters"], signal: AbortSignal): Promise<void> {
+    await this.#scripts?.release?.(resource, parameters, signal).catch((error: unknown) => {
+      const text = `${resource.id} is released, but its unit may still have Restart=no: ${oneLine(errorText(error))}`;
+      this.#deps.onEvent({ kind: "plugin", code: "plugin-report", text, severity: "warning", resource: resource.id });
+    });
   }
 
   /** Whatever fails before the agent begins is an obstacle. */
@@ -260,12 +273,15 @@ export class AgentCalls {
     });
   }
 
-  async #orderAtShutdown({ resource, parameters }: AgentCall, { watches }: Watched): Promise<void> {
+  async #orderAtShutdown({ resource, parameters, meta }: AgentCall, { watches }: Watched): Promise<void> {
     const target =
       agentName(resource) === "ocf:heartbeat:podman"
         ? (parameters["name"] ?? resource.id.replace(":", "-"))
         : watches.flatMap((watch) => ("process" in watch ? watch.process : []));
     if (target.length === 0) return;
+    // The next monitor tries again.
+    if (placementOf({ meta }).isUnmanaged) return this.#watches?.invalidate(resource.id);
+
     await (await import("./shutdown-order.ts")).orderAtShutdown(resource.id, target, this.#deps.childEnvironment);
   }
 

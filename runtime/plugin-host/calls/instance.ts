@@ -11,7 +11,7 @@ import type { Report } from "../../model/records/resource-report.ts";
 import { type PluginUse, proposedLine } from "../capabilities/audit.ts";
 import { type CapabilityCall, createTracer } from "../capabilities/call-trace.ts";
 import { ownAttribute } from "../capabilities/cluster.ts";
-import { type Caller, type ContextParts, createContext, type MonitorParts } from "../capabilities/context.ts";
+import { type Caller, type ContextParts, createContext, type OperationParts } from "../capabilities/context.ts";
 import type { Daemons } from "../capabilities/daemons.ts";
 import { createGrants, type PathGrants } from "../capabilities/grants.ts";
 import { type InProcessContext, inProcessContext } from "../capabilities/in-process.ts";
@@ -45,7 +45,7 @@ export interface Instance {
   readonly grants: PathGrants;
   readonly params: Readonly<Record<string, unknown>>;
   /** `endsMs`: the deadline, by `performance.now()`. */
-  readonly caller: (signal: AbortSignal, endsMs?: number, monitor?: MonitorParts) => Caller;
+  readonly caller: (signal: AbortSignal, endsMs?: number, operation?: OperationParts) => Caller;
   /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
   readonly sideEffects: () => number;
   readonly redact: (text: string) => string;
@@ -212,10 +212,10 @@ export function bindInstance(
   return {
     params: values,
     grants: parts.grants,
-    caller: (signal, endsMs, monitor) => ({
+    caller: (signal, endsMs, operation) => ({
       signal,
       contextOf: (attempt) =>
-        createContext(parts, { ...monitor, signal: attempt, endsMs, traceCall: isTracing() ? traceCall : undefined }),
+        createContext(parts, { ...operation, signal: attempt, endsMs, traceCall: isTracing() ? traceCall : undefined }),
     }),
     sideEffects: () => sideEffects,
     redact: clean,

@@ -11,6 +11,7 @@ import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { placementOf } from "../../services/executor/placement-meta.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 import { asUnstartable } from "../../services/start-records/readings.ts";
 import { isStarting } from "../../services/start-records/starts.ts";
@@ -154,7 +155,8 @@ export class PluginAgents {
       const defaults = defaultsAmong(manifest.parameters, instance.params, resolved.given);
       invocation.begin({ permissions: { ...manifest.permissions }, defaults, ...given({ code }) });
 
-      const caller = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable });
+      const placement = placementOf(call);
+      const caller = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable, placement });
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
       const listWatches = () =>
         invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));

@@ -79,14 +79,14 @@ export interface Caller {
   readonly contextOf: (attempt: AbortSignal) => HostContext;
 }
 
-export interface MonitorParts {
+export interface OperationParts extends Pick<HostContext, "placement"> {
   /** Of a recurring monitor. */
   readonly intervalMs?: number | undefined;
   /** See `RunContext`. */
   readonly isRepeatable?: boolean | undefined;
 }
 
-export interface CallParts extends MonitorParts {
+export interface CallParts extends OperationParts {
   readonly signal: AbortSignal;
   /** The deadline, by `performance.now()`. */
   readonly endsMs?: number | undefined;
@@ -134,6 +134,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     params: parts.params,
     node,
     resource,
+    placement: call.placement,
     signal,
     log: parts.log,
     redact: parts.redact,
@@ -239,7 +240,7 @@ function checkScore(score: number | undefined): number | null {
   return score;
 }
 
-function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard: Guard): Required<Daemon> {
+function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallParts, guard: Guard): Required<Daemon> {
   const { grants, limits, log } = parts;
   const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
   const daemon = parts.daemons.of(parts.resource, signal, parts.redact, parts.forResource);
@@ -273,7 +274,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs }: CallParts, guard
 
       const { findCopies } = await import("./daemon-copies.ts");
       const paths = (options.paths ?? []).filter((path) => succeeds(() => grants.check({ kind: "read", path })));
-      const search = { ...options, paths, program, args, addresses };
+      const search = { ...options, paths, program, args, addresses, needsData: placement?.isExcluded === true };
       const copies = await limits.during("processes", () => findCopies(search, daemon, signal));
       for (const { identity } of copies.filter(isStoppableCopy)) if (identity) stoppable.add(keyOf(identity));
       return copies;

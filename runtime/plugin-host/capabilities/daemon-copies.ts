@@ -54,9 +54,9 @@ async function judge({ identity, command = [] }: LiveProcess, held: readonly Lis
 
   const matches: (DaemonCopy["match"] | undefined)[] = [];
   for (const target of targets) {
-    if (target.configuredBy === undefined) {
+    if (target.configuredBy === undefined || target.needsData) {
       const evidence = await evidenceOf(candidate, held, served, target, files);
-      matches.push(evidence && matchOf(evidence));
+      if (evidence !== undefined && (evidence.usesData || !target.needsData)) matches.push(matchOf(evidence));
     } else if (await hasConfiguration(candidate, target, files)) {
       // Otherwise it only tests the file, or signals the server.
       if ((await heldBy(family(), await listeningSockets())).length > 0) matches.push("program");
@@ -130,7 +130,7 @@ export async function findCopies(
   const hidden = (await findListeners(search.addresses)).filter(({ socket }) => unheld.has(socket));
   return hidden.length === 0
     ? copies
-    : [...copies, { startedBy: "unknown", match: "possible", ...addressesOf(hidden) }];
+    : [...copies, { startedBy: "unknown", match: search.needsData ? "address" : "possible", ...addressesOf(hidden) }];
 }
 
 /** The live ones of these processes, and their descendants. */

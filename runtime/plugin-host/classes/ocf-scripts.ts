@@ -8,6 +8,7 @@ import { given } from "../../kernel/objects.ts";
 import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
+import { PLACEMENT_PREFIX } from "../../services/executor/placement-meta.ts";
 import { ResourceError } from "../plugin-error.ts";
 import { apiVariables, type OcfAgents, REASON_PREFIX } from "./installed-ocf-agents.ts";
 import { checkPodmanImage } from "./podman-image.ts";
@@ -89,7 +90,8 @@ function variablesOf({
   for (const [name, value] of Object.entries(parameters))
     variables[name === CHECK_LEVEL ? name : `OCF_RESKEY_${name}`] = value;
   for (const [name, value] of Object.entries(meta))
-    if (name !== EXPECTED_RESULT) variables[`OCF_RESKEY_CRM_meta_${name}`] = value;
+    if (name !== EXPECTED_RESULT && !name.startsWith(PLACEMENT_PREFIX))
+      variables[`OCF_RESKEY_CRM_meta_${name}`] = value;
   if (intervalMs > 0) variables["OCF_RESKEY_CRM_meta_interval"] = `${intervalMs}`;
   return Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, value.replaceAll("\0", "\ufffd")]));
 }

@@ -8,6 +8,7 @@ import { assert } from "../../kernel/assert.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
+import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import { isDistinctive, isPasswordName, secretsInParameter } from "../../model/secrets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { type CommandResult, type RunContext, runCommand } from "../../os/programs/run.ts";
@@ -64,6 +65,8 @@ export interface AgentClass {
   explain?(result: RunResult, call: AgentCall, run: RunProgram): Promise<string | undefined>;
   /** After a successful stop: resolves when nothing of the service is left. */
   confirmStop?(type: string, run: RunProgram, warn: (text: string) => void): Promise<void>;
+  /** Undoes what the class has set up for a service that keeps running outside the cluster. */
+  release?(type: string, run: RunProgram): Promise<void>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
 }
@@ -149,6 +152,19 @@ export class ScriptAgents implements ScriptRunner {
       reason: oneLine(redact(explanation ?? reason, hidden), limit),
       ...given({ notes }),
     };
+  }
+
+  async release(
+    resource: AgentCall["resource"],
+    parameters: AgentCall["parameters"],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const context = { signal, childEnvironment: this.#deps.childEnvironment };
+    const run: RunProgram = (program, args) => runCommand(program, args, {}, context);
+
+    // No plugin is called for a release. One that runs a unit has the same drop-in as the class.
+    const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
+    await this.#classes.get(unit === undefined ? resource.class : "systemd")?.release?.(unit ?? resource.type, run);
   }
 
   async preflight(

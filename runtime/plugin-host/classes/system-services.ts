@@ -3,12 +3,13 @@
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
+import { assert } from "../../kernel/assert.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 import { lastLine, verbFor } from "./service-common.ts";
-import { type SystemdPaths, systemdUnits } from "./systemd-units.ts";
+import type { SystemdPaths } from "./systemd-units.ts";
 
 export interface SystemPaths extends SystemdPaths {
   readonly initScripts: string;
@@ -29,7 +30,7 @@ export function systemServices(
   environment: Readonly<Record<string, string>> = {},
 ): Record<"lsb" | "systemd" | "service", AgentClass> {
   const lsb = initScripts(paths, environment);
-  const systemd = systemdUnits(paths);
+  const systemd = lazySystemdUnits(paths);
   const present = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
@@ -37,9 +38,34 @@ export function systemServices(
     preflight: (call, check) => present().preflight(call, check),
     explain: async (result, call, run) => present().explain?.(result, call, run),
     confirmStop: async (type, run, warn) => present().confirmStop?.(type, run, warn),
+    release: async (type, run) => present().release?.(type, run),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };
+}
+
+/** The first probe of a unit loads the class. */
+function lazySystemdUnits(paths: SystemdPaths): Required<AgentClass> {
+  let loaded: Required<AgentClass> | undefined;
+  const load = async () => {
+    const { systemdUnits } = await import("./systemd-units.ts");
+    loaded ??= systemdUnits(paths);
+    return loaded;
+  };
+  const afterCommand = () => {
+    assert(loaded !== undefined, "a result of the class systemd before its first command");
+    return loaded;
+  };
+
+  return {
+    command: async (...args) => (loaded ?? (await load())).command(...args),
+    preflight: async (...args) => (await load()).preflight(...args),
+    release: async (...args) => (await load()).release(...args),
+    interpret: (...args) => afterCommand().interpret(...args),
+    explain: (...args) => afterCommand().explain(...args),
+    confirmStop: (...args) => afterCommand().confirmStop(...args),
+    watchesOf: (type) => afterCommand().watchesOf(type),
+  };
 }
 
 function initScripts(

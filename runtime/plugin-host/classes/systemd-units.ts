@@ -10,6 +10,7 @@ import { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "../../
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { procText } from "../../os/processes/proc.ts";
+import { placementOf } from "../../services/executor/placement-meta.ts";
 import type { AgentClass, RunProgram, ScriptResult } from "./script-agents.ts";
 import { verbFor } from "./service-common.ts";
 
@@ -44,7 +45,7 @@ const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   remove: (path) => rm(path, { force: true }),
 };
 
-export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths): AgentClass {
+export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths): Required<AgentClass> {
   /** The main names of aliases, by type. */
   const ids = new Map<string, string>();
   const open = (type: string, run: RunProgram, warn: SystemdAccess["warn"] = () => undefined) => {
@@ -63,7 +64,7 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       if (verb === "start") return { path, args: await unit.prepareStart() };
       if (verb === "stop") return { path, args: await unit.prepareStop() };
       if (verb === "reload") return { path, args: unit.prepareReload() };
-      const result = await unit.monitor();
+      const result = await unit.monitor(placementOf(call));
       ids.set(type, unit.id);
       if (result === "running") return SUCCESS;
 
@@ -86,6 +87,7 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
 
       return checkUnit(unitOf(resource.type), await open(resource.type, run).show());
     },
+    release: (type, run) => open(type, run).release(),
     watchesOf: (type) => [{ unit: ids.get(type) ?? unitOf(type) }],
     interpret(result, { verb, resource }) {
       const unit = unitOf(resource.type);

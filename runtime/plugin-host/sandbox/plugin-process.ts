@@ -215,14 +215,14 @@ export class PluginProcess {
         // Everything that an attempt has started ends with it.
         const attempt = createController(signal);
         const context = caller.contextOf(attempt.signal);
-        const { params, node, resource } = context;
+        const { params, node, resource, placement } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
         setBounded(this.#redactors, resource, context.redact, MAX_REDACTORS);
 
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
-          return await session.call(request, context);
+          return await session.call({ ...request, placement }, context);
         } catch (error) {
           if (!(error instanceof GuestGone)) throw error;
           const again = !error.begun || (!announce && attempts < MAXIMUM_ATTEMPTS);

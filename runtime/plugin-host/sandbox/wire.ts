@@ -2,7 +2,9 @@
 // The guest sends `ready`, gets one plugin (`load`), then performs calls. During a call it sends a request, tagged with
 // the call's id, for each side effect.
 //
-// Both sides import this file, so it imports nothing.
+// Both sides import this file, so it imports only types.
+
+import type { Placement } from "../../../sdk/mod.ts";
 
 /** Identifies a guest in its first line. */
 export const MAGIC = "systole-plugin-guest";
@@ -56,6 +58,7 @@ export interface CallRequest {
   readonly params: Readonly<Record<string, unknown>>;
   readonly node: string;
   readonly resource: string;
+  readonly placement?: Placement | undefined;
   /** Until the call's deadline; absent where there is none. */
   readonly remainingMs?: number | undefined;
   /**

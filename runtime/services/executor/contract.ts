@@ -1,7 +1,9 @@
 // Configuration, inputs and effects of the executor.
 
+import type { Placement } from "../../../sdk/mod.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { NodeName } from "../../model/cib/placement.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, ResourceIdentity } from "../calls.ts";
 import type { Diagnosis, NodeKey, Operation, OperationResult, Recheck } from "../operation.ts";
 import type { OperationDigest } from "./history.ts";
@@ -21,6 +23,7 @@ export interface ExecutorConfig {
   readonly gatherMonitors?: boolean;
   /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */
   readonly operationParameters?: (resource: string) => ReadonlySet<string>;
+  readonly placement?: (node: NodeName, resource: string) => Placement;
 }
 
 /** Operations of a stonith resource check its device. */

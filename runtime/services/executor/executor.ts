@@ -20,6 +20,7 @@ import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, w
 import type { ExitStatus } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { lrmOf } from "./own-state.ts";
+import { withPlacement } from "./placement-meta.ts";
 import { ServiceProgress } from "./progress.ts";
 import { Requests } from "./requests.ts";
 import {
@@ -402,7 +403,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const call = { id, device, verb: "check", timeoutMs: next.timeoutMs } as const;
       this.#effects.push({ type: "plugin-call", kind: "fence-device", call });
     } else {
-      const call = agentCall(id, operation, next.verb, next.timeoutMs);
+      const placement = this.#config.placement?.({ id: `${this.#config.self}`, name: this.#config.name }, resource.id);
+      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }

@@ -13,7 +13,10 @@ import type { LinkEffect, LinkInput, RemoteAttribute } from "./contract.ts";
 import type { RemoteOrder, RemoteReport, Session } from "./messages.ts";
 
 export interface ConnectionsConfig
-  extends Pick<ExecutorConfig, "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters"> {
+  extends Pick<
+    ExecutorConfig,
+    "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters" | "placement"
+  > {
   readonly self: NodeId;
 }
 

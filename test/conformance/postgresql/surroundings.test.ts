@@ -55,20 +55,21 @@ test("a standby with a hung disk never fails, and is a candidate again once its 
 });
 
 test("a primary is degraded without a free connection, or without a listener on its virtual IP", async () => {
-  const { answers, promote, monitor, changeReading } = instance();
+  const { answers, promote, context, changeReading } = instance();
   await promote();
-  answers.set("ip -o", { stdout: "2: eth0    inet 192.0.2.1/24 eth0\n2: eth0    inet 192.0.2.10/24 secondary eth0\n" });
-  const problem = async (listenAddresses: string, bound: string, clients: number) => {
+  const problem = async (listenAddresses: string, bound: string, clients: number, virtualIps = ["192.0.2.10"]) => {
     changeReading({ listenAddresses, clients });
     answers.set("ss -Hltn", { stdout: `LISTEN 0 200 ${bound}:5432 0.0.0.0:*\n` });
-    return (await monitor()).degraded ?? "";
+    const placement = { isExcluded: false, isUnmanaged: false, virtualIps };
+    const report = await spec.monitor({ ...context(), placement });
+    return (typeof report === "object" && "degraded" in report && report.degraded) || "";
   };
 
   assert.equal(await problem("*", "0.0.0.0", 96), "");
   assert.match(await problem("*", "0.0.0.0", 97), /max_connections/);
   assert.equal(await problem("0.0.0.0", "0.0.0.0", 0), "");
   assert.match(await problem("192.0.2.1", "192.0.2.1", 0), /192\.0\.2\.10/);
-  assert.equal(await problem("192.0.2.1", "192.0.2.1", 1), "");
+  assert.equal(await problem("192.0.2.1", "192.0.2.1", 0, []), "");
   assert.match(await problem("192.0.2.1, 192.0.2.10", "192.0.2.1", 1), /192\.0\.2\.10/);
 });
 

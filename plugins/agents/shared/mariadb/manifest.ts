@@ -24,11 +24,6 @@ export const parameters = Type.Object({
   configuration: Path("Option file", OPTION_FILES[0]),
   socket: Path("Unix socket of the server. It overrides `socket`", FIXED_DEFAULTS.socket),
   siteDefaults: SiteDefaults("`dataDirectory` and `socket`"),
-  localClients: Type.Optional(
-    Type.Boolean({
-      description: "Whether all clients run on the server's node, so that it need not listen on the network",
-    }),
-  ),
   user: Type.String({ description: "User to run as, and to log in as", default: "mysql", minLength: 1 }),
   program: Type.String({ description: "The server: its name in PATH or its absolute path", default: "mariadbd" }),
 });

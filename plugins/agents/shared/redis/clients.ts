@@ -1,6 +1,8 @@
 // The clients of a primary: whether they can reach it, and the end of their connections when it is demoted.
 
+import { LOOPBACK, whyUnreachable } from "../reachability.ts";
 import { addressOf } from "../replication/parameters.ts";
+import { readPeers } from "../replication/peers.ts";
 import { type Connection, expectSuccess } from "./client.ts";
 import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
@@ -8,7 +10,7 @@ import { type Reading, replicaOf, withServerBriefly } from "./server.ts";
 
 /** State key: the server was demoted, and has followed no primary since. */
 const DEMOTED = "demoted";
-const LOOPBACK = /^-?(127\.[\d.]+|::1|localhost)$/;
+const WILDCARDS = "* -::*";
 
 async function needsNoPassword(ctx: Ctx): Promise<boolean> {
   const { aclUser, password, ...params } = ctx.params;
@@ -18,23 +20,16 @@ async function needsNoPassword(ctx: Ctx): Promise<boolean> {
   return reply?.isError === false;
 }
 
-/** A secondary address may be another service's virtual IP, so it counts only while the server has no client. */
-async function missesVirtualIp({ run }: Ctx, bind: string, { hasClients }: Reading): Promise<boolean> {
-  const bound = bind.split(" ").map((address) => address.replace(/^-/, ""));
-  if (hasClients || bound.some((address) => ["", "*", "0.0.0.0"].includes(address))) return false;
-
-  const shown = await run("ip", ["-4", "-o", "address", "show", "secondary"]).catch(() => undefined);
-  return shown?.stdout.match(/(?<=inet )[\d.]+/g)?.every((address) => !bound.includes(address)) === true;
-}
-
 /** Why clients on other machines cannot use a server that serves the agent. */
 export async function accessProblem(ctx: Ctx, redis: Connection, reading: Reading): Promise<string | undefined> {
-  const { addresses, configuration } = ctx.params;
+  const { addresses, configuration, port } = ctx.params;
   if (LOOPBACK.test(addressOf(addresses, ctx.node))) return undefined;
 
   const bind = await liveSetting(redis, "bind");
-  if (bind.split(" ").every((address) => LOOPBACK.test(address)) || (await missesVirtualIp(ctx, bind, reading)))
-    return `Redis listens only on ${bind}, so clients cannot connect to any other address. Set \`bind * -::*\` in ${configuration}.`;
+  if (bind !== WILDCARDS) {
+    const problem = await whyUnreachable(ctx, { port, setting: bind, hasPeers: (await readPeers(ctx)).length > 0 });
+    if (problem !== undefined) return `${problem} Set \`bind ${WILDCARDS}\` in ${configuration}.`;
+  }
 
   // Before version 7, any `bind` turns the protection off.
   const isProtected =

@@ -85,7 +85,7 @@ const SERVER_OPTIONS = "--daemonize no --supervised no --replica-announce-ip * -
 export const permissions = {
   run: [
     ...ROUTE_COMMANDS,
-    "ip -4 -o address show secondary",
+    "ss -Hltnp",
     "stat -c %Y *",
     "ln -T * *.kept-*",
     "tail -n 2 *",

@@ -25,8 +25,6 @@ export const DAY_MS = 86_400_000;
 
 export interface Reading extends Data {
   readonly majorVersion: number;
-  /** Besides the agent and replicas. */
-  readonly hasClients: boolean;
   readonly isPrimary: boolean;
   /** Defined while it loads its data from disk, when it refuses most commands. */
   readonly loadedPercent: number | undefined;
@@ -121,7 +119,6 @@ export async function read(redis: Connection): Promise<Reading> {
 
   return {
     majorVersion: Number.parseInt(value("redis_version"), 10),
-    hasClients: Number(value("connected_clients")) > 1,
     isPrimary,
     replicationId: value("master_replid"),
     // A replica without replication state reports 1.

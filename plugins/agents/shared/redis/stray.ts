@@ -41,6 +41,8 @@ async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readon
 }
 
 export async function strayServer(ctx: Ctx): Promise<DaemonCopy | undefined> {
+  if (ctx.placement?.isExcluded && !(await hasBeenMember(ctx))) return undefined;
+
   const holder = await portHolder(ctx);
   return holder?.isStray ? holder.copy : undefined;
 }

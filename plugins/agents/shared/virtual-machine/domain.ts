@@ -4,6 +4,7 @@
 // libvirt also writes each snapshot into a persistent domain, where it can be read after QEMU has crashed.
 
 import { AgentError, type LiveProcess } from "systole/sdk";
+import { identityText } from "../stored-process.ts";
 import {
   changed,
   compare,
@@ -19,7 +20,7 @@ import {
   writeRecord,
 } from "./disks.ts";
 import { findOverlay } from "./images.ts";
-import { findQemu, identityOf, query, readDefinition, virsh, virshWithXml, withShare } from "./libvirt.ts";
+import { findQemu, query, readDefinition, virsh, virshWithXml, withShare } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
 import { replaceElements, textOf, withLastingTpm } from "./xml.ts";
 
@@ -42,6 +43,9 @@ async function makePersistent(ctx: Ctx): Promise<void> {
   if (!/^Persistent:\s*no/m.test(await virsh(ctx, ["dominfo", name]))) return;
 
   const xml = await virsh(ctx, ["dumpxml", "--inactive", "--security-info", name]);
+  // An unmanaged guest is changed only to save its TPM, which would end with it.
+  if (ctx.placement?.isUnmanaged && !/<tpm\b/.test(xml)) return;
+
   await virshWithXml(ctx, ["define"], withLastingTpm(xml));
 }
 
@@ -51,7 +55,7 @@ async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskReco
   if (!/^<domain[^>]* id=/.test(xml)) throw new AgentError("generic", "The domain is not active.");
 
   const live = await disksOf(ctx, xml);
-  const sighting = [identityOf(qemu), ...sourcesOf(live)].join("\n");
+  const sighting = [identityText(qemu.identity), ...sourcesOf(live)].join("\n");
   const isNew = (await ctx.state.get(FOLLOWED)) !== sighting;
 
   const before = (await readRecord(ctx)) ?? startedWith(ctx, await disksOf(ctx, await readDefinition(ctx)));

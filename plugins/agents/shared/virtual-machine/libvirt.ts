@@ -1,6 +1,7 @@
 // Queries libvirt, and finds the domain's QEMU without it. Sources: virsh(1), and the behaviour of libvirt 9.0.
 
 import { AgentError, inspectProcess, type LiveProcess, type Run } from "systole/sdk";
+import { storedProcess, storeProcess } from "../stored-process.ts";
 import type { Ctx } from "./manifest.ts";
 
 const NOT_FOUND = /failed to get (domain|network)/;
@@ -61,25 +62,20 @@ export function withShare(ctx: Ctx, share: number): Ctx {
   return { ...ctx, remainingMs, run };
 }
 
-export function identityOf({ identity: { pid, startTicks, bootId } }: LiveProcess): string {
-  return `${pid} ${startTicks} ${bootId}`;
-}
-
 /**
  * QEMU keeps running while libvirtd is down, and its pid file stays when it dies meanwhile. libvirt may also remove that
  * file while a thread is left, so the identity is stored.
  */
 export async function findQemu(ctx: Ctx): Promise<LiveProcess | undefined> {
   const { name } = ctx.params;
-  const stored = (await ctx.state.get("qemu")) ?? "";
-  const known = await inspectProcess(ctx, Number.parseInt(stored, 10));
-  if (known !== undefined && identityOf(known) === stored && isGuest(known, name)) return known;
+  const known = await storedProcess(ctx);
+  if (known !== undefined && isGuest(known, name)) return known;
 
   const found = await inspectProcess(ctx, Number(await ctx.fs.readText(`/run/libvirt/qemu/${name}.pid`)));
   // A QEMU that hangs on a disk may show no command line, and can still write.
   if (found === undefined || !isGuest(found, name)) return undefined;
 
-  await ctx.state.set("qemu", identityOf(found)).catch((error: Error) => ctx.log.warn(error.message));
+  await storeProcess(ctx, found);
   return found;
 }
 

@@ -23,6 +23,8 @@ const MAX_SCRIPT_BYTES = 16_384;
 
 export interface DeclaredCommand extends CopyOptions, Invocation {
   readonly addresses: readonly ListenAddress[];
+  /** Only a process that uses the data is a copy, because the resource is excluded from this node. */
+  readonly needsData?: boolean;
 }
 
 /** The file lookups of one search. A file system that fails or hangs must not fail the search, and thus a stop. */

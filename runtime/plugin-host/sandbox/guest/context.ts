@@ -94,6 +94,7 @@ export function guestContext(
     params: Object.freeze({ ...request.params }),
     node: request.node,
     resource: request.resource,
+    placement: request.placement,
     signal,
     log: { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") },
     remainingMs: () => Math.max(0, endsMs + postponedMs - performance.now()),

@@ -84,8 +84,12 @@ function callWith(input: unknown, id = "first") {
 }
 
 /** The action's result, or the code of its error. */
-async function act(action: string, input: unknown[], resource?: string): Promise<unknown> {
-  const outcome = await host.call("resource-agent", { ...callWith(input, resource), verb: "action", meta: { action } });
+async function act(action: string, input: unknown[], resource?: string, meta = {}): Promise<unknown> {
+  const outcome = await host.call("resource-agent", {
+    ...callWith(input, resource),
+    verb: "action",
+    meta: { ...meta, action },
+  });
   if (outcome.outcome === "done") return JSON.parse(outcome.reason ?? "");
   return outcome.outcome === "error" ? outcome.code : outcome;
 }
@@ -247,6 +251,18 @@ test("the program is a copy if it writes the data, whatever its arguments and va
 
   const options = { env: { MODE: "live" }, paths: [dirname(file)], data: [dirname(file)] };
   assert.deepEqual(await act("find", [script, [], [], options]), [[pid, "other", "program"]]);
+});
+
+test("where the resource is excluded, only a process that writes its data is a copy", async () => {
+  const file = writeScript("var/spool/log", "");
+  const script = writeScript("stock", IDLE.replace("echo", `[ -z "$1" ] || exec 3>>${file}\necho`));
+  await startByHand(script, []);
+  const { pid } = await startByHand(script, ["write"]);
+
+  const search = [script, [], [], { paths: [dirname(file)], data: [dirname(file)] }];
+  assert.deepEqual(await act("find", search, "first", { systole_placement_excluded: "true" }), [
+    [pid, "other", "program"],
+  ]);
 });
 
 test("a relative path counts after the daemon has left its directory", async () => {

@@ -1,7 +1,7 @@
 // Tests init scripts and systemd units, with stub programs.
 
 import assert from "node:assert/strict";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -27,9 +27,9 @@ const classes = systemServices(paths);
 const agents = scriptCalls(classes, directory);
 let calls = 0;
 
-async function callService(kind: string, type: string, verb: AgentCall["verb"]): Promise<AgentOutcome> {
+async function callService(kind: string, type: string, verb: AgentCall["verb"], meta = {}): Promise<AgentOutcome> {
   calls += 1;
-  const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta: {} };
+  const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta };
   const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
   return await plan.perform(new AbortController().signal).catch((error: unknown) => plan.failed(error));
 }
@@ -140,4 +140,17 @@ test("an alias is watched under the name of its unit", async () => {
   program(paths.systemctl, "printf 'ActiveState=active\\nId=mariadb.service\\n'");
   await callService("systemd", "mysql", "monitor");
   assert.deepEqual(classes.systemd.watchesOf?.("mysql"), [{ unit: "mariadb.service" }]);
+});
+
+test("a running unit has the drop-in from when its resource is managed until it is released", async () => {
+  program(paths.systemctl, `printf 'ActiveState=active\\nInvocationID=0a\\nMainPID=${process.pid}\\n'`);
+  const hasDropInAfter = async (verb: AgentCall["verb"], meta = {}) => {
+    await callService("service", "found", verb, meta);
+    return existsSync(join(paths.runtimeDirectory, "found.service.d", "50-systole.conf"));
+  };
+
+  assert.equal(await hasDropInAfter("monitor", { systole_placement_unmanaged: "true" }), false);
+  assert.equal(await hasDropInAfter("monitor"), true);
+  assert.equal(await hasDropInAfter("release"), false);
+  assert.equal(await hasDropInAfter("monitor"), true);
 });

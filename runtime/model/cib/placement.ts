@@ -1,0 +1,87 @@
+// What the configuration says about a resource on one node: `ctx.placement` of its agent.
+
+import type { Placement } from "../../../sdk/mod.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy, memoize } from "../../kernel/objects.ts";
+import { partnersOf } from "../dependencies.ts";
+import { traitsOf } from "../plugins/traits.ts";
+import { isOnOneNode, runnableOn } from "../preflight/targets.ts";
+import { primitivesById } from "../records/preflight.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
+import { isInMaintenance, unmanagedPrimitives } from "./guest-holds.ts";
+import type { Moment } from "./moment.ts";
+import { propertiesIn } from "./properties.ts";
+import { agentOf, baseId, type ConfiguredResource, isDisabled } from "./resources.ts";
+import { bindingOn, virtualIpsOf } from "./virtual-ips.ts";
+
+/** A remote node has its name as its id. */
+export interface NodeName {
+  readonly id: string;
+  readonly name: string;
+}
+
+function outermostId({ id, parent }: ConfiguredResource): string {
+  return parent === undefined ? id : outermostId(parent);
+}
+
+/** By outermost resource. A server is whatever may have clients. */
+const contentsOf = cachedPerConfiguration((configuration) => {
+  const isServer = (resource: ConfiguredResource): boolean => {
+    const { supplies = "service", passive } = traitsOf(agentOf(resource), configuration);
+    return supplies === "service" && !passive;
+  };
+
+  const primitives = [...primitivesById(configuration).values()];
+  const enabledIps = virtualIpsOf(configuration).filter((resource) => !isDisabled(resource));
+  return {
+    servers: groupBy(primitives.filter(isServer), outermostId),
+    addresses: groupBy(enabledIps, outermostId),
+    plainClones: new Set(primitives.filter((resource) => !isOnOneNode(resource)).map(outermostId)),
+  };
+});
+
+/** Those that are tied to the resource, directly or not. None if they could be meant for another server. */
+function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration: Configuration) {
+  const { servers, addresses, plainClones } = contentsOf(configuration);
+  const start = outermostId(resource);
+  if (addresses.size === 0 || !servers.has(start)) return [];
+
+  const tied = new Set([start]);
+  for (const id of tied) {
+    if (servers.get(id)?.some((server) => server !== resource)) return [];
+    if (id !== start && plainClones.has(id)) continue;
+
+    // A group with a server and an address is a service of its own.
+    for (const partner of partnersOf(cib, id)) if (!servers.has(partner) || !addresses.has(partner)) tied.add(partner);
+  }
+  return [...tied].flatMap((id) => addresses.get(id) ?? []);
+}
+
+function readerFor(node: NodeName, cib: Element, moment: Moment): (resource: ConfiguredResource) => Placement {
+  const configuration = configurationAt(cib, moment);
+  const mayRun = runnableOn(cib, node.name, moment, "lasting");
+
+  return memoize((resource: ConfiguredResource) => ({
+    // The locations of a bundle are about the hosts of its containers.
+    isExcluded: resource.parent?.config.name !== "bundle" && !mayRun(resource),
+    isUnmanaged: propertiesIn(configuration).maintenance || unmanagedPrimitives(configuration).has(resource.id),
+    virtualIps: virtualIpsFor(resource, cib, configuration).flatMap(
+      (virtualIp) => bindingOn(node, virtualIp, configuration).addresses,
+    ),
+  }));
+}
+
+/** By the id of the node. */
+const readers = cachedPerConfiguration(() => new Map<string, ReturnType<typeof readerFor>>());
+
+const OF_DELETED: Placement = { isExcluded: true, isUnmanaged: true, virtualIps: [] };
+
+export function placementOn(node: NodeName, instance: string, cib: Element, moment: Moment): Placement {
+  const configuration = configurationAt(cib, moment);
+  const resource = primitivesById(configuration).get(baseId(instance));
+  if (resource === undefined) return OF_DELETED;
+
+  const read = readers(configuration).get(node.id) ?? readerFor(node, cib, moment);
+  readers(configuration).set(node.id, read);
+  return isInMaintenance(cib, configuration, node.id) ? { ...read(resource), isUnmanaged: true } : read(resource);
+}

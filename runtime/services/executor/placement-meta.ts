@@ -1,0 +1,35 @@
+// Carries `ctx.placement` in the meta attributes of a call, which the daemons of all releases accept. It is added to each
+// call, and not to the operation: so it is current in a recurring monitor, and enters no plan, digest or history.
+
+import type { Placement } from "../../../sdk/mod.ts";
+import type { AgentCall } from "../calls.ts";
+
+export const PLACEMENT_PREFIX = "systole_placement_";
+const EXCLUDED = `${PLACEMENT_PREFIX}excluded`;
+const UNMANAGED = `${PLACEMENT_PREFIX}unmanaged`;
+const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
+
+export function withPlacement(call: AgentCall, placement: Placement | undefined): AgentCall {
+  if (placement === undefined) return call;
+
+  const { isExcluded, isUnmanaged, virtualIps } = placement;
+  const meta: Record<string, string> = { ...call.meta, [EXCLUDED]: `${isExcluded}` };
+  // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
+  if (isUnmanaged && call.verb === "monitor") meta[UNMANAGED] = "true";
+  if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
+  return { ...call, meta };
+}
+
+/** For a remote node. An owner of 0.2.0 sends no placement, so no foreign service is stopped or adopted for it. */
+export function withDefaultPlacement(call: AgentCall): AgentCall {
+  const isMissing = !(EXCLUDED in call.meta) && (call.verb === "monitor" || call.verb === "stop");
+  return isMissing ? withPlacement(call, { isExcluded: true, isUnmanaged: true, virtualIps: [] }) : call;
+}
+
+export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
+  return {
+    isExcluded: meta[EXCLUDED] === "true",
+    isUnmanaged: UNMANAGED in meta,
+    virtualIps: meta[VIRTUAL_IPS]?.split(" ") ?? [],
+  };
+}
