@@ -4,7 +4,7 @@ import { shellWords } from "../../../model/command-line.ts";
 import { changed, type Judgement, taken, unneeded, unsupported } from "../findings.ts";
 import type { Report } from "./report.ts";
 import { judgeScript, type Script, type ScriptRules } from "./scripts.ts";
-import { numberIn, type Statement, statementNamed, statementsNamed } from "./statements.ts";
+import { entriesOf, numberIn, type Statement, statementNamed, statementsNamed } from "./statements.ts";
 
 export interface Check extends Script {
   readonly name: string;
@@ -36,6 +36,10 @@ const MAX_WEIGHT = 254;
 /** The kernel truncates the name of a process. */
 const MAX_PROCESS_NAME = 15;
 const NO_WEIGHT: Weight = { weight: 0, isReversed: false };
+const IGNORED_WEIGHT = unneeded("keepalived ignores a weight here: in a sync group, or with priority 255.");
+const PARTIAL_WEIGHT = changed(
+  "Left out: keepalived applies it to this member only, which moves no running group. To fail over, track it in the sync group.",
+);
 
 /** Reads `weight N [reverse]` anywhere in the statement. */
 function weightIn(statement: Statement | undefined, otherwise: Weight): Weight {
@@ -47,6 +51,23 @@ function weightIn(statement: Statement | undefined, otherwise: Weight): Weight {
     weight: Math.trunc(numberIn(statement, at + 1, -MAX_WEIGHT, MAX_WEIGHT)),
     isReversed: direction === undefined ? otherwise.isReversed : direction === "reverse",
   };
+}
+
+/**
+ * keepalived logs that it ignores the weight of an interface in a sync group, but applies it to that member. A backup
+ * takes the group over only if it outranks all members, so the smallest weight decides. Undefined if one has none.
+ */
+function sharedWeight(entry: Statement, members: readonly Statement[]): number | undefined {
+  const { weight, isReversed } = weightIn(entry, NO_WEIGHT);
+  const sign = Math.sign(weight);
+  const sizes = members.map(({ block }) => {
+    const counterpart = entriesOf(block, "track_interface").find(({ words }) => words[0] === entry.words[0]);
+    const found = weightIn(counterpart, NO_WEIGHT);
+    return found.isReversed === isReversed ? found.weight * sign : 0;
+  });
+
+  const smallest = Math.min(...sizes);
+  return smallest > 0 ? smallest * sign : undefined;
 }
 
 /** Returns the verdict of a check that is not converted. */
@@ -127,22 +148,26 @@ export class Checks {
 
   /**
    * What an instance or a sync group tracks. `allowsWeights` is false for an instance in a sync group, and for an
-   * address owner.
+   * address owner. `members`: those of its sync group, unless it is an owner.
    */
-  tracksOf({ block }: Statement, allowsWeights: boolean): Track[] {
+  tracksOf({ block }: Statement, allowsWeights: boolean, members: readonly Statement[] = []): Track[] {
     const { report } = this.#context;
     return statementsNamed(block, "track_script", "track_process", "track_interface").flatMap((list) => {
       report.enter(list);
       return list.block.flatMap((entry) => {
         const track = this.#track(list.words[0], entry);
         if (track === undefined) return [];
-        if (track.weight !== 0 && !allowsWeights) {
-          report.judge(entry, unneeded("keepalived ignores a weight here: in a sync group, or with priority 255."));
+
+        const isShared = list.words[0] === "track_interface" && members.length > 0;
+        const shared = isShared ? sharedWeight(entry, members) : undefined;
+        const weight = track.weight === 0 || allowsWeights ? track.weight : shared;
+        if (weight === undefined) {
+          report.judge(entry, isShared ? PARTIAL_WEIGHT : IGNORED_WEIGHT);
           return [];
         }
 
-        report.judge(entry, taken(effectText(track)));
-        return [track];
+        report.judge(entry, taken(effectText({ ...track, weight })));
+        return [{ ...track, weight }];
       });
     });
   }

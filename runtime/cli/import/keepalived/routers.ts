@@ -67,7 +67,12 @@ function addressesOf({ block }: Statement, { report, defaultDevice }: Context): 
   });
 }
 
-function instanceOf(statement: Statement, context: Context, allowsWeights: boolean): Router {
+function instanceOf(
+  statement: Statement,
+  context: Context,
+  allowsWeights: boolean,
+  members: readonly Statement[] = [],
+): Router {
   const { report, checks } = context;
   const { words, block } = statement;
   report.enter(statement);
@@ -89,7 +94,10 @@ function instanceOf(statement: Statement, context: Context, allowsWeights: boole
   if (!preempts || startsAsMaster)
     report.judge(statementNamed(block, "preempt_delay"), unneeded("It has no effect with nopreempt, or state MASTER."));
 
-  const tracks = checks.tracksOf(statement, allowsWeights && priority !== OWNER_PRIORITY);
+  const tracks =
+    priority === OWNER_PRIORITY
+      ? checks.tracksOf(statement, false)
+      : checks.tracksOf(statement, allowsWeights, members);
   return {
     name: words[1] ?? "",
     addresses: addressesOf(statement, context),
@@ -119,7 +127,7 @@ function groupOf(statement: Statement, instances: Set<Statement>, context: Conte
     return found;
   });
 
-  const routers = members.map((member) => instanceOf(member, context, weights !== undefined));
+  const routers = members.map((member) => instanceOf(member, context, weights !== undefined, members));
   const [first] = routers;
   if (first === undefined) return [];
 
