@@ -72,7 +72,10 @@ export default defineDaemon({
   },
   command: ({ params }) => ({ program: params.program, args: [...AS_MASTER, "-f", params.configuration] }),
   unit: "haproxy",
-  copies: ({ params }) => ({ ...servingUrl(params.url), configuredBy: { option: "-f" } }),
+  copies: ({ params }) => ({
+    ...servingUrl(params.url),
+    configuredBy: { option: "-f", directoryOption: "-C", extension: ".cfg" },
+  }),
   paths: ({ fs, params }) => haproxyPaths(fs, params.configuration),
   async preflight(ctx, standard) {
     const { fs, params, run } = ctx;

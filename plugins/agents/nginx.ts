@@ -104,7 +104,7 @@ export default defineDaemon({
   unit: "nginx",
   copies: ({ params }) => ({
     ...servingUrl(params.url),
-    configuredBy: { option: "-c", defaults: { "/usr/sbin/nginx": "/etc/nginx/nginx.conf" } },
+    configuredBy: { option: "-c", prefixOption: "-p", defaults: { "/usr/sbin/nginx": "/etc/nginx/nginx.conf" } },
   }),
   paths: ({ fs, params }) => nginxPaths(fs, params.configuration),
   preflight: ({ params, run }, standard) => checkAll(standard.preflight, () => testConfiguration(run, params)),

@@ -100,7 +100,7 @@ export default defineDaemon({
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   command: ({ params }) => commandOf(params),
   // The command can be anything, so an equal one does not prove the same service.
-  copies: ({ params }) => (params.dataPaths?.length ? {} : servingUrl(params.readyUrl)),
+  copies: ({ params }) => servingUrl(params.readyUrl) ?? (params.dataPaths?.length ? {} : undefined),
   configuration: "{configurationFiles}",
   data: "{dataPaths}",
   paths: ({ params: { configurationFiles, dataPaths } }) =>

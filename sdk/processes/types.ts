@@ -27,13 +27,24 @@ export type ListenAddress =
 
 /** Further conditions for a copy of a daemon whose addresses are not known. */
 export interface CopyCriteria {
-  /** A copy or one of its descendants listens there. Other listeners are ignored. A host name stands for any address. */
+  /**
+   * A copy or one of its descendants listens there; if `data` is declared, it may also listen nowhere. Other listeners
+   * are ignored. A host name stands for any address.
+   */
   readonly listener?: ListenAddress;
   /**
-   * A copy listens on TCP, and has the first declared path after this option, whatever its other arguments. `defaults`:
-   * by executable, the file that it reads without the option.
+   * A copy listens on TCP, and has the first declared path after `option`, whatever its other arguments. `defaults`: by
+   * executable, the file that it reads without the option. `prefixOption` names the base of a relative path, which is
+   * otherwise unknown. `directoryOption` changes the working directory. With `extension`, each use of `option` counts,
+   * and a directory stands for its files with that extension.
    */
-  readonly configuredBy?: { readonly option: string; readonly defaults?: Readonly<Record<string, string>> };
+  readonly configuredBy?: {
+    readonly option: string;
+    readonly defaults?: Readonly<Record<string, string>>;
+    readonly prefixOption?: string;
+    readonly directoryOption?: string;
+    readonly extension?: string;
+  };
 }
 
 /** What identifies a daemon, besides its program, arguments and addresses. */

@@ -90,9 +90,12 @@ export async function findListeners(addresses: readonly ListenAddress[]): Promis
   return found;
 }
 
-/** All TCP sockets that listen. */
-export async function listeningSockets(): Promise<Pick<Listener, "socket">[]> {
-  const row = new RegExp(`^ *\\d+: \\S+ \\S+ ${STATES.tcp}(?: +\\S+){5} +(\\d+)`, "gm");
-  const table = `${await readTable("tcp")}${await readTable("tcp6")}`;
+/** All sockets of the protocol that listen. */
+export async function listeningSockets(
+  protocol: ListenAddress["protocol"] = "tcp",
+): Promise<Pick<Listener, "socket">[]> {
+  const isUnix = protocol === "unix";
+  const row = isUnix ? UNIX_ROW : new RegExp(`^ *\\d+: \\S+ \\S+ ${STATES[protocol]}(?: +\\S+){5} +(\\d+)`, "gm");
+  const table = `${await readTable(protocol)}${isUnix ? "" : await readTable(`${protocol}6`)}`;
   return [...table.matchAll(row)].map(([, inode]) => ({ socket: `socket:[${inode}]` }));
 }

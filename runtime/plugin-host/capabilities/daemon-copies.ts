@@ -13,12 +13,14 @@ import {
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { markerOf, SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/processes/find.ts";
-import { liveProcess, liveThread, openFilesOf } from "../../os/processes/inspect.ts";
+import { liveProcess } from "../../os/processes/inspect.ts";
 import { findListeners, type Listener, listeningSockets } from "../../os/processes/listeners.ts";
 import { markOf } from "../../os/processes/marks.ts";
-import { allPids, childrenOf, isAlive, processFacts, procText, threadsOf } from "../../os/processes/proc.ts";
+import { allPids, isAlive, procText } from "../../os/processes/proc.ts";
 import { TOKEN_NAME } from "../../os/processes/service-search.ts";
-import { candidateOf, evidenceOf, hasConfiguration, mayRun } from "./copies/evidence.ts";
+import { hasConfiguration } from "./copies/configuration.ts";
+import { candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
+import { heldBy, withDescendants } from "./copies/family.ts";
 import { matchOf } from "./copies/rule.ts";
 import { type DeclaredCommand, Files, resolveTargets, type Target } from "./copies/target.ts";
 import type { HostDaemon } from "./daemons.ts";
@@ -39,16 +41,13 @@ interface Scan {
   readonly required: readonly Listener[] | undefined;
 }
 
-async function heldBy<Held extends { socket: string }>(pids: readonly number[], sockets: readonly Held[]) {
-  const links = new Set<string>();
-  for (const pid of sockets.length === 0 ? [] : pids)
-    for (const { link } of await openFilesOf(liveThread(pid))) links.add(link);
-  return sockets.filter(({ socket }) => links.has(socket));
+function needsListener({ listener, data = [] }: DeclaredCommand): boolean {
+  return listener !== undefined && data.length === 0;
 }
 
 async function judge({ identity, command = [] }: LiveProcess, held: readonly Listener[], scan: Scan) {
   const { targets, files, listeners, required } = scan;
-  const candidate = await candidateOf(identity.pid, command, files);
+  const candidate = await candidateOf(identity, command, files);
   const family = () => withDescendants([identity]).map(({ pid }) => pid);
   const served = () => heldBy(family(), required ?? listeners);
 
@@ -64,9 +63,13 @@ async function judge({ identity, command = [] }: LiveProcess, held: readonly Lis
   }
 
   const match = MATCHES.find((strength) => matches.includes(strength));
-  if (match !== undefined && (required === undefined || (match !== "possible" && (await served()).length > 0)))
-    return match;
-  return held.length > 0 ? "address" : undefined;
+  const unrelated = held.length > 0 ? "address" : undefined;
+  if (match === undefined) return unrelated;
+  if (targets.some(needsListener)) return match !== "possible" && (await served()).length > 0 ? match : unrelated;
+
+  // Another process has the address, so a health check that passes says nothing about this one.
+  const isBystander = match === "possible" && (required ?? listeners).length > 0 && (await served()).length === 0;
+  return isBystander ? unrelated : match;
 }
 
 function addressesOf(listeners: readonly Listener[]): Pick<DaemonCopy, "addresses" | "bound"> {
@@ -100,7 +103,7 @@ export async function findCopies(
 ): Promise<DaemonCopy[]> {
   const required = search.listener && (await findListeners([withoutName(search.listener)]));
   const listeners = await findListeners(search.addresses);
-  if (required?.length === 0 && listeners.length === 0) return [];
+  if (needsListener(search) && required?.length === 0 && listeners.length === 0) return [];
 
   const files = new Files();
   const targets = await resolveTargets(search, files);
@@ -131,18 +134,6 @@ export async function findCopies(
   return hidden.length === 0
     ? copies
     : [...copies, { startedBy: "unknown", match: "possible", ...addressesOf(hidden) }];
-}
-
-/** The live ones of these processes, and their descendants. */
-function withDescendants(roots: readonly ProcessIdentity[]): ProcessIdentity[] {
-  const found = new Map(roots.filter(isAlive).map((identity) => [identity.pid, identity]));
-  for (const { pid: parent, bootId } of found.values()) {
-    for (const pid of threadsOf(parent).flatMap((thread) => childrenOf(parent, thread) ?? [])) {
-      const facts = processFacts(pid);
-      if (facts?.parent === parent && !facts.ended) found.set(pid, { pid, startTicks: facts.startTicks, bootId });
-    }
-  }
-  return [...found.values()];
 }
 
 /** Its process group is not signalled: that may be the group of the script that has started it. */

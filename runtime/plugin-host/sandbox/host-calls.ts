@@ -76,7 +76,15 @@ const copySearch = Form({
       paths: Optional(stringList),
       data: Optional(stringList),
       listener: Optional(listenAddress),
-      configuredBy: Optional(closed({ option: Text(), defaults: Optional(Dictionary(Text(), Text())) })),
+      configuredBy: Optional(
+        closed({
+          option: Text(),
+          defaults: Optional(Dictionary(Text(), Text())),
+          prefixOption: Optional(Text()),
+          directoryOption: Optional(Text()),
+          extension: Optional(Text()),
+        }),
+      ),
     }),
   ),
 });

@@ -2,13 +2,15 @@
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
+import type { ProcessIdentity } from "../../../../sdk/mod.ts";
 import { fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
 import { ancestryOf, liveThread, openFilesOf } from "../../../os/processes/inspect.ts";
-import type { Listener } from "../../../os/processes/listeners.ts";
+import { type Listener, listeningSockets } from "../../../os/processes/listeners.ts";
 import { readMemoryFile } from "../../../os/processes/memory-files.ts";
 import { procLink, procText } from "../../../os/processes/proc.ts";
 import { placesOf } from "../../../os/programs/find-program.ts";
 import { findAccount } from "../../../os/programs/user.ts";
+import { heldBy, withDescendants } from "./family.ts";
 import type { Evidence } from "./rule.ts";
 import { type Argument, type Files, RUNTIME, splitOptions, type Target } from "./target.ts";
 
@@ -36,7 +38,8 @@ export function mayRun(pid: number, { names, isScript, isOpaque }: Target): bool
   return name === "" || isOpaque || (isScript ? isInterpreter(name) : names.includes(name));
 }
 
-export async function candidateOf(pid: number, command: readonly string[], files: Files) {
+export async function candidateOf(identity: ProcessIdentity, command: readonly string[], files: Files) {
+  const { pid } = identity;
   const thread = liveThread(pid);
   const environment = (await readMemoryFile(pid, "environ", thread)).split("\0");
   const variable = (name: string) => environment.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
@@ -52,11 +55,13 @@ export async function candidateOf(pid: number, command: readonly string[], files
   // One that has changed to its root directory still has its first directory in PWD.
   const current = procLink(`${thread}/cwd`) ?? jail;
   const directory = inRoot(current);
-  const origin = current === jail ? variable("PWD") : directory;
+  const hasLeftOrigin = current === jail;
+  const origin = hasLeftOrigin ? variable("PWD") : directory;
 
   const [title = "", ...rest] = command;
   const hasTitle = title.includes(" ") && title !== executable && rest.every((word) => word === "");
   return {
+    identity,
     pid,
     thread,
     title,
@@ -67,6 +72,7 @@ export async function candidateOf(pid: number, command: readonly string[], files
     executable: executable && inRoot(executable),
     directory,
     origin,
+    hasLeftOrigin,
     variable,
     isInContainer: hasOwnNamespace(thread, "pid") || hasOwnNamespace(thread, "net"),
     identify: (path: string) => files.identify(resolve("/", origin ?? "", path), view),
@@ -75,7 +81,11 @@ export async function candidateOf(pid: number, command: readonly string[], files
 }
 
 /** The arguments after the target's program; undefined if the process runs another program. */
-async function argumentsOf(candidate: Candidate, target: Target, files: Files): Promise<readonly string[] | undefined> {
+export async function argumentsOf(
+  candidate: Candidate,
+  target: Target,
+  files: Files,
+): Promise<readonly string[] | undefined> {
   const { title, words, executable, directory, identify } = candidate;
   if (target.isScript) {
     const at = words.findIndex((word) => !word.startsWith("-"));
@@ -148,7 +158,8 @@ async function settingsOf(candidate: Candidate, target: Target, files: Files): P
     directory === undefined || (await candidate.identify(candidate.directory)) === (await files.identify(directory));
   // Unless its command names a file, it may take its code or its configuration from there.
   if (!hasDirectory && directory !== "/" && target.words.every(({ file }) => file === undefined)) return "other";
-  return hasUser && hasDirectory && differing.length === 0 ? "same" : "partial";
+  if (differing.length > 0) return "unset";
+  return hasUser && hasDirectory ? "same" : "partial";
 }
 
 /** Whether the declared paths name the same files for it as for the node. */
@@ -188,13 +199,21 @@ async function writesData({ thread, identifyLink }: Candidate, { data = [], path
   );
 }
 
-function addressOf(held: readonly Listener[], { addresses }: Target): Evidence["address"] {
+/** A worker or a background save has closed the sockets of the server that has forked it. */
+async function listensAnywhere({ identity, pid, thread }: Candidate): Promise<boolean> {
+  const servers = ancestryOf(pid).filter((ancestor) => executableOf(ancestor) === executableOf(thread));
+  const descendants = withDescendants([identity]).map((descendant) => descendant.pid);
+  const sockets = await Promise.all((["tcp", "udp", "unix"] as const).map(listeningSockets));
+  return (await heldBy([...servers, ...descendants], sockets.flat())).length > 0;
+}
+
+function addressOf(held: readonly Listener[], { addresses, listener }: Target): Evidence["address"] {
   const isMeant = ({ overlap, address }: Listener) =>
     overlap === "exact" || (overlap === "wider" && "host" in address && LOOPBACK.test(address.host));
   if (held.some(isMeant)) return "same";
   if (held.some(({ overlap }) => overlap === "wider")) return "wider";
   if (held.length > 0) return "narrower";
-  return addresses.length === 0 ? "undeclared" : "absent";
+  return addresses.length === 0 && listener === undefined ? "undeclared" : "absent";
 }
 
 /** `held`: its sockets at the daemon's addresses. `served`: with those of its descendants. */
@@ -216,30 +235,17 @@ export async function evidenceOf(
   const declared = await Promise.all((target.paths ?? []).map((path) => files.identify(path)));
   const isInPath = command.program === "same" && declared.includes(await candidate.identify(candidate.directory));
   const named = (await sharesPaths(candidate, target, files)) ? filesOf(candidate, found, declared, target) : "other";
+  const usesData =
+    !candidate.isInContainer && ((candidate.hasTitle && isInPath) || (await writesData(candidate, target, files)));
+
+  const isAlike = (command.program === "same" && command.hasArguments) || (command.program !== "unknown" && usesData);
+  const address = addressOf(isAlike ? await served() : held, target);
   return {
     ...command,
     settings: await settingsOf(candidate, target, files),
     // A container that the daemon's wrapper has started may have the files under any name.
     files: candidate.isInContainer ? "unknown" : named === "unknown" && isInPath ? "same" : named,
-    address: addressOf(command.program === "same" && command.hasArguments ? await served() : held, target),
-    usesData:
-      !candidate.isInContainer && ((candidate.hasTitle && isInPath) || (await writesData(candidate, target, files))),
+    address: isAlike && address === "absent" && (await listensAnywhere(candidate)) ? "other" : address,
+    usesData,
   };
-}
-
-/** For a server that its configuration file identifies. A title counts only if it repeats the command. */
-export async function hasConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
-  const { configuredBy, paths: [path] = [], names } = target;
-  const { hasTitle, isTitleCut, isInContainer, executable = "", identify } = candidate;
-  const args = isInContainer ? undefined : await argumentsOf(candidate, target, files);
-  if (configuredBy === undefined || path === undefined || args === undefined) return false;
-  if (hasTitle && !args.some((word) => names.includes(basename(word)))) return false;
-
-  const { option, defaults = {} } = configuredBy;
-  const words = splitOptions(args);
-  const mayHaveOption = isTitleCut || words.some((word) => word.startsWith("-") && word.includes(option.slice(1)));
-  const used = mayHaveOption
-    ? words.filter((_, index) => words[index - 1] === option)
-    : [defaults[executable] ?? []].flat();
-  return (await Promise.all(used.map(identify))).includes(await files.identify(path));
 }

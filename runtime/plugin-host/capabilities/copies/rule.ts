@@ -6,12 +6,18 @@ export interface Evidence {
   /** `similar`: it has the declared script or arguments, but the rest is unproven. `unknown`: it cannot be ruled out. */
   readonly program: "same" | "similar" | "unknown" | "other";
   readonly hasArguments: boolean;
-  /** Of `env`, `directory` and `user`. `other`: another value or user. `partial`: as when root starts it by hand. */
-  readonly settings: "same" | "partial" | "other";
+  /**
+   * Of `env`, `directory` and `user`. `partial`: it runs as root or in another directory, as after a start by hand.
+   * `unset`: it lacks a variable. `other`: another value or user.
+   */
+  readonly settings: "same" | "partial" | "unset" | "other";
   /** Whether it names a declared path or works in it, or has another file in its place. */
   readonly files: "same" | "other" | "unknown" | "undeclared";
-  /** `wider`: a wildcard, which may be meant for other addresses. `narrower`: the declared one is a wildcard. */
-  readonly address: "same" | "wider" | "narrower" | "absent" | "undeclared";
+  /**
+   * `wider`: a wildcard, which may be meant for other addresses. `narrower`: the declared one is a wildcard. `other`: it
+   * listens only elsewhere.
+   */
+  readonly address: "same" | "wider" | "narrower" | "other" | "absent" | "undeclared";
   /** It has a file of the data open for writing, or works in a declared path and hides its arguments. */
   readonly usesData: boolean;
 }
@@ -22,16 +28,19 @@ export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "addre
   if (program === "other" || files === "other") return undefined;
 
   const listens = address === "same" || address === "wider";
+  const overlaps = listens || address === "narrower";
   const hasCommand = program === "same" && hasArguments && settings !== "other";
-  if (hasCommand && settings === "same" && (address !== "absent" || files === "same")) return "command";
-  if (hasCommand && (address === "same" || (address === "undeclared" && files === "same"))) return "command";
+  const isIdentical = hasCommand && settings === "same";
+  const usesFiles = files === "same" || usesData;
+  if (hasCommand && address === "same") return "command";
+  if (isIdentical && (overlaps || address === "undeclared")) return "command";
+  if (hasCommand && settings !== "unset" && usesFiles && address !== "other") return "command";
 
-  if (listens && files === "same") return "program";
-  if (usesData && (listens || program !== "unknown")) return "program";
+  // Another command needs the address: a second instance, a backup or a check may use the same files.
+  if (listens && (program === "unknown" ? usesData : usesFiles)) return "program";
   if (program === "same" && address === "same" && files === "undeclared" && settings !== "other") return "program";
 
-  // With the command but without the address, it may still be starting.
-  const isStarting = hasCommand && settings === "same";
+  const sharesData = usesData && program !== "unknown" && address !== "other";
   const sharesFiles = program === "same" && hasArguments && files === "same" && address === "undeclared";
-  return listens || address === "narrower" || isStarting || sharesFiles ? "possible" : undefined;
+  return overlaps || isIdentical || sharesData || sharesFiles ? "possible" : undefined;
 }

@@ -166,7 +166,8 @@ test("a listener on a wildcard is a proven copy only with the declared files, or
     [script, ["-C", unused], [unused], "address"],
     [script, [], [], "program"],
     [script, [], [unused], "possible"],
-    [wrapper, [], [used], "program"],
+    [wrapper, [], [used], "possible"],
+    [wrapper, ["-C", used], [used], "program"],
     [unrelated, [], [], "address"],
     [wrapper, [], [], "possible"],
     ["sleep", [], [], "address"],
@@ -237,7 +238,7 @@ test("a copy is found behind a wrapper that calls exec, and behind a shim", asyn
   assert.deepEqual(await act("find", [shim, [code]]), [[shimmed.pid, "other", "command"]]);
 });
 
-test("the program is a copy if it writes the data, whatever its arguments and variables", async () => {
+test("a writer of the data is proven only by its command, because it may be a backup or another instance", async () => {
   const file = writeScript("var/queue/log", "");
   const text = IDLE.replace("echo", `eval "exec $1${file}"\necho`);
   const script = writeScript("writer", text);
@@ -245,8 +246,12 @@ test("the program is a copy if it writes the data, whatever its arguments and va
   for (const redirection of ["3<", "2>>"]) await startByHand(script, [redirection]);
   await startByHand(writeScript("restore", text), ["3>>"]);
 
-  const options = { env: { MODE: "live" }, paths: [dirname(file)], data: [dirname(file)] };
-  assert.deepEqual(await act("find", [script, [], [], options]), [[pid, "other", "program"]]);
+  const find = (args: string[], env: object) =>
+    act("find", [script, args, [], { env, paths: [dirname(file)], data: [dirname(file)] }]);
+  assert.deepEqual(await find([], {}), [[pid, "other", "possible"]]);
+  assert.deepEqual(await find(["3>>"], { MODE: "live" }), [[pid, "other", "possible"]]);
+  assert.deepEqual(await find(["3>>"], { SHARD: "2" }), [[pid, "other", "possible"]]);
+  assert.deepEqual(await find(["3>>"], { MODE: "debug" }), [[pid, "other", "command"]]);
 });
 
 test("a relative path counts after the daemon has left its directory", async () => {
@@ -265,6 +270,57 @@ test("of equal commands, only the one with the required listener is a copy", asy
 
   const listener = { protocol: "tcp", host: "127.0.0.1", port };
   assert.deepEqual(await act("find", [script, [], [], { listener }]), [[pid, "other", "command"]]);
+});
+
+test("an instance that shares the data directory is a copy only at the address", async () => {
+  const data = dirname(writeScript("var/instances/file", ""));
+  const code = `require("fs").openSync("dump" + process.pid, "w");${LISTEN}`;
+  const script = writeScript("instance.cjs", `#!${process.execPath}\n${code}`);
+  const { pid, printed: port } = await startByHand(script, [data], { cwd: data });
+  const files = { paths: [data], data: [data] };
+  const find = async (args: string[], host: string) => {
+    const address = { protocol: "tcp", host, port };
+    const found = await act("find", [script, args, [address], files]);
+    assert.deepEqual(await act("find", [script, args, [], { ...files, listener: address }]), found);
+    return found;
+  };
+
+  assert.deepEqual(await find([], "127.0.0.213"), []);
+  assert.deepEqual(await find([data], "127.0.0.213"), [[pid, "other", "possible"]]);
+  assert.deepEqual(await find([], "127.0.0.1"), [[pid, "other", "program"]]);
+
+  // The answers of this server must not make a suspect of the instance.
+  const server = await startByHand(process.execPath, ["-e", LISTEN]);
+  const search = [script, [data], [{ protocol: "tcp", host: "127.0.0.1", port: server.printed }], files];
+  assert.deepEqual(await act("find", search), [[server.pid, "other", "address"]]);
+});
+
+test("a configuration file is resolved as its server does", async () => {
+  const file = writeScript("var/site.cfg", "");
+  const home = dirname(file);
+  const nginx = { option: "-c", prefixOption: "-p" };
+  const haproxy = { option: "-f", directoryOption: "-C", extension: ".cfg" };
+  const cases = [
+    [nginx, home, "-p /srv -c site.cfg", false],
+    [nginx, home, "-c site.cfg", false],
+    [nginx, home, `-c ${file} -c /srv/site.cfg`, false],
+    [nginx, home, `-c ${home}`, false],
+    [nginx, "/", `-p ${home} -c site.cfg`, true],
+    [nginx, directory, "-csite.cfg -pvar", true],
+    [haproxy, "/", "-C /srv -f site.cfg", false],
+    [haproxy, "/", "-f site.cfg", false],
+    [haproxy, "/", `-C ${home} -f site.cfg`, true],
+    [haproxy, home, "-C var -f site.cfg", true],
+    [haproxy, "/", `-f ${home} -f /srv/more.cfg`, true],
+  ] as const;
+
+  for (const [index, [configuredBy, cwd, args, isCopy]] of cases.entries()) {
+    const script = writeScript(`configured-${index}.cjs`, `#!${process.execPath}\n${LISTEN}`);
+    const { pid } = await startByHand(script, args.split(" "), { cwd, env: { PWD: home } });
+    const found = await act("find", [script, [], [], { configuredBy, paths: [file] }]);
+    assert.deepEqual(found, isCopy ? [[pid, "other", "program"]] : [], args);
+    process.kill(pid);
+  }
 });
 
 test("a stop waits for the last thread of a daemon and of a copy", {
