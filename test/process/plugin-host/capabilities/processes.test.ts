@@ -260,13 +260,13 @@ test("a writer of the data is proven only by its command, because it may be a ba
 
 test("where the resource is excluded, only a process that writes its data is a copy", async () => {
   const file = writeScript("var/spool/log", "");
-  const script = writeScript("stock", IDLE.replace("echo", `[ -z "$1" ] || exec 3>>${file}\necho`));
+  const script = writeScript("stock", IDLE.replace("echo", `[ -z "$WRITE" ] || exec 3>>${file}\necho`));
   await startByHand(script, []);
-  const { pid } = await startByHand(script, ["write"]);
+  const { pid } = await startByHand(script, [], { env: { WRITE: "1" } });
 
   const search = [script, [], [], { paths: [dirname(file)], data: [dirname(file)] }];
   assert.deepEqual(await act("find", search, "first", { systole_placement_excluded: "true" }), [
-    [pid, "other", "program"],
+    [pid, "other", "command"],
   ]);
 });
 
