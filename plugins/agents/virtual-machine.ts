@@ -7,14 +7,9 @@ import { defineResourceAgent, requireReady } from "systole/sdk";
 import { frozenHealth } from "./shared/frozen.ts";
 import { checkTimeMs, urlHealth } from "./shared/http.ts";
 import { type Observation, untilRunning } from "./shared/startup.ts";
-import {
-  acceptDefinition,
-  defineDomain,
-  followGuest,
-  followStoppedGuest,
-  updateDefinition,
-} from "./shared/virtual-machine/domain.ts";
-import { findQemu, virsh, withShare } from "./shared/virtual-machine/libvirt.ts";
+import { acceptDefinition, updateDefinition } from "./shared/virtual-machine/actions.ts";
+import { bootDomain, followGuest, followStoppedGuest } from "./shared/virtual-machine/domain.ts";
+import { findQemu, withShare } from "./shared/virtual-machine/libvirt.ts";
 import { type Ctx, parameters, permissions } from "./shared/virtual-machine/manifest.ts";
 import {
   abortMigration,
@@ -94,10 +89,7 @@ export default defineResourceAgent({
   async start(ctx) {
     if ((await findQemu(ctx)) === undefined) {
       requireReady(await checkStart(ctx));
-      await defineDomain(ctx);
-      // A request that libvirtd completes after a stop leaves only a guest that has never run.
-      await virsh(ctx, ["start", "--paused", ctx.params.name]);
-      await virsh(ctx, ["resume", ctx.params.name]);
+      await bootDomain(ctx);
     }
     await untilRunning(ctx, (timeoutMs) => observe(ctx, timeoutMs));
   },

@@ -22,6 +22,9 @@ export class FakeLibvirt implements TruthfulService {
   readonly defined = new Map<string, string>();
   /** A domain that somebody else has defined. */
   persistent: { readonly name: string; readonly uuid: string } | undefined;
+  /** An image that is newer than its backing file. */
+  child: { readonly path: string; readonly base: string } | undefined;
+  tpmWrittenAtSeconds: number | undefined;
   isDown = false;
   canMigrate = true;
   #shutdownMs = 0;
@@ -32,7 +35,9 @@ export class FakeLibvirt implements TruthfulService {
       virsh: (args) => (this.isDown ? failure("failed to connect to the hypervisor") : this.#virsh(args.slice(3))),
       cat: ([path = ""]) =>
         this.world.files.has(path) ? { stdout: this.world.files.get(path) ?? "" } : failure("No such file"),
-      find: () => ({}),
+      find: (args) => ({ stdout: `${(args.includes("-newer") ? this.child?.path : this.tpmWrittenAtSeconds) ?? ""}` }),
+      "qemu-img": ([command]) =>
+        command === "info" ? { stdout: JSON.stringify({ "full-backing-filename": this.child?.base }) } : { code: 1 },
       test: ([, path = ""]) => ({ code: this.world.files.has(path) ? 0 : 1 }),
     },
     files: {
@@ -63,7 +68,7 @@ export class FakeLibvirt implements TruthfulService {
     const xml = /<domain.*/s.exec(this.world.files.get(path) ?? "")?.[0] ?? "";
     const name = /<name>(.*?)<\/name>/.exec(xml)?.[1];
     if (name === undefined) return failure(`Failed to open file '${path}': No such file or directory`);
-    this.defined.set(name, xml);
+    this.defined.set(name, xml.replace(" id='1'", ""));
     return {};
   }
 

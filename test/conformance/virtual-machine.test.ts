@@ -118,16 +118,36 @@ const [BASE, OVERLAY, EXTRA] = [disk("base"), disk("overlay"), disk("extra", "vd
 /** A guest runs on `first`. The two hosts share only the record. */
 async function hosts(devices: string) {
   const [first, other] = [machine(), machine()];
-  const second = () => ({ ...other.ctx(), record: first.ctx().record });
-  const edit = (next: string) => {
-    for (const { libvirt } of [first, other]) libvirt.world.files.set("/srv/guest.xml", withDevices(next));
+  const second = () => ({ ...other.ctx(), node: "second", record: first.ctx().record });
+  const edit = async (next: string, machines = [first, other]) => {
+    for (const { ctx } of machines) {
+      await ctx().sleep(1_000);
+      await ctx().fs.writeText("/srv/guest.xml", withDevices(next));
+    }
   };
   const change = (next: string) => Object.assign(first.libvirt.domains.get("guest") ?? {}, { xml: withDevices(next) });
   const isDegraded = async () => (await spec.monitor(first.ctx())) !== "running";
 
-  edit(devices);
+  const crashWith = async (next: string) => {
+    first.libvirt.defined.set("guest", withDevices(next));
+    first.libvirt.kill();
+    await spec.monitor(first.ctx());
+  };
+
+  for (const { libvirt } of [first, other])
+    for (const image of ["base", "overlay", "extra"]) libvirt.world.files.set(`/srv/${image}`, "");
+  await edit(devices);
   await spec.start(first.ctx());
-  return { first, second, edit, change, isDegraded, booted: () => other.libvirt.domains.get("guest")?.xml };
+  return {
+    first,
+    other,
+    second,
+    edit,
+    change,
+    crashWith,
+    isDegraded,
+    booted: () => other.libvirt.domains.get("guest")?.xml,
+  };
 }
 
 for (const [name, before, after] of [
@@ -172,9 +192,121 @@ test("committed overlays, another CD-ROM and an edit of the definition block no 
   change(BASE + EXTRA + disk("b.iso", "sda", "cdrom"));
   assert.ok(!(await isDegraded()));
 
-  edit(disk("restored"));
+  await edit(disk("restored"));
   assert.ok(await isDegraded());
   await spec.start(second());
+});
+
+const act = async (verb: "update" | "accept", ctx: Parameters<typeof spec.start>[0]) =>
+  await spec.actions?.[`${verb}-definition`]?.run(ctx);
+
+for (const [name, after] of [
+  ["replaced", OVERLAY],
+  ["added", BASE + EXTRA],
+] as const) {
+  test(`a disk that is ${name} in one node's definition makes the other stale`, async () => {
+    const { first, second, edit } = await hosts(BASE);
+    await spec.stop(first.ctx());
+    await edit(after, [first]);
+    await spec.start(first.ctx());
+
+    assert.match(JSON.stringify(await spec.preflight?.(second())), /update-definition/);
+    await assert.rejects(spec.start(second()), /update-definition/);
+  });
+}
+
+test("an overlay that was given up is protected when its name is used again", async () => {
+  const { first, second, crashWith } = await hosts(BASE);
+  await crashWith(OVERLAY);
+  await act("accept", first.ctx());
+  await spec.start(first.ctx());
+
+  await crashWith(OVERLAY);
+  await assert.rejects(spec.start(second()), /update-definition/);
+});
+
+test("a guest that returns with other disks replaces its persistent domain", async () => {
+  const { first, change } = await hosts(BASE);
+  change(OVERLAY);
+  await spec.monitor(first.ctx());
+  assert.equal(first.libvirt.defined.get("guest"), withDevices(OVERLAY));
+});
+
+test("a newer child image is ignored if the guest's end was observed", async () => {
+  const { other, second, crashWith } = await hosts(BASE);
+  await crashWith(BASE);
+  other.libvirt.child = { path: "/srv/overlay", base: "/srv/base" };
+  await spec.start(second());
+});
+
+for (const [name, chosen] of [
+  ["the disk", BASE],
+  ["its child", OVERLAY],
+] as const) {
+  test(`after the loss of a node, no action writes a suspected image, and the operator can choose ${name}`, async () => {
+    const { other, second, edit, booted } = await hosts(BASE);
+    other.libvirt.child = { path: "/srv/overlay", base: "/srv/base" };
+    await act("update", second());
+    await assert.rejects(spec.start(second()), /\/srv\/overlay.*accept-definition/);
+
+    await edit(chosen);
+    await act("accept", second());
+    await spec.start(second());
+    assert.equal(booted(), withDevices(chosen));
+  });
+}
+
+const CHAINED = OVERLAY.replace(
+  "<target",
+  "<backingStore type='file'><source file='/srv/base'><encryption format='luks'/></source></backingStore><target",
+);
+
+for (const [name, before, after] of [
+  ["gained", BASE, CHAINED],
+  ["lost", CHAINED, OVERLAY],
+] as const) {
+  test(`an update follows a backing chain that the guest has ${name}, and keeps a backup`, async () => {
+    const { other, second, change, isDegraded } = await hosts(before);
+    change(after);
+    assert.ok(await isDegraded());
+
+    await act("update", second());
+    assert.equal(other.libvirt.world.files.get("/srv/guest.xml"), withDevices(after));
+    assert.equal(other.libvirt.world.files.get("/srv/guest.xml.previous"), withDevices(before));
+  });
+}
+
+test("an update never writes a deleted image", async () => {
+  const { other, second, crashWith } = await hosts(BASE);
+  await crashWith(OVERLAY);
+  other.libvirt.world.files.delete("/srv/overlay");
+
+  await assert.rejects(act("update", second()), /accept-definition/);
+  assert.equal(other.libvirt.world.files.get("/srv/guest.xml"), withDevices(BASE));
+});
+
+test("a disk whose XML exceeds the record is still protected", async () => {
+  const { second, crashWith } = await hosts(BASE);
+  await crashWith(OVERLAY.replace("<target", `${" ".repeat(20_000)}<target`));
+  await assert.rejects(act("update", second()), /\/srv\/overlay/);
+  await assert.rejects(spec.start(second()), /\/srv\/overlay/);
+});
+
+test("a guest that has started with an older or empty TPM is degraded", async () => {
+  for (const [seconds, isOlder] of [
+    [undefined, true],
+    [99, true],
+    [100, false],
+    [101, false],
+  ] as const) {
+    const { first, other, second, isDegraded } = await hosts("<tpm><backend type='emulator'/></tpm>");
+    first.libvirt.tpmWrittenAtSeconds = 100;
+    assert.ok(!(await isDegraded()));
+
+    other.libvirt.tpmWrittenAtSeconds = seconds;
+    await spec.start(second());
+    assert.equal(JSON.stringify(await spec.monitor(second())).includes("TPM"), isOlder);
+  }
 });
 
 test("a transient guest becomes persistent before it stops", async () => {

@@ -8,28 +8,40 @@ import { attribute, elements, hasElement } from "./xml.ts";
 
 /** Each backup may add a former disk. This many of the first are kept, and of the last. */
 const KEPT_FORMER = 16;
+const MAX_RECORD_BYTES = 16 * 1024;
+const BACKING_STORE = /<backingStore\b.*<\/backingStore>/s;
 
-const Disk = Type.Object({ source: Type.String(), element: Type.String() });
+/** `chain` has the backing images that the element lists. A record that is too large has empty elements. */
+const Disk = Type.Object({
+  source: Type.String(),
+  target: Type.String(),
+  chain: Type.Array(Type.String()),
+  element: Type.String(),
+});
 export type Disk = Static<typeof Disk>;
 
 const DiskRecord = Type.Object({
   name: Type.String(),
   uuid: Type.Optional(Type.String()),
-  /** The sources of the disks that the guest had last. */
-  current: Type.Array(Type.String()),
-  /** Those of them that it has not got from a definition. */
-  added: Type.Array(Disk),
-  /** The modification time of the first definition that had all of `added`. A later one omits them on purpose. */
-  savedAtMs: Type.Optional(Type.Number()),
-  /** The sources that it has left, other than by an edit of its definition. */
+  /** Those that libvirt has shown last, or that the operator has accepted. Never a guess. */
+  disks: Type.Array(Disk),
+  /** The images that the guest has left, in any way. */
   former: Type.Array(Type.String()),
-  /** The sources that the operator has given up. */
-  discarded: Type.Array(Type.String()),
+  /** The modification time of the first definition that had all `disks`. A later one omits them on purpose. */
+  savedAtMs: Type.Optional(Type.Number()),
+  /** The guest has stopped, and `disks` are known to be its last. */
+  isFinal: Type.Boolean(),
+  /** Until then, the node whose persistent domain has these disks, and so gets later changes. Empty if none. */
+  witness: Type.String(),
+  /** The latest state of the TPM was written at this time or later. */
+  tpmAtMs: Type.Optional(Type.Number()),
+  hasOlderTpm: Type.Optional(Type.Boolean()),
 });
 export type DiskRecord = Static<typeof DiskRecord>;
 
 export const sourcesOf = (disks: readonly Disk[]): string[] => disks.map(({ source }) => source);
-export const targetOf = (element: string): string | undefined => attribute(element, "target", "dev");
+const imagesOf = (disks: readonly Disk[]): string[] => disks.flatMap(({ source, chain }) => [source, ...chain]);
+export const targetOf = (element: string): string => attribute(element, "target", "dev") ?? "";
 
 export function without(sources: readonly string[], others: readonly string[]): string[] {
   return sources.filter((source) => !others.includes(source));
@@ -50,12 +62,14 @@ async function resolveSource(ctx: Ctx, disk: string): Promise<string | undefined
 }
 
 export async function disksOf(ctx: Ctx, xml: string): Promise<Disk[]> {
-  const runtimeParts = /\s*(<mirror\b.*<\/mirror>|<backingStore\b.*<\/backingStore>|<(backingStore|alias)\b[^>]*\/>)/gs;
+  const omitted = /\s*(<(mirror|cookies)\b.*?<\/\2>|<(backingStore|alias)\b[^>]*\/>)| index='\d+'/gs;
   const disks: Disk[] = [];
   for (const disk of dataDisks(xml)) {
-    const element = disk.replace(runtimeParts, "").replace(/ index='\d+'/, "");
-    const source = await resolveSource(ctx, element);
-    if (source !== undefined) disks.push({ source, element });
+    const element = disk.replace(omitted, "");
+    const source = await resolveSource(ctx, element.replace(BACKING_STORE, ""));
+    const backing = elements(BACKING_STORE.exec(element)?.[0] ?? "", "source");
+    const chain = backing.flatMap((image) => attribute(image, "source", "file|dev|name|volume") ?? []);
+    if (source !== undefined) disks.push({ source, target: targetOf(element), chain, element });
   }
   return disks;
 }
@@ -67,60 +81,58 @@ export async function readRecord({ record, params }: Ctx): Promise<DiskRecord | 
 }
 
 export async function writeRecord({ record }: Ctx, next: DiskRecord): Promise<void> {
-  const [stored, text] = [await record.get(), JSON.stringify(next)];
+  const fits = new TextEncoder().encode(JSON.stringify(next)).length <= MAX_RECORD_BYTES;
+  const disks = fits ? next.disks : next.disks.map((disk) => ({ ...disk, element: "" }));
+  const [stored, text] = [await record.get(), JSON.stringify({ ...next, disks })];
   if (stored === text || (await record.replace(stored, text))) return;
   throw new AgentError("generic", "Another node has changed the record of the disks meanwhile. Try again.");
 }
 
-/** The record of a guest that starts with these disks. libvirt drops an optional disk that is missing. */
-export function startedWith({ params: { name } }: Ctx, disks: readonly Disk[], record?: DiskRecord): DiskRecord {
-  const current = sourcesOf(disks.filter(({ element }) => !element.includes("startupPolicy")));
-  const added = record?.added.filter(({ source }) => current.includes(source)) ?? [];
-  return { name, discarded: [], ...record, current, added, former: without(record?.former ?? [], sourcesOf(disks)) };
-}
-
-/** The record after the guest has left some disks, and has begun to use others. */
-export function changed(record: DiskRecord, left: readonly string[], used: readonly Disk[]): DiskRecord {
-  const fresh = used.filter(({ source }) => !record.current.includes(source));
-  if (left.length === 0 && fresh.length === 0) return record;
+/** The record after the guest has switched to these disks. */
+export function changed(record: DiskRecord, disks: Disk[]): DiskRecord {
+  if (imagesOf(record.disks).join() === imagesOf(disks).join()) return { ...record, disks };
 
   const { savedAtMs: _outdated, ...rest } = record;
-  const former = without([...record.former, ...left], sourcesOf(fresh));
-  return {
-    ...rest,
-    current: [...without(record.current, left), ...sourcesOf(fresh)],
-    added: [...record.added.filter(({ source }) => !left.includes(source)), ...fresh],
-    former: former.filter((_, at) => at < KEPT_FORMER || at >= former.length - left.length - KEPT_FORMER),
-  };
+  const left = [...sourcesOf(record.disks), ...without(imagesOf(record.disks), imagesOf(disks))];
+  const all = without([...new Set([...record.former, ...left])], sourcesOf(disks));
+  const former = all.filter((image, at) => at < KEPT_FORMER || at >= all.length - KEPT_FORMER || left.includes(image));
+  return { ...rest, disks, former };
 }
 
 export async function modifiedAtMs({ fs, params }: Ctx): Promise<number> {
   return (await fs.stat(params.definition))?.modifiedAtMs ?? 0;
 }
 
-/** What makes a definition stale. Any other difference from the guest's disks is an intended edit. */
-export async function compare(ctx: Ctx, { added, former, savedAtMs }: DiskRecord, xml: string) {
-  const defined = await disksOf(ctx, xml);
-  const outdated = defined.filter(({ source }) => former.includes(source));
-  const isEdited = savedAtMs !== undefined && (await modifiedAtMs(ctx)) > savedAtMs;
+/** The defined disks with an image that the guest has left, and the guest's disks that are not defined as they are. */
+export function compare({ disks, former }: DiskRecord, defined: readonly Disk[]) {
+  const missing = disks.filter(
+    (disk) => !defined.some(({ source, chain }) => source === disk.source && without(chain, disk.chain).length === 0),
+  );
 
-  const missing = added.filter(({ source, element }) => {
-    if (sourcesOf(defined).includes(source)) return false;
-    const occupant = defined.find((disk) => targetOf(disk.element) === targetOf(element));
-    return occupant === undefined ? !isEdited : outdated.includes(occupant);
+  const outdated = defined.filter(({ source, chain, element }) => {
+    // libvirt drops an optional disk while its image is absent.
+    if (element.includes("startupPolicy") && missing.length === 0) return false;
+    return [source, ...without(chain, imagesOf(disks))].some((image) => former.includes(image));
   });
   return { outdated, missing };
 }
 
-/** Why the guest must not boot this definition, if so. */
+export function actionCommand({ resource, node }: Ctx, action: string): string {
+  return `systole resource action ${resource} ${action} --node ${node}`;
+}
+
+/** Why the guest must not boot this definition, if so. Any other difference from its disks is an intended edit. */
 export async function staleness(ctx: Ctx, record: DiskRecord | undefined, xml: string): Promise<string | undefined> {
   if (record === undefined) return undefined;
 
-  const { outdated, missing } = await compare(ctx, record, xml);
+  const defined = await disksOf(ctx, xml);
+  const { outdated, missing } = compare(record, defined);
   const [disk] = [...missing, ...outdated];
   if (disk === undefined) return undefined;
+  if (outdated.length === 0 && (await modifiedAtMs(ctx)) > (record.savedAtMs ?? Infinity)) return undefined;
 
-  const fault = `${missing.length > 0 ? "lacks its current" : "has its former"} disk ${disk.source}`;
-  const command = `systole resource action ${ctx.resource} update-definition --node ${ctx.node}`;
-  return `The definition of ${record.name} ${fault}, so a start is refused. Run: ${command}`;
+  const lack = sourcesOf(defined).includes(disk.source) ? "has an outdated backing chain for" : "lacks its last disk";
+  const fault = `${missing.length > 0 ? lack : "has its former disk"} ${disk.source}`;
+  const advice = `Run "${actionCommand(ctx, "update-definition")}", or accept-definition if the file is right.`;
+  return `The definition of ${record.name} ${fault}, so a start is refused. ${advice}`;
 }

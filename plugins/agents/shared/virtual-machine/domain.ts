@@ -5,35 +5,36 @@
 
 import { AgentError, type LiveProcess } from "systole/sdk";
 import {
+  actionCommand,
   changed,
-  compare,
   type DiskRecord,
   disksOf,
   modifiedAtMs,
   readRecord,
   sourcesOf,
   staleness,
-  startedWith,
-  targetOf,
   without,
   writeRecord,
 } from "./disks.ts";
 import { findOverlay } from "./images.ts";
 import { findQemu, identityOf, query, readDefinition, virsh, virshWithXml, withShare } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
+import { tpmWrittenAtMs } from "./tpm.ts";
 import { replaceElements, textOf, withLastingTpm } from "./xml.ts";
 
-/** Keys of `ctx.state`. The disks of the persistent domain, as far as the record covers them. */
-const PERSISTENT_DISKS = "persistent-disks";
-/** The process and its disks when those were read. */
+/** A key of `ctx.state`: the process and its disks when they were last recorded. */
 const FOLLOWED = "followed";
+/** A guest may write to its TPM all the time, and each change of the record is written on every node. */
+const TPM_RECORD_INTERVAL_MS = 600_000;
 
 async function persistentXml(ctx: Ctx): Promise<string> {
   return (await query(ctx, ["dumpxml", "--inactive", ctx.params.name])) ?? "";
 }
 
-async function notePersistentDisks(ctx: Ctx): Promise<void> {
-  await ctx.state.set(PERSISTENT_DISKS, sourcesOf(await disksOf(ctx, await persistentXml(ctx))).join("\n"));
+/** Without a record, the definition is all that is known. */
+async function recordOrDefault(ctx: Ctx): Promise<DiskRecord> {
+  const blank = { name: ctx.params.name, former: [], isFinal: false, witness: "" };
+  return (await readRecord(ctx)) ?? { ...blank, disks: await disksOf(ctx, await readDefinition(ctx)) };
 }
 
 /** For a guest that has migrated here, or that something else has started. */
@@ -45,7 +46,17 @@ async function makePersistent(ctx: Ctx): Promise<void> {
   await virshWithXml(ctx, ["define"], withLastingTpm(xml));
 }
 
-async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskRecord> {
+/** libvirt writes a snapshot only into a domain that has its disk. One from an earlier stay on this node may not. */
+async function ensureWitness(ctx: Ctx, sources: readonly string[], mayRedefine: boolean): Promise<boolean> {
+  if (without(sources, sourcesOf(await disksOf(ctx, await persistentXml(ctx)))).length === 0) return true;
+  if (!mayRedefine) return false;
+
+  const xml = await virsh(ctx, ["dumpxml", "--migratable", "--security-info", ctx.params.name]);
+  await virshWithXml(ctx, ["define"], withLastingTpm(xml));
+  return true;
+}
+
+export async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskRecord> {
   const xml = await virsh(ctx, ["dumpxml", ctx.params.name]);
   // That of a domain that has just stopped lacks the disks that were attached.
   if (!/^<domain[^>]* id=/.test(xml)) throw new AgentError("generic", "The domain is not active.");
@@ -54,14 +65,23 @@ async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskReco
   const sighting = [identityOf(qemu), ...sourcesOf(live)].join("\n");
   const isNew = (await ctx.state.get(FOLLOWED)) !== sighting;
 
-  const before = (await readRecord(ctx)) ?? startedWith(ctx, await disksOf(ctx, await readDefinition(ctx)));
+  const isWitness = await ensureWitness(ctx, sourcesOf(live), isNew).catch((error: Error) =>
+    ctx.log.warn(error.message),
+  );
   const uuid = textOf(xml, "uuid");
-  const record = { ...changed(before, without(before.current, sourcesOf(live)), live), ...(uuid && { uuid }) };
-  await writeRecord(ctx, record);
+  const run = { isFinal: false, witness: isWitness ? ctx.node : "", ...(uuid && { uuid }) };
+  const record = { ...changed(await recordOrDefault(ctx), live), ...run };
 
-  if (isNew) await notePersistentDisks(ctx);
-  await ctx.state.set(FOLLOWED, sighting);
+  const tpmAtMs = await tpmWrittenAtMs(ctx, xml, uuid);
+  if (tpmAtMs && (isNew || tpmAtMs > (record.tpmAtMs ?? 0) + TPM_RECORD_INTERVAL_MS)) record.tpmAtMs = tpmAtMs;
+
+  await writeRecord(ctx, record);
+  if (isWitness) await ctx.state.set(FOLLOWED, sighting);
   return record;
+}
+
+function olderTpmWarning({ params: { name } }: Ctx): string {
+  return `${name} has started with an older or empty TPM state. Stop it, and put the state of its previous node on shared storage.`;
 }
 
 /** Adopts a running guest and records its disks. Resolves with what degrades it, also if this fails. */
@@ -77,11 +97,12 @@ export async function followGuest(ctx: Ctx, qemu: LiveProcess): Promise<string |
     const problem = await staleness(ctx, record, xml);
     if (problem !== undefined) return problem;
 
-    if (record.added.length > 0 && record.savedAtMs === undefined)
-      await writeRecord(ctx, { ...record, savedAtMs: await modifiedAtMs(ctx) });
+    if (record.savedAtMs === undefined) await writeRecord(ctx, { ...record, savedAtMs: await modifiedAtMs(ctx) });
 
-    const defined = sourcesOf(await disksOf(ctx, xml));
-    const [edited] = [...without(defined, record.current), ...without(record.current, defined)];
+    if (record.hasOlderTpm) return olderTpmWarning(ctx);
+
+    const [defined, used] = [sourcesOf(await disksOf(ctx, xml)), sourcesOf(record.disks)];
+    const [edited] = [...without(defined, used), ...without(used, defined)];
     if (edited === undefined) return unprotected;
     return `${name} differs from ${definition} in the disk ${edited}. Its next start uses that definition.`;
   } catch (error) {
@@ -89,47 +110,45 @@ export async function followGuest(ctx: Ctx, qemu: LiveProcess): Promise<string |
   }
 }
 
-/** Adds the disks that libvirt has replaced since the last monitor, unless the guest has since left them elsewhere. */
-async function withLateChanges(ctx: Ctx, record: DiskRecord): Promise<DiskRecord> {
-  const noted = (await ctx.state.get(PERSISTENT_DISKS))?.split("\n");
-  if (noted === undefined) return record;
+/** The record of a stopped guest. Its witness adds the disks that libvirt has replaced since the last monitor. */
+export async function finalRecord(ctx: Ctx): Promise<DiskRecord> {
+  const record = await recordOrDefault(ctx);
+  const xml = record.witness === ctx.node ? await persistentXml(ctx) : "";
+  if (xml === "") return record;
 
-  const disks = await disksOf(ctx, await persistentXml(ctx));
-  const left = without(noted, sourcesOf(disks)).filter((source) => record.current.includes(source));
-  const used = disks.filter(({ source }) => !noted.includes(source) && !record.discarded.includes(source));
-  return left.length > 0 && used.length > 0 ? changed(record, left, used) : record;
+  const persistent = await disksOf(ctx, xml);
+  const disks = record.disks.map((disk) => {
+    if (sourcesOf(persistent).includes(disk.source)) return disk;
+    return persistent.find(({ target }) => target === disk.target) ?? disk;
+  });
+  return { ...changed(record, disks), isFinal: true, witness: "" };
 }
 
-/** Tells the other nodes of a snapshot just before the guest's end. A failure must not fail a stop. */
+/** Tells the other nodes of the guest's end, and of a snapshot just before it. A failure must not fail a stop. */
 export async function followStoppedGuest(ctx: Ctx): Promise<void> {
   try {
-    const before = await readRecord(ctx);
-    const record = before && (await withLateChanges(ctx, before));
-    if (record === undefined || record === before) return;
-
-    await writeRecord(ctx, record);
-    await notePersistentDisks(ctx);
+    const isWitness = async () => (await readRecord(ctx))?.witness === ctx.node;
+    const record = (await isWitness()) && (await finalRecord(ctx));
+    // The target of a migration may have recorded the guest meanwhile.
+    if (record && (await isWitness())) await writeRecord(ctx, record);
   } catch (error) {
     ctx.log.warn(`The last disks of ${ctx.params.name} cannot be recorded: ${error}`);
   }
 }
 
-/** All that this node can find out about the disks of a stopped guest. */
-async function investigate(ctx: Ctx, xml: string): Promise<DiskRecord> {
-  const defined = await disksOf(ctx, xml);
-  let record = await withLateChanges(ctx, (await readRecord(ctx)) ?? startedWith(ctx, defined));
-
+/** Looks for a snapshot that was lost with the guest's node. */
+async function suspicion(ctx: Ctx, xml: string): Promise<string | undefined> {
   const search = withShare(ctx, 0.25);
-  for (const source of record.current) {
-    const disk = [...defined, ...record.added].find((candidate) => candidate.source === source);
-    if (disk === undefined) continue;
-
-    const overlay = await findOverlay(search, disk, record.discarded).catch((error: Error) =>
-      ctx.log.warn(`The search for snapshots of ${source} has failed: ${error.message}`),
+  for (const disk of await disksOf(ctx, xml)) {
+    const overlay = await findOverlay(search, disk).catch((error: Error) =>
+      ctx.log.warn(`The search for snapshots of ${disk.source} has failed: ${error.message}`),
     );
-    if (overlay) record = changed(record, [source], [overlay]);
+    if (!overlay) continue;
+
+    const choice = "If so, put it into the definition; if it is a clone or a backup's file, do not.";
+    return `${overlay} may be an unrecorded snapshot of ${ctx.params.name}. ${choice} Then run: ${actionCommand(ctx, "accept-definition")}`;
   }
-  return record;
+  return undefined;
 }
 
 /** The path of the TPM's state contains the UUID, so a definition without one keeps the first. */
@@ -137,65 +156,29 @@ export async function uuidOf(ctx: Ctx, xml: string): Promise<string | undefined>
   return textOf(xml, "uuid") ?? textOf(await persistentXml(ctx), "uuid") ?? (await readRecord(ctx))?.uuid;
 }
 
-/** Prepares a start. Rejects if the definition is stale. */
-export async function defineDomain(ctx: Ctx): Promise<void> {
+/** Rejects if the definition is stale, or may be. */
+export async function bootDomain(ctx: Ctx): Promise<void> {
   const xml = await readDefinition(ctx);
-  const record = await investigate(ctx, xml);
-  const problem = await staleness(ctx, record, xml);
+  const record = await finalRecord(ctx);
+  const problem = (await staleness(ctx, record, xml)) ?? (record.isFinal ? undefined : await suspicion(ctx, xml));
   if (problem !== undefined) throw new AgentError("generic", problem);
 
-  const uuid = textOf(xml, "uuid") === undefined ? await uuidOf(ctx, xml) : undefined;
-  const complete = replaceElements(xml, "domain", (domain) =>
-    domain.replace(">", uuid ? `><uuid>${uuid}</uuid>` : ">"),
-  );
-  await ctx.state.remove(PERSISTENT_DISKS);
+  const uuid = await uuidOf(ctx, xml);
+  const hasOlderTpm = ((await tpmWrittenAtMs(ctx, xml, uuid)) ?? Infinity) < (record.tpmAtMs ?? 0);
+  // A first definition that fails to start must leave no record. A cluster may be set to run without quorum.
+  if (await readRecord(ctx))
+    await writeRecord(ctx, { ...record, hasOlderTpm }).catch((error: Error) => ctx.log.warn(error.message));
+
+  const addition = uuid && textOf(xml, "uuid") === undefined ? `<uuid>${uuid}</uuid>` : "";
+  const complete = replaceElements(xml, "domain", (domain) => domain.replace(">", `>${addition}`));
   await virshWithXml(ctx, ["define"], withLastingTpm(complete));
-  await notePersistentDisks(ctx);
+  // A request that libvirtd completes after a stop leaves only a guest that has never run.
+  await virsh(ctx, ["start", "--paused", ctx.params.name]);
 
-  // A cluster may be set to run without quorum. The monitor tries again.
-  const started = startedWith(ctx, await disksOf(ctx, xml), record);
-  await writeRecord(ctx, started).catch((error: Error) => ctx.log.warn(error.message));
-}
-
-const cleanupAdvice = ({ resource }: Ctx) => `If a start was refused, run: systole resource cleanup ${resource}`;
-
-export async function updateDefinition(ctx: Ctx): Promise<string> {
-  const { name, definition } = ctx.params;
-  const [xml, qemu] = [await readDefinition(ctx), await findQemu(ctx)];
-  const record = await (qemu === undefined ? investigate(ctx, xml) : recordRunningGuest(ctx, qemu));
-  const { outdated, missing } = await compare(ctx, record, xml);
-  if (outdated.length + missing.length === 0) return `${definition} is not stale, and was not changed.`;
-
-  const replacements = new Map(missing.map(({ element }) => [targetOf(element), element]));
-  const replaced = replaceElements(xml, "disk", (disk) => {
-    if (!outdated.some(({ element }) => targetOf(element) === targetOf(disk))) return disk;
-
-    const replacement = replacements.get(targetOf(disk)) ?? "";
-    replacements.delete(targetOf(disk));
-    return replacement;
-  });
-  const attached = [...replacements.values()].map((element) => `  ${element}\n  `).join("");
-  const updated = replaceElements(replaced, "devices", (devices) => devices.replace(/(?=<[^<]*$)/, () => attached));
-
-  const [lacking] = without(record.current, sourcesOf(await disksOf(ctx, updated)));
-  if (lacking !== undefined)
-    throw new AgentError(
-      "generic",
-      `${definition} was not changed: it would lack the disk ${lacking}. Edit it by hand.`,
-    );
-
-  await writeRecord(ctx, record);
-  await ctx.fs.writeText(definition, updated, { preserve: true, flush: true });
-  return `${definition} on ${ctx.node} has the current disks of ${name}. ${cleanupAdvice(ctx)}`;
-}
-
-export async function acceptDefinition(ctx: Ctx): Promise<string> {
-  const { name, definition } = ctx.params;
-  if ((await findQemu(ctx)) !== undefined) throw new AgentError("generic", `${name} is running. Stop it first.`);
-
-  const xml = await readDefinition(ctx);
-  const before = await investigate(ctx, xml);
-  const record = startedWith(ctx, await disksOf(ctx, xml), before);
-  await writeRecord(ctx, { ...record, discarded: without([...before.former, ...before.current], record.current) });
-  return `${name} may start with the disks of ${definition}. ${cleanupAdvice(ctx)}`;
+  // The disks are recorded before the guest can write. The first monitor adds what the boot does to the TPM.
+  const qemu = await findQemu(ctx);
+  const warning = qemu && (await followGuest(withShare(ctx, 0.25), qemu));
+  if (warning) ctx.log.warn(warning);
+  await ctx.state.remove(FOLLOWED);
+  await virsh(ctx, ["resume", ctx.params.name]);
 }

@@ -3,7 +3,7 @@
 import { matchesSchema, parseJson, Type } from "systole/sdk";
 import type { Disk } from "./disks.ts";
 import type { Ctx } from "./manifest.ts";
-import { attribute, encode, replaceElements } from "./xml.ts";
+import { attribute, elements } from "./xml.ts";
 
 const Overlay = Type.Object({ "full-backing-filename": Type.String() });
 
@@ -22,15 +22,29 @@ export async function backingChain({ run }: Ctx, disk: Disk): Promise<string[]> 
   return backingFiles((await run("qemu-img", args)).stdout);
 }
 
-/** An image in the disk's directory that has later writes to it: that of a snapshot which no node has seen. */
-export async function findOverlay({ run }: Ctx, disk: Disk, ignored: readonly string[]): Promise<Disk | undefined> {
+export async function exists({ run }: Ctx, path: string): Promise<boolean> {
+  return (await run("test", ["-e", path], { allowFailure: true })).code === 0;
+}
+
+/** The first absent file or device of a required disk, or of its listed backing chain. */
+export async function findAbsentImage(ctx: Ctx, xml: string): Promise<string | undefined> {
+  const required = elements(xml, "disk").filter((disk) => !disk.includes("startupPolicy"));
+  for (const source of elements(required.join(""), "source")) {
+    const path = attribute(source, "source", "file|dev");
+    if (path !== undefined && !(await exists(ctx, path))) return path;
+  }
+  return undefined;
+}
+
+/** A newer child image in the disk's directory. It may be a snapshot, but also a clone or a backup's scratch file. */
+export async function findOverlay({ run }: Ctx, disk: Disk): Promise<string | undefined> {
   const { source } = disk;
   if (!source.startsWith("/") || source.startsWith("/dev/")) return undefined;
 
   const search = ["-H", source.replace(/[^/]*$/, ""), "-maxdepth", "1", "-type", "f", "-newer", source, "-print0"];
   const overlays = new Map<string, string[]>();
   for (const path of (await run("find", search)).stdout.split("\0")) {
-    if (path === "" || ignored.includes(path)) continue;
+    if (path === "") continue;
 
     // This fails for the images of running guests, which are locked.
     const info = await run("qemu-img", ["info", "--output=json", "-f", "qcow2", path], { allowFailure: true });
@@ -46,16 +60,7 @@ export async function findOverlay({ run }: Ctx, disk: Disk, ignored: readonly st
     // A committed overlay has the same content.
     const args = ["compare", "-q", "-f", "qcow2", "-F", formatOf(disk), path, source];
     const result = await run("qemu-img", args, { allowFailure: true }).catch(() => undefined);
-    if (result?.code !== 0) return { source: path, element: withOverlay(disk.element, path) };
+    if (result?.code !== 0) return path;
   }
   return undefined;
-}
-
-function withOverlay(disk: string, path: string): string {
-  const setType = (element: string, type: string) =>
-    element.replace(/^([^>]*?)\stype=(["']).*?\2/, "$1").replace(/^<\w+/, `$& type='${type}'`);
-
-  const source = `${disk.includes("<driver") ? "" : "<driver/>"}<source file='${encode(path)}'/>`;
-  const moved = replaceElements(setType(disk, "file"), "source", () => source);
-  return replaceElements(moved, "driver", (driver) => setType(driver, "qcow2"));
 }

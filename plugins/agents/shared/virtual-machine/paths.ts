@@ -6,6 +6,7 @@ import { uuidOf } from "./domain.ts";
 import { backingChain } from "./images.ts";
 import { query, readDefinition, withShare } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
+import { tpmPath } from "./tpm.ts";
 import { attribute, elements, hasElement, textOf } from "./xml.ts";
 
 function nvramOf(xml: string, name: string): string | undefined {
@@ -37,10 +38,7 @@ export async function paths(unlimited: Ctx): Promise<ResourcePaths> {
     found.push(disk?.source, ...listed, ...(chain ?? []));
   }
 
-  for (const tpm of elements(xml, "tpm").filter((element) => attribute(element, "backend", "type") === "emulator")) {
-    const uuid = await uuidOf(ctx, xml).catch(skip);
-    found.push(attribute(tpm, "source", "path") ?? `/var/lib/libvirt/swtpm${uuid ? `/${uuid.toLowerCase()}` : ""}`);
-  }
+  if (hasElement(xml, "tpm")) found.push(tpmPath(xml, await uuidOf(ctx, xml).catch(skip)));
 
   for (const share of elements(xml, "filesystem"))
     if (!hasElement(share, "readonly")) found.push(attribute(share, "source", "dir|file|dev"));

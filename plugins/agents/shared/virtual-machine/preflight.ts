@@ -2,14 +2,14 @@
 
 import { checkAll, checkFile, type PreflightResult } from "systole/sdk";
 import { readRecord, staleness } from "./disks.ts";
+import { exists, findAbsentImage } from "./images.ts";
 import { query, readDefinition } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
 import { attribute, elements, textOf } from "./xml.ts";
 
-/** What the devices of one kind name in an attribute of their `<source>`. */
-function sources(xml: string, device: "disk" | "interface", name: string): string[] {
-  const required = elements(xml, device).filter((element) => !element.includes("startupPolicy"));
-  return required.flatMap((element) => attribute(element, "source", name) ?? []);
+/** What the interfaces name in an attribute of their `<source>`. */
+function sources(xml: string, name: string): string[] {
+  return elements(xml, "interface").flatMap((element) => attribute(element, "source", name) ?? []);
 }
 
 /** The monitor and the stop would never find a domain of another name. */
@@ -67,25 +67,20 @@ async function checkNetwork(ctx: Ctx, network: string): Promise<PreflightResult>
   };
 }
 
-async function exists({ run }: Ctx, path: string): Promise<boolean> {
-  return (await run("test", ["-e", path], { allowFailure: true })).code === 0;
-}
-
 async function checkDevices(ctx: Ctx): Promise<PreflightResult> {
   const xml = await readDefinition(ctx);
 
-  for (const bridge of sources(xml, "interface", "bridge"))
+  for (const bridge of sources(xml, "bridge"))
     if (!(await exists(ctx, `/sys/class/net/${bridge}`)))
       return { notReady: `The bridge ${bridge} does not exist.`, cause: "interface" };
 
-  for (const network of sources(xml, "interface", "network")) {
+  for (const network of sources(xml, "network")) {
     const result = await checkNetwork(ctx, network);
     if (result !== "ready") return result;
   }
 
-  for (const path of sources(xml, "disk", "file|dev"))
-    if (!(await exists(ctx, path))) return { notReady: `The disk ${path} does not exist.`, cause: "file", path };
-  return "ready";
+  const path = await findAbsentImage(ctx, xml);
+  return path === undefined ? "ready" : { notReady: `The disk ${path} does not exist.`, cause: "file", path };
 }
 
 async function checkDisks(ctx: Ctx): Promise<PreflightResult> {
@@ -107,8 +102,8 @@ export async function preflight(ctx: Ctx): Promise<PreflightResult> {
     return await checkAll(
       () => checkStart(ctx),
       () => checkUuid(ctx),
-      () => checkDevices(ctx),
       () => checkDisks(ctx),
+      () => checkDevices(ctx),
     );
   } catch (error) {
     if (!(error instanceof Error) || !error.message.includes("failed to connect")) throw error;

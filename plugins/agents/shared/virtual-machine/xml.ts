@@ -21,10 +21,6 @@ export function replaceElements(xml: string, tag: string, replace: (element: str
   return xml.replace(pattern(tag), (match, element?: string) => (element === undefined ? match : replace(element)));
 }
 
-export function encode(text: string): string {
-  return ENTITIES.reduce((result, [character, entity]) => result.replaceAll(character, entity), text);
-}
-
 function decode(text: string | undefined): string | undefined {
   return ENTITIES.reduceRight((result, [character, entity]) => result?.replaceAll(entity, character), text);
 }
