@@ -13,6 +13,7 @@ import { AgentHarness } from "./agent-harness.ts";
 
 const HERE = `systole-ip-${process.pid}-a`;
 const THERE = `systole-ip-${process.pid}-b`;
+const NEXT = `systole-ip-${process.pid}-c`;
 const DEVICE = "v0";
 const WRONG_PLACE = "02:00:00:00:00:01";
 
@@ -26,7 +27,7 @@ function ip(...args: readonly string[]): string {
 function programsInside(): string {
   const directory = mkdtempSync(join(tmpdir(), "systole-ip-"));
   const path = (program: string) => spawnSync("which", [program], { encoding: "utf8" }).stdout.trim();
-  for (const program of ["ip", "arping", "ss", "sysctl"]) {
+  for (const program of ["ip", "arping", "nft", "ss", "sysctl"]) {
     const text = `#!/bin/sh\nexec ${path("ip")} netns exec ${HERE} ${path(program)} "$@"\n`;
     writeFileSync(join(directory, program), text);
     chmodSync(join(directory, program), 0o755);
@@ -51,7 +52,7 @@ function connections(port: number): string[] {
   return [...shown.matchAll(/(\S+:\d+) +(\S+):\d+/g)].map(([, from, to]) => `${from} ${to}`).sort();
 }
 
-const skip = requires("namespaces", { arping: "iputils-arping" });
+const skip = requires("namespaces", { arping: "iputils-arping", nft: "nftables" });
 
 describe("ip-address with the real ip", { skip }, () => {
   let directory = "";
@@ -131,6 +132,33 @@ describe("ip-address with the real ip", { skip }, () => {
       assert.deepEqual(connections(port), kept);
     });
   }
+
+  test("a request that arrives after a stop is relayed to the next holder of the address", async (t) => {
+    const [address, port] = ["192.0.2.90", 7003];
+    const params = { address: `${address}/24`, device: DEVICE, relayConnections: "true" };
+    const resource = agents.resource("ip-address", params, "relayed");
+    ip("netns", "add", NEXT);
+    t.after(() => ip("netns", "del", NEXT));
+    ip("-n", THERE, "link", "add", "link", DEVICE, "name", "v1", "netns", NEXT, "type", "macvlan", "mode", "bridge");
+    ip("-n", NEXT, "link", "set", "v1", "up");
+    runIn(t, NEXT, `net.createServer((socket) => socket.on("error", () => {})).listen(${port});`);
+    await eventually(() => ip("netns", "exec", NEXT, "ss", "-Hltn") !== "", "the next holder listens");
+
+    // The client never learns of the move, and this node remembers an earlier holder.
+    const [, mac = ""] = /link\/ether (\S+)/.exec(ip("-n", HERE, "link", "show", DEVICE)) ?? [];
+    ip("-n", THERE, "neigh", "replace", address, "lladdr", mac, "dev", DEVICE, "nud", "permanent");
+    ip("-n", HERE, "neigh", "replace", address, "lladdr", WRONG_PLACE, "dev", DEVICE, "nud", "reachable");
+    runIn(t, THERE, subscriberScript(address, port));
+    const isQueued = () => ip("-n", HERE, "neigh", "show", address).includes("INCOMPLETE");
+    await eventually(() => ip("netns", "exec", THERE, "ss", "-Htn", "dst", address) !== "", "the client connects");
+
+    await resource.does("start");
+    await resource.does("stop");
+    await eventually(isQueued, "the request waits for the next holder");
+    ip("-n", NEXT, "address", "add", `${address}/24`, "dev", "v1");
+    await eventually(() => ip("netns", "exec", NEXT, "ss", "-Htn", "state", "syn-recv") !== "", "the request arrives");
+    assert.equal(await resource.state(), "stopped");
+  });
 
   test("several addresses are added and removed together; a lost one is a failure", async () => {
     const address = "192.0.2.51/24 192.0.2.52 2001:db8::51/64";

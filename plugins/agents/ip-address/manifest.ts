@@ -32,6 +32,11 @@ export const parameters = Type.Object({
   keepConnections: Type.Optional(
     Type.Boolean({ description: "Leave the TCP connections of the address open at a stop, instead of resetting them" }),
   ),
+  relayConnections: Type.Optional(
+    Type.Boolean({
+      description: "After a stop, relay new TCP connections of an IPv4 address to its next node; needs nftables",
+    }),
+  ),
   announceFor: Duration("The time over which the start spreads its first IPv4 announcements", { defaultMs: 0 }),
 });
 
@@ -44,6 +49,8 @@ export const permissions = {
     "ip -4 route del local * dev *",
     "ss -HKtn src *",
     "ss -Htn src *",
+    "ip -4 neighbour flush to * dev *",
+    "nft -f -",
     "ip -4 route show dev *",
     "ip -4 route replace ...",
     "ip -6 route show dev *",

@@ -5,17 +5,21 @@ import type { Address } from "./addresses.ts";
 import { removeWithConnections } from "./connections.ts";
 import { add, type Interface, isSame, type Present, readInterface, remove, sysctl, sysctlName } from "./interface.ts";
 import type { Ctx } from "./manifest.ts";
+import { startRelay } from "./relay.ts";
 
 /** Ignores their configured prefix lengths. */
 export async function removeAddresses(ctx: Ctx, found: Interface, addresses: readonly Address[]): Promise<void> {
   const { run, log } = ctx;
-  const { device, keepConnections } = ctx.params;
+  const { device, keepConnections, relayConnections } = ctx.params;
   const isOwn = (present: Present): boolean => addresses.some((address) => isSame(present, address));
   // The kernel lists an address before those that depend on it.
   const own = found.addresses.filter(isOwn).reverse();
   const hasPrimary = own.some(({ local, secondary }) => !local.includes(":") && !secondary);
   // The setting stays: another resource may be stopping at the same time.
   const problem = hasPrimary ? await sysctl(run, `${sysctlName(4, device, "promote_secondaries")}=1`) : undefined;
+
+  if (relayConnections && found.hasNeighbours && found.carrier)
+    for (const present of own) if (!present.local.includes(":")) await startRelay(ctx, present);
 
   for (const present of own)
     await (keepConnections ? remove(run, present, device) : removeWithConnections(ctx, present));
