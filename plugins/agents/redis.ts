@@ -10,7 +10,7 @@ import {
   type ResourceState,
   requireReady,
 } from "systole/sdk";
-import type { HungDisk } from "./shared/disks.ts";
+import { type HungDisk, wasDiskHung } from "./shared/disks.ts";
 import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./shared/redis/busy.ts";
 import { type Connection, errorCode, isNotListening, Unavailable } from "./shared/redis/client.ts";
 import { accessProblem } from "./shared/redis/clients.ts";
@@ -122,7 +122,9 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   }
 
   const { pid } = identity;
-  const disk = await checkDisks(ctx, pid);
+  // Clients wait for the read-back of a demotion or a promotion, and a recurring monitor follows it.
+  const isDiskDue = (await ctx.schedule.intervalMs()) > 0 || (await wasDiskHung(ctx));
+  const disk = isDiskDue ? await checkDisks(ctx, pid) : undefined;
   const before = await readActivity(ctx, pid);
   try {
     return await monitorServer(ctx, pid, disk);
@@ -225,7 +227,8 @@ export default defineResourceAgent({
   notify: withDefaults(async (ctx, notification) => {
     const { type, operation, promoting } = notification;
     if (type === "pre" && operation === "demote") await checkCutOff(ctx, notification);
-    await ctx.schedule.recheck(100);
+    // A monitor between the steps of a switchover would delay it.
+    await ctx.schedule.recheck(type === "post" && operation !== "demote" ? 100 : RETRY_MS);
     if (operation !== "promote" || !(await isAlive(ctx))) return;
     await withServer(ctx, async (redis) => {
       const found = await read(redis);

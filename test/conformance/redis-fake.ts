@@ -31,6 +31,8 @@ export interface FakeRedis {
   refusal: string | undefined;
   /** What CONFIG GET reads, besides maxmemory. */
   readonly settings: Record<string, string>;
+  /** Called after each of the `commands`. */
+  onCommand?: (name: string) => void;
   /** The accepted commands, except reads and logins. */
   readonly commands: string[];
 }
@@ -89,6 +91,7 @@ function execute(redis: FakeRedis, [name = "", ...words]: readonly string[]): st
   if (name === "CONFIG" && verb === "GET") return `*2\r\n${bulk(setting)}${bulk(redis.settings[setting] ?? "")}`;
   if (name === "CONFIG") redis.settings[setting] = value;
   redis.commands.push([name, ...words].join(" "));
+  redis.onCommand?.(name);
   if (name === "FUNCTION") redis.library = words.at(-1) ?? "";
   if (name === "REPLICAOF") {
     redis.isStreaming = false;

@@ -63,13 +63,30 @@ test("a switchover to a replica that lacks writes is vetoed; if it is forced, on
   one.redis.commands.splice(0);
   await spec.promotion?.demote(one.context());
   const steps = one.redis.commands.map((command) => /^(CLIENT \w+|\w+)/.exec(command)?.[0]);
+  const marker = "CLIENT PAUSE,CLIENT UNPAUSE,FUNCTION,CLIENT PAUSE";
   assert.equal(
     steps.join(),
-    "CLIENT PAUSE,CLIENT UNPAUSE,FUNCTION,CLIENT PAUSE,WAIT,CLIENT KILL,CLIENT KILL,REPLICAOF,CLIENT UNPAUSE",
+    `${marker},CLIENT UNPAUSE,WAIT,CLIENT PAUSE,${marker},WAIT,CLIENT KILL,CLIENT KILL,REPLICAOF,CLIENT UNPAUSE`,
   );
   setPrimary();
   await one.restart();
   assert.deepEqual([await one.isEligible(), await two.isEligible()], [true, false]);
+});
+
+test("a demotion asks for acknowledgements, and its final offset covers a write that slips in meanwhile", async () => {
+  const floorAfter = async (addedBytes: number) => {
+    const { one } = await replicating();
+    one.redis.offset = 600;
+    one.redis.onCommand = (name) => {
+      const offset = 600 + addedBytes;
+      if (name === "WAIT") Object.assign(one.redis, { offset, replicas: { "192.0.2.2": offset } });
+    };
+    await spec.promotion?.demote(one.context());
+    return JSON.parse(one.world.record.value ?? "").floor;
+  };
+
+  // The request itself has 37 bytes.
+  assert.deepEqual([await floorAfter(37), await floorAfter(100)], [600, 700]);
 });
 
 test("foreign keys are not overwritten, and reinit changes nothing unless it has kept them", async () => {

@@ -23,10 +23,16 @@ import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
 import { type Reading, read, recordMembership, replicaOf } from "./server.ts";
-import { isUnwrittenSince, recordWrites } from "./writes.ts";
+import { isUnwrittenBetween, isUnwrittenSince, recordWrites } from "./writes.ts";
 
 /** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
 const ACKNOWLEDGE_TIMEOUT_MS = 100;
+const UNPAUSE: Command = ["CLIENT", "UNPAUSE"];
+
+/** Unless they are asked, replicas acknowledge only once a second. */
+function waitCommand({ replicas }: Reading): Command {
+  return ["WAIT", `${replicas.length}`, `${ACKNOWLEDGE_TIMEOUT_MS}`];
+}
 
 /** Maps the addresses under which the primary lists its replicas to their nodes. */
 async function nodesByAddress(ctx: Ctx, { replicas }: Reading): Promise<ReadonlyMap<string, string>> {
@@ -52,8 +58,7 @@ export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Readi
     }),
     acks: 0,
   });
-  // Unless they are asked, replicas acknowledge only once a second.
-  await redis.attempt("WAIT", `${reading.replicas.length}`, `${ACKNOWLEDGE_TIMEOUT_MS}`);
+  await redis.attempt(...waitCommand(reading));
   return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(redis)));
 }
 
@@ -222,24 +227,49 @@ export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: 
   return await read(redis);
 }
 
+function pauseCommand(ctx: Ctx): Command {
+  return ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
+}
+
+/** Pauses writes, with a marker as the last one. Resolves with the final position. */
+async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Promise<Position> {
+  await redis.call(...pauseCommand(ctx));
+  const paused = await read(redis);
+  const position = currentPosition(paused, await readRecord(ctx.record));
+  // A marker of its own history would make an unchanged copy look diverged.
+  if (isManual && paused.isUnwritten) return position;
+  if (isManual) await recordManualPromotion(ctx);
+
+  const marker = nextMarker(paused, position);
+  return (await storeMarker(redis, marker, [UNPAUSE], [pauseCommand(ctx)])) ? marker : position;
+}
+
+/**
+ * A paused server does not ask its replicas for acknowledgements, so this lifts the pause for one request. Resolves with
+ * whether all have confirmed the last write. Otherwise a client may have written after the marker.
+ */
+async function confirmLastWrite(ctx: Ctx, redis: Connection): Promise<boolean> {
+  const marked = await read(redis);
+  const isConfirmed = ({ replicas }: Reading) => replicas.every(({ offset }) => offset >= marked.offset);
+  if (isConfirmed(marked)) return true;
+
+  const [, , pause] = await redis.pipeline(UNPAUSE, waitCommand(marked), pauseCommand(ctx));
+  const now = await read(redis);
+  return pause?.isError === false && isUnwrittenBetween(marked, now) && isConfirmed(now);
+}
+
 /** Pauses writes, lets the replicas catch up, and records the final offset. */
 async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<void> {
-  const pause: Command = ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
-  await redis.call(...pause);
-  const paused = await read(redis);
-  const record = await readRecord(ctx.record);
-  const position = currentPosition(paused, record);
-  const marker = nextMarker(paused, position);
-  const isManual = await isManuallyPromoted(ctx, record);
-  // A marker of its own history would make an unchanged copy look diverged.
-  const isCopy = isManual && paused.isUnwritten;
-  if (isManual && !isCopy) await recordManualPromotion(ctx);
-  const end = !isCopy && (await storeMarker(redis, marker, [["CLIENT", "UNPAUSE"]], [pause])) ? marker : position;
-  if (!isCutOff) await measurePrimary(ctx, redis, await read(redis));
+  const isManual = await isManuallyPromoted(ctx, await readRecord(ctx.record));
+  let end = await pauseAtMarker(ctx, redis, isManual);
+  if (!isCutOff && (isManual || !(await confirmLastWrite(ctx, redis)))) {
+    if (!isManual) end = await pauseAtMarker(ctx, redis, isManual);
+    await measurePrimary(ctx, redis, await read(redis));
+  }
 
   await detachFromClients(ctx, redis);
   await recordPhase(ctx, "replica");
-  await redis.call("CLIENT", "UNPAUSE");
+  await redis.call(...UNPAUSE);
   if (isCutOff) await recordCutOff(ctx);
   else await closeRecord(ctx, end.history, end.offset);
 }

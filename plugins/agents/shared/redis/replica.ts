@@ -185,7 +185,5 @@ export async function monitorCandidate(ctx: Ctx, reading: Reading, isImminent: b
     await ctx.promotionScore(refusal === undefined ? SCORES.older : SCORES.never);
     await (own === undefined ? publish(ctx, { role: "empty" }) : publishUnfit(ctx));
   }
-  const degraded =
-    refusal === undefined ? "There is no primary. This copy can be promoted." : await refusalAdvice(ctx, refusal);
-  return { state: "running", detail: "no primary", degraded };
+  return { state: "running", detail: "no primary", ...(refusal && { degraded: await refusalAdvice(ctx, refusal) }) };
 }

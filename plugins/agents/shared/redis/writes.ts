@@ -32,6 +32,11 @@ function isKeepAlive(bytes: number): boolean {
   );
 }
 
+/** For two readings around one request for acknowledgements. */
+export function isUnwrittenBetween(before: Reading, after: Reading): boolean {
+  return after.unsaved.writes === before.unsaved.writes && [0, GETACK_BYTES].includes(after.offset - before.offset);
+}
+
 /** `own`: how many writes the agent has made since the reading. */
 export async function recordWrites(ctx: Ctx, marker: Position, { offset, unsaved }: Reading, own: number) {
   const writes: Static<typeof Writes> = { ...unsaved, marker: nameOf(marker), offset, writes: unsaved.writes + own };
