@@ -16,7 +16,7 @@ import { wasDiskHung } from "./shared/disks.ts";
 import { monitorCandidate } from "./shared/postgresql/candidate.ts";
 import { advanceTransfer, reinit, reportTransfer } from "./shared/postgresql/copy.ts";
 import { RESTARTED, repairFailedReplay } from "./shared/postgresql/failed-replay.ts";
-import { hasData, isReady, isStandby, readControl } from "./shared/postgresql/files.ts";
+import { hasData, isReady, isStandby, postmasterStatus, readControl } from "./shared/postgresql/files.ts";
 import { monitorBusy } from "./shared/postgresql/health/busy.ts";
 import { isKnownAsPrimary, monitorDisks } from "./shared/postgresql/health/disks.ts";
 import { withFindings } from "./shared/postgresql/health/findings.ts";
@@ -43,7 +43,7 @@ import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
 import { recordProbedPrimary } from "./shared/replication/primary.ts";
-import { NotCommitted } from "./shared/replication/record.ts";
+import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
 /** How long a start waits for recovery. A longer one continues under the monitor. */
@@ -97,8 +97,16 @@ async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: 
   return await monitorFollower(ctx, reading, primary, isRecurring);
 }
 
+/** Whether this primary has stopped cleanly, and is starting as a standby. No election needs its position then. */
+async function isStartingAfterCleanStop(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record?.primary !== ctx.node || !record.isClosed || !(await isStandby(ctx))) return false;
+  return ((await postmasterStatus(ctx)) ?? "starting") === "starting";
+}
+
 async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
-  const reading = await readIfReady(ctx);
+  // Clients wait for the read-back of a demotion.
+  const reading = !isRecurring && (await isStartingAfterCleanStop(ctx)) ? undefined : await readIfReady(ctx);
   const answer = await monitorRole(ctx, reading, isRecurring);
   if (reading === undefined || typeof answer === "string" || "failed" in answer) return answer;
 

@@ -77,8 +77,9 @@ test("after a clean stop the backlog is exact, so a refusal is reported and noth
 });
 
 test("a switchover is refused if its target lacks the backlog", async () => {
-  const { answers, context, archive, changeReading } = await successor();
+  const { answers, context, archive, addPeer, changeReading } = await successor();
   await archive([]);
+  addPeer("node2", "running");
   changeReading({ links: [{ node: "node2", offset: END, isAcknowledging: false }] });
   for (const number of [3, 4]) {
     answers.set("'oldest'", { stdout: JSON.stringify({ oldest: segment(number).slice(8), slots: [] }) });

@@ -73,7 +73,7 @@ test("a primary is degraded without a free connection, or without a listener on 
 });
 
 test("a user's slot on a standby is reported with its WAL, and stays", async () => {
-  const { context, monitor, addPeer, changeReading, ran } = instance();
+  const { world, context, monitor, addPeer, changeReading, ran } = instance();
   addPeer("node2", "promoted");
   await spec.start(context());
   changeReading({ isStreaming: true, unusedSlots: [{ name: "feed", bytes: 2 ** 20 }] });
@@ -82,6 +82,19 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
   changeReading({ unusedSlots: [{ name: "feed", bytes: 2 ** 30 }] });
   assert.match((await monitor()).degraded ?? "", /feed \(1024 MiB\)/);
   assert.deepEqual(ran("pg_drop_replication_slot"), []);
+  assert.equal(world.rechecks.at(-1), 2_000);
+});
+
+test("the primary's monitor waits for an outside consumer only if commits do", async () => {
+  const isAwaited = async (isAcknowledging: boolean) => {
+    const { world, promote, monitor, changeReading, ran } = instance();
+    await promote();
+    changeReading({ links: [{ node: "pg_recvlogical", offset: 400, isAcknowledging }] });
+    world.commands.splice(0);
+    await monitor();
+    return ran("'isPrimary'").length > 1;
+  };
+  assert.deepEqual([await isAwaited(false), await isAwaited(true)], [false, true]);
 });
 
 test("a demotion closes every connection that delays it, except those of the standbys", async () => {

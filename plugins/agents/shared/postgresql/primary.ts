@@ -25,8 +25,12 @@ import { recordForks } from "./timelines.ts";
  */
 const MAX_HELD_BYTES = 4 * 1024 ** 3;
 
+/** An outside consumer of WAL may confirm only every few seconds, so it counts only if commits wait for it. */
 export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {
-  return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(ctx)));
+  const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
+  const sample = (now: Reading) =>
+    sampleOf({ ...now, links: now.links.filter((link) => link.isAcknowledging || nodes.includes(link.node)) });
+  return await measure(ctx, sample(reading), async () => sample(await read(ctx)));
 }
 
 /** An absent standby must not fill the primary's disk. It gets a full copy instead. */

@@ -5,7 +5,7 @@ import { readControl, readRecordEnd } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Reading, read, replayLagBytes } from "./reading.ts";
 import { distrustData } from "./restored.ts";
-import { startStandby, untilReady } from "./server.ts";
+import { raisedLimits, startStandby, untilReady } from "./server.ts";
 import { sql } from "./session.ts";
 import { stopServer } from "./shutdown.ts";
 import { lsnOf, timelineOf } from "./wal.ts";
@@ -36,7 +36,8 @@ export async function untilReplayed(ctx: Ctx, first: Reading): Promise<Reading |
  */
 export async function replayPinned(ctx: Ctx, history: string): Promise<Reading> {
   await stopServer(ctx);
-  await startStandby(ctx, [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"]);
+  const pinned = [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"];
+  await startStandby(ctx, [...pinned, ...(await raisedLimits(ctx))]);
   await untilReady(ctx);
   // It pauses at each limit that the primary has raised, which the next start takes over.
   return (await untilReplayed(ctx, await read(ctx))) ?? (await replayPinned(ctx, history));

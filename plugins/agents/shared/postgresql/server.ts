@@ -45,7 +45,7 @@ export async function awaitsTargetedRecovery(ctx: Ctx): Promise<boolean> {
 }
 
 /** Options that raise settings to the primary's values, because a standby refuses to start with lower ones. */
-async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
+export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
   const options = [...(await readControl(ctx)).limits].map(async ([name, needed]) =>
     Number.parseInt(await configuredValue(ctx, name), 10) < needed ? [`--${name}=${needed}`] : [],
   );
@@ -76,13 +76,13 @@ async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
   await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user });
 }
 
-/** Does not wait for readiness. `options`: additional arguments. */
-export async function startStandby(ctx: Ctx, options: readonly string[] = []): Promise<void> {
+/** Does not wait for readiness. `options`: additional arguments, which must include `raisedLimits`. */
+export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { dataDirectory, user } = ctx.params;
   await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
   // A promotion would leave it behind.
   if (await hasFile(ctx, "recovery.signal")) await ctx.run("rm", ["-f", `${dataDirectory}/recovery.signal`], { user });
-  await launch(ctx, [...STANDBY_OPTIONS, ...options, ...(await raisedLimits(ctx))]);
+  await launch(ctx, [...STANDBY_OPTIONS, ...options]);
 }
 
 /** Only for the node that the record names as the primary. Does not wait for readiness. */

@@ -25,7 +25,7 @@ const RESIGNAL_MS = 100;
 /** The title of a process with a connection names its peer: `HOST(PORT)` or `[local]`. */
 const CONNECTED = "\\([0-9]+\\)|\\[local\\]";
 const STEP_MS = 500;
-const POLLING = backoff(5, 40);
+const POLLING = backoff(5, 10);
 
 /** Resolves with whether the server has exited within this time. */
 type ExitWait = (timeoutMs: number) => Promise<boolean>;

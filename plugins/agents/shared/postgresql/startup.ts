@@ -13,7 +13,7 @@ import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";
 import { checkForRestore } from "./restored.ts";
-import { awaitsTargetedRecovery, configuredValue, startStandby } from "./server.ts";
+import { awaitsTargetedRecovery, configuredValue, raisedLimits, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { discardLocalFiles } from "./site/local-files.ts";
@@ -24,9 +24,9 @@ export const NEEDED_DIRECTORY = "needed-directory";
 
 /** Why the server must not start on this data, although that is the right database. */
 async function obstacle(ctx: Ctx): Promise<string | undefined> {
-  // That setting outranks the command line, so the server would start as a primary on other data.
-  const configured = await configuredValue(ctx, "data_directory");
+  const [configured, missing] = await Promise.all([configuredValue(ctx, "data_directory"), missingTablespace(ctx)]);
   const { dataDirectory } = ctx.params;
+  // That setting outranks the command line, so the server would start as a primary on other data.
   if (
     configured.startsWith("/") &&
     configured !== dataDirectory &&
@@ -34,7 +34,6 @@ async function obstacle(ctx: Ctx): Promise<string | undefined> {
   )
     return `The configuration sets data_directory to ${configured}, but the resource has ${dataDirectory}. Make them equal.`;
 
-  const missing = await missingTablespace(ctx);
   if (missing !== undefined)
     return `The tablespace in ${missing} is missing. Mount its disk. If it is lost: ${reinitCommand(ctx)}`;
 
@@ -63,10 +62,9 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
     return await wait(ctx, `There is no database in ${ctx.params.dataDirectory}, and no primary to copy it from.`);
   }
 
-  const control = await readControl(ctx);
+  const [control, problem] = await Promise.all([readControl(ctx), obstacle(ctx)]);
   const isForeign = record !== undefined && control.database !== record.database;
   if (isForeign && !(await isAccepted(ctx, record))) return await waitAsForeign(ctx);
-  const problem = await obstacle(ctx);
   if (problem !== undefined) return await wait(ctx, problem);
   await checkForRestore(ctx);
   // Without a primary, data that was to be replaced may be the best that is left.
@@ -83,10 +81,11 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
     throw error;
   }
 
-  await configure(ctx, await upstreamSettings(ctx, primary?.node, primary?.notice !== undefined));
+  const upstream = await upstreamSettings(ctx, primary?.node, primary?.notice !== undefined);
   await stopServer(ctx);
-  await removeUnusedHistories(ctx);
-  await startStandby(ctx);
+  // Concurrently, because clients wait for the restart of a demoted primary.
+  const [limits] = await Promise.all([raisedLimits(ctx), configure(ctx, upstream), removeUnusedHistories(ctx)]);
+  await startStandby(ctx, limits);
   await clearJob(ctx);
   return undefined;
 }

@@ -10,12 +10,14 @@ const MIB = 1024 * 1024;
 const HARMLESS_BYTES = 16 * MIB;
 /** Limited by the length of a report. */
 const MAX_NAMED_SLOTS = 4;
+/** The warning about a slot holds up procedures, so it must end soon after the operator has dropped that. */
+const SLOT_RECHECK_MS = 2_000;
 
 function withProblem(report: ResourceReport, problem: string | undefined): ResourceReport {
   return problem === undefined ? report : { ...report, degraded: `${report.degraded ?? ""} ${problem}`.trim() };
 }
 
-function withUnusedSlots(report: ResourceReport, { unusedSlots }: Reading): ResourceReport {
+async function withUnusedSlots(ctx: Ctx, report: ResourceReport, { unusedSlots }: Reading): Promise<ResourceReport> {
   const [largest] = unusedSlots;
   if (largest === undefined) return report;
 
@@ -27,10 +29,11 @@ function withUnusedSlots(report: ResourceReport, { unusedSlots }: Reading): Reso
   if (largest.bytes < HARMLESS_BYTES)
     return { ...report, figures, detail: `${report.detail ?? "standby"}, unused slot ${named[0]}` };
 
+  await ctx.schedule.recheck(SLOT_RECHECK_MS);
   const advice = `If no consumer needs it, run here: SELECT pg_drop_replication_slot('${largest.name}')`;
   return withProblem({ ...report, figures }, `Unused replication slots retain WAL on this standby: ${list}. ${advice}`);
 }
 
 export async function withFindings(ctx: Ctx, report: ResourceReport, reading: Reading): Promise<ResourceReport> {
-  return withUnusedSlots(withProblem(report, await accessProblem(ctx, reading)), reading);
+  return await withUnusedSlots(ctx, withProblem(report, await accessProblem(ctx, reading)), reading);
 }
