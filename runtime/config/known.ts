@@ -111,6 +111,8 @@ export interface Agents {
     readonly socket?: string;
     /** Whether the service's own configuration supplies the default of `dataDirectory` and `socket`. New resources get `true`. Default: false */
     readonly siteDefaults?: Flag;
+    /** Whether all clients run on the server's node, so that it need not listen on the network */
+    readonly localClients?: Flag;
     /** User to run as, and to log in as. Default: mysql */
     readonly user?: string;
     /** The server: its name in PATH or its absolute path. Default: mariadbd */

@@ -37,6 +37,7 @@ import {
   preflightText,
   primitivesById,
 } from "../model/records/preflight.ts";
+import { sharedRecord } from "../model/records/shared-record.ts";
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientAttribute } from "../services/attributes/edits.ts";
@@ -94,6 +95,8 @@ interface Entry {
   result: Preflight | undefined;
   /** When the result was last found. */
   checkedMs?: number;
+  /** The shared record of its agent, which a preflight may read. */
+  record?: string | undefined;
   survey?: Survey | undefined;
   /** The next check needs no survey. */
   isSurveyed?: boolean;
@@ -300,8 +303,9 @@ export class Preflights {
     this.#updatePresence(id, entry);
 
     const hasResumed = entry.target.isPaused && !target.isPaused;
-    if (hasResumed && entry.presence !== undefined) this.#due.add(id);
-    return Object.assign(entry, { target });
+    const record = sharedRecord(this.#deps.host.cib, id);
+    if ((hasResumed || record !== entry.record) && entry.presence !== undefined) this.#due.add(id);
+    return Object.assign(entry, { target, record });
   }
 
   #updatePresence(id: string, entry: Entry): void {

@@ -12,8 +12,12 @@ const MAX_LIFETIME_MS = 3_600_000;
 /** Resolves with the number of connections that `ss` lists. A failure is only logged: a failed stop fences the node. */
 async function runSs(ctx: Ctx, options: "-Htn" | "-HKtn", { local }: Present): Promise<number> {
   const timeoutMs = Math.ceil(Math.min(SS_TIMEOUT_MS, ctx.remainingMs() / 10));
+  const source = local.includes(":") ? `[${local}]` : local;
+  // Other interfaces may have the same link-local address.
+  const scope = /^fe[89ab].:/.test(local) ? ["dev", ctx.params.device] : [];
+
   try {
-    const { stdout } = await ctx.run("ss", [options, "src", local.includes(":") ? `[${local}]` : local], { timeoutMs });
+    const { stdout } = await ctx.run("ss", [options, "src", source, ...scope], { timeoutMs });
     return stdout.match(/^ESTAB/gm)?.length ?? 0;
   } catch (error) {
     ctx.log.warn(`Connections of ${local} may stay open: ${startProblem("ss", error)}`);

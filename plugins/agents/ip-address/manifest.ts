@@ -49,6 +49,8 @@ export const permissions = {
     "ip -4 route del local * dev *",
     "ss -HKtn src *",
     "ss -Htn src *",
+    "ss -HKtn src * dev *",
+    "ss -Htn src * dev *",
     "ip -4 neighbour flush to * dev *",
     "nft -f -",
     "ip -4 route show dev *",

@@ -53,7 +53,7 @@ async function makePersistent(ctx: Ctx): Promise<void> {
 /** libvirt writes a snapshot only into a domain that has its disk. One from an earlier stay on this node may not. */
 async function ensureWitness(ctx: Ctx, sources: readonly string[], mayRedefine: boolean): Promise<boolean> {
   if (without(sources, sourcesOf(await disksOf(ctx, await persistentXml(ctx)))).length === 0) return true;
-  if (!mayRedefine) return false;
+  if (!mayRedefine || ctx.placement?.isUnmanaged) return false;
 
   const xml = await virsh(ctx, ["dumpxml", "--migratable", "--security-info", ctx.params.name]);
   await virshWithXml(ctx, ["define"], withLastingTpm(xml));
