@@ -4,9 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { nodeState } from "../../../runtime/model/cib/status-section.ts";
 import { isBookkeeping, withoutPassiveAttributes } from "../../../runtime/model/passive-attributes.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
+import { sharedRecordEdit } from "../../../runtime/model/records/shared-record.ts";
 import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/node/preflights.ts";
 import { transientPairs } from "../../../runtime/services/attributes/edits.ts";
 
@@ -346,4 +348,14 @@ test("data paths are surveyed after a start, in each full round and on request, 
   node.change({ properties: '<nvpair id="m" name="maintenance-mode" value="true"/>' });
   await node.pass(IDLE_ROUNDS * ROUND_MS);
   assert.equal(surveyed.length, 4);
+});
+
+test("a resource is checked again when its shared record changes", async () => {
+  const node = start({ resources: primitive("guest") + primitive("other") });
+  await node.pass();
+
+  node.host.cib = applyEdits(node.host.cib, [sharedRecordEdit(node.host.cib, "guest", "moved")]).cib;
+  node.preflights.changed();
+  await node.pass();
+  assert.deepEqual(node.checked, ["guest", "other", "guest"]);
 });
