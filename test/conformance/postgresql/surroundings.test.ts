@@ -54,6 +54,45 @@ test("a standby with a hung disk never fails, and is a candidate again once its 
   assert.deepEqual([await healthAfter(2_000), world.promotionScores.at(-1)], ["no primary", 100]);
 });
 
+test("a hung disk on either node vetoes a switchover, without a command", async (t) => {
+  const { world, context, promote, addPeer, changeReading, healthAfter } = onHungDisk(t);
+  await promote();
+  changeReading({ links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+  const veto = async (target: string) => {
+    world.commands.splice(0);
+    const reason = await spec.promotion?.veto?.(context(), { target, isPreview: false });
+    assert.deepEqual(world.commands, []);
+    return reason ?? "";
+  };
+
+  addPeer("node2", "running", { isUnfit: true });
+  assert.match(await veto("node2"), /node2 hangs/);
+
+  addPeer("node2", "running");
+  await healthAfter(10_000);
+  for (const target of ["node1", "node2"]) assert.match(await veto(target), /node1 hangs/);
+  assert.match((await spec.promotion?.vetoStop?.(context(), { nodes: ["node2"] })) ?? "", /node1 hangs/);
+});
+
+test("no failover is promised to a standby that listens only on loopback", async () => {
+  const candidatesWith = async (bound: string) => {
+    const standby = instance();
+    standby.addPeer("node2", "promoted");
+    await spec.start(standby.context());
+    standby.changeReading({ isStreaming: true, listenAddresses: bound });
+    standby.answers.set("ss -Hltn", { stdout: `LISTEN 0 200 ${bound}:5432 0.0.0.0:*\n` });
+    await standby.monitor();
+    const notice = await standby.context().attributes.get("replication-resource1");
+
+    const primary = instance();
+    await primary.promote();
+    primary.addPeer("node2", "running", JSON.parse(notice ?? ""));
+    primary.changeReading({ links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+    return (await primary.monitor()).failover?.candidates;
+  };
+  assert.deepEqual([await candidatesWith("0.0.0.0"), await candidatesWith("127.0.0.1")], [["node2"], []]);
+});
+
 test("a primary is degraded without a free connection, or without a listener on its virtual IP", async () => {
   const { answers, promote, context, changeReading } = instance();
   await promote();
@@ -77,8 +116,16 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
   const { world, context, monitor, addPeer, changeReading, ran } = instance();
   addPeer("node2", "promoted");
   await spec.start(context());
-  changeReading({ isStreaming: true, unusedSlots: [{ name: "feed", bytes: 2 ** 20 }] });
-  assert.match((await monitor()).detail ?? "", /feed \(1 MiB\)/);
+  changeReading({
+    isStreaming: true,
+    unusedSlots: [
+      { name: "feed", bytes: 2 ** 20 },
+      { name: "backup", bytes: 9 },
+    ],
+  });
+  const { detail = "", figures } = await monitor();
+  assert.match(detail, /feed\D+backup$/);
+  assert.equal(figures?.["unusedSlotBytes"], 2 ** 20);
 
   changeReading({ unusedSlots: [{ name: "feed", bytes: 2 ** 30 }] });
   assert.match((await monitor()).degraded ?? "", /feed \(1024 MiB\)/);

@@ -19,6 +19,7 @@ import { replayPenalty } from "./candidate.ts";
 import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
 import { RESTARTED } from "./failed-replay.ts";
 import { readControl } from "./files.ts";
+import { accessProblem } from "./health/access.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import { canLowerLimits, raisedLimitsProblem } from "./limits.ts";
 import { checkLogins, loginProblem } from "./logins.ts";
@@ -123,7 +124,8 @@ async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRe
 
   const logins = await checkLogins(ctx);
   const penalty = replayPenalty(reading);
-  const report = await reportFollower(ctx, primary, undefined, { penalty, refusedBy: logins.refusedBy });
+  const access = (await accessProblem(ctx, reading)) === undefined ? {} : { isUnreachable: true };
+  const report = await reportFollower(ctx, primary, undefined, { penalty, refusedBy: logins.refusedBy, ...access });
   const paused = reading.replay === "paused" ? PAUSED : undefined;
   const degraded = paused ?? report.degraded ?? loginProblem(logins) ?? raisedLimitsProblem(ctx, reading);
   return {

@@ -97,7 +97,7 @@ export async function reportFollower(
   ctx: Instance,
   primary: Peer,
   problem?: string,
-  { penalty = 0, ...notice }: Pick<Candidacy, "penalty"> & Pick<Notice, "refusedBy"> = {},
+  { penalty = 0, ...notice }: Pick<Candidacy, "penalty"> & Pick<Notice, "refusedBy" | "isUnreachable"> = {},
 ): Promise<ResourceReport> {
   const isInSync = (await readRecord(ctx.record))?.inSync.includes(ctx.node) === true;
   await publish(ctx, { role: "replica", ...notice });

@@ -19,6 +19,11 @@ export function forecastElection(record: ReplicationRecord, peers: readonly Peer
   const refusals = replicas.map((node) => refusalOf(record, node, positions));
 
   const candidates = replicas.filter((_, at) => refusals[at] === undefined);
+  // The election goes by the data, so it may choose this one over a reachable one.
+  const unreachable = peers.find(({ node, notice }) => candidates.includes(node) && notice?.isUnreachable);
+  if (unreachable !== undefined)
+    return { candidates: [], reason: `clients cannot connect to the replica on ${unreachable.node}` };
+
   if (candidates.length > 0 && acks === 0) return { candidates, isAsynchronous: true };
   if (candidates.length > 0) return { candidates, dependsOn: followers.filter((node) => positions.has(node)) };
 

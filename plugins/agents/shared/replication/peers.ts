@@ -43,6 +43,8 @@ const Notice = Type.Object({
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */
   refusedBy: Type.Optional(Type.Array(Type.String())),
+  /** For a replica: no other machine can connect to it. */
+  isUnreachable: Type.Optional(Type.Boolean()),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),
 });

@@ -1,7 +1,7 @@
 // Monitors a server whose disk hangs, without touching that disk.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
-import { findHungDisk } from "../../disks.ts";
+import { findHungDisk, wasDiskHung } from "../../disks.ts";
 import { publishUnfit, SCORES } from "../../replication/election.ts";
 import { publish, readNotice, readPeers } from "../../replication/peers.ts";
 import { readRecord } from "../../replication/record.ts";
@@ -23,6 +23,15 @@ async function hasSuccessor(ctx: Ctx): Promise<boolean> {
   const inSync = (await readRecord(ctx.record))?.inSync ?? [];
   const peers = await readPeers(ctx);
   return peers.some(({ node, notice }) => inSync.includes(node) && notice?.role === "replica" && !notice.isUnfit);
+}
+
+/** Relies on the last monitors of this primary and of `target`, since a query might hang too. */
+export async function diskVeto(ctx: Ctx, target?: string): Promise<string | undefined> {
+  if (await wasDiskHung(ctx))
+    return `A disk of ${ctx.node} hangs, so PostgreSQL could not shut down there, and the node would be fenced. Check the storage.`;
+
+  if (target === undefined || !(await readNotice(ctx, target))?.isUnfit) return undefined;
+  return `A disk of ${target} hangs, or its data is damaged. "systole status" shows which.`;
 }
 
 /** Undefined if all disks respond, and in a probe, which is read-only. `isSuspect`: the server has not answered. */

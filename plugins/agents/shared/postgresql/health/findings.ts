@@ -21,15 +21,16 @@ async function withUnusedSlots(ctx: Ctx, report: ResourceReport, { unusedSlots }
   const [largest] = unusedSlots;
   if (largest === undefined) return report;
 
-  const named = unusedSlots
-    .slice(0, MAX_NAMED_SLOTS)
-    .map(({ name, bytes }) => `${name} (${Math.ceil(bytes / MIB)} MiB)`);
-  const list = [...named, ...(unusedSlots.length > named.length ? ["and more"] : [])].join(", ");
+  const named = unusedSlots.slice(0, MAX_NAMED_SLOTS);
+  const more = unusedSlots.length > named.length ? ", and more" : "";
   const figures = { ...report.figures, unusedSlotBytes: largest.bytes };
-  if (largest.bytes < HARMLESS_BYTES)
-    return { ...report, figures, detail: `${report.detail ?? "standby"}, unused slot ${named[0]}` };
+  if (largest.bytes < HARMLESS_BYTES) {
+    const names = named.map(({ name }) => name).join(" and ");
+    return { ...report, figures, detail: `${report.detail ?? "standby"}, retains WAL for ${names}${more}` };
+  }
 
   await ctx.schedule.recheck(SLOT_RECHECK_MS);
+  const list = named.map(({ name, bytes }) => `${name} (${Number((bytes / MIB).toFixed(1))} MiB)`).join(", ") + more;
   const advice = `If no consumer needs it, run here: SELECT pg_drop_replication_slot('${largest.name}')`;
   return withProblem({ ...report, figures }, `Unused replication slots retain WAL on this standby: ${list}. ${advice}`);
 }

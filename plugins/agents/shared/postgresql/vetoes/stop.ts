@@ -1,6 +1,7 @@
 // Refuses a planned stop after which commits would wait for a synchronous standby.
 
 import type { PlannedStop } from "systole/sdk";
+import { wasDiskHung } from "../../disks.ts";
 import { missingReplicas } from "../../replication/stop-veto.ts";
 import type { Ctx } from "../parameters.ts";
 import { measurePrimary } from "../primary.ts";
@@ -9,6 +10,8 @@ import { read } from "../reading.ts";
 export async function vetoStop(ctx: Ctx, { nodes }: PlannedStop): Promise<string | undefined> {
   // The primary then stops waiting by itself.
   if (ctx.params.synchronous === "preferred") return undefined;
+  if (await wasDiskHung(ctx))
+    return `A disk of ${ctx.node} hangs, so a standby may have to take over. Check the storage.`;
 
   const measurement = await measurePrimary(ctx, await read(ctx));
   const { acks: needed, links } = measurement.last;

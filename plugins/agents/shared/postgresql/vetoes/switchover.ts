@@ -5,6 +5,7 @@ import { readPeers } from "../../replication/peers.ts";
 import { type Measurement, switchoverProblem } from "../../replication/primary.ts";
 import { currentBacklog } from "../archive/backlog.ts";
 import { FULL_BELOW_BYTES, freeBytes } from "../files.ts";
+import { diskVeto } from "../health/disks.ts";
 import type { Ctx } from "../parameters.ts";
 import { measurePrimary } from "../primary.ts";
 import { type Reading, read } from "../reading.ts";
@@ -83,6 +84,9 @@ async function holdingsProblem(ctx: Ctx, reading: Reading, target: string): Prom
 }
 
 export async function vetoSwitchover(ctx: Ctx, { target, isPreview }: Switchover): Promise<string | undefined> {
+  const hung = await diskVeto(ctx, target);
+  if (hung !== undefined) return hung;
+
   // A restart in place hands nothing over.
   if (target === ctx.node) return undefined;
   // A notification would come too late for these preparations: the virtual IP stops first.
