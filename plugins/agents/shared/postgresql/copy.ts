@@ -12,7 +12,14 @@ import type { Ctx } from "./parameters.ts";
 import { trustData } from "./restored.ts";
 import { configurationFile } from "./server.ts";
 import { keepaliveConnectionTo, sql } from "./session.ts";
-import { removeUnwritableFiles, restoreLocalFiles, saveLocalFiles } from "./site/local-files.ts";
+import { localEntries } from "./site/entries.ts";
+import {
+  removeUnwritableFiles,
+  restoreLocalFiles,
+  rewindObstacle,
+  saveLocalFiles,
+  setAsideOtherFiles,
+} from "./site/local-files.ts";
 import { createSlotsSql, slotOf, USER_SLOTS } from "./slots.ts";
 import { ensureCheckpoint } from "./upstream.ts";
 
@@ -52,6 +59,10 @@ export async function reinit(ctx: Ctx, primary: string): Promise<void> {
 /** Discards the WAL that only this copy has. pg_rewind writes standby.signal when it has finished. */
 export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
   const { binaries, dataDirectory, user } = ctx.params;
+  const entries = await localEntries(ctx);
+  const obstacle = await rewindObstacle(ctx, entries);
+  if (obstacle !== undefined) return await replaceData(ctx, obstacle);
+
   await ensureCheckpoint(ctx, primary);
   await saveLocalFiles(ctx);
   const slots = await sql(ctx, `SELECT string_agg(slot_name, ', ') FROM ${USER_SLOTS}`);
@@ -62,6 +73,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
   await ctx.state.set(HALF_COPIED, "yes");
   await recordHighWater(ctx, undefined);
+  await setAsideOtherFiles(ctx, entries);
   await removeUnwritableFiles(ctx);
 
   const source = `--source-server=${keepaliveConnectionTo(ctx, primary)} dbname=postgres`;
@@ -155,8 +167,14 @@ export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<Resource
   if (identity !== undefined) return await reportTransfer(ctx, job);
   if (job === "copying") return await finishCopy(ctx, ended).catch((error: unknown) => retryLater(ctx, error));
 
-  // Also after a failure, since the copy may need a certificate to connect.
-  await restoreLocalFiles(ctx, ctx.params.dataDirectory);
+  try {
+    // Also after a failure, since the copy may need a certificate to connect.
+    await restoreLocalFiles(ctx, ctx.params.dataDirectory);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return await replaceData(ctx, `the node's files were not restored after pg_rewind: ${error.message}`);
+  }
+
   if (!(await isStandby(ctx))) return await replaceData(ctx, `pg_rewind failed. ${ended ?? ""}`);
   await ctx.state.remove(HALF_COPIED);
   ctx.log.info("The data was rewound to the history of the primary (pg_rewind).");

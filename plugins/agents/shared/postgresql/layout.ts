@@ -91,7 +91,7 @@ export async function absentLocation(ctx: Ctx, primary: string): Promise<string 
   return undefined;
 }
 
-async function renameProblem(ctx: Ctx, path: string): Promise<string | undefined> {
+export async function renameProblem(ctx: Ctx, path: string): Promise<string | undefined> {
   if (await succeeds(ctx, "mountpoint", "-q", path)) return `${path} is a mount point. Use a directory below it.`;
   if (await canWrite(ctx, parentOf(path))) return undefined;
   return `${ctx.params.user} cannot write to ${parentOf(path)}. Create that directory, owned by this user.`;
@@ -170,6 +170,10 @@ export function copyOptions({ data, linked }: CopyPlan): readonly string[] {
   return ["-D", data.target, ...mappings];
 }
 
+export function keptSuffix(): string {
+  return `.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
+}
+
 /** Renames a directory, or removes it if it is empty. */
 async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
   if ((await succeeds(ctx, "rmdir", path)) || !(await succeeds(ctx, "test", "-e", path))) return;
@@ -182,7 +186,7 @@ async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
  * could start.
  */
 export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise<void> {
-  const suffix = `.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
+  const suffix = keptSuffix();
   const oldLinks = await linkedPaths(ctx);
   await setAside(ctx, data.path, suffix);
   // A server that is started on the kept data must not write to the live tablespaces.

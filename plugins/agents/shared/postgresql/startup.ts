@@ -16,7 +16,7 @@ import { checkForRestore } from "./restored.ts";
 import { awaitsTargetedRecovery, configuredValue, raisedLimits, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
-import { discardLocalFiles } from "./site/local-files.ts";
+import { finishLocalFiles } from "./site/local-files.ts";
 import { removeUnusedHistories } from "./timelines.ts";
 
 /** State key for the directory of a new tablespace, without which the replay cannot continue. */
@@ -69,7 +69,7 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   await checkForRestore(ctx);
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(REPLACE);
-  await discardLocalFiles(ctx);
+  await finishLocalFiles(ctx);
 
   try {
     const report = mayRest && primary === undefined ? await rest(ctx, control, false) : undefined;

@@ -9,7 +9,7 @@ const NAME_LIST = /(?<=[\s,]@)[^\s,]+/g;
 /** Ends a cycle through a link to a directory. */
 const MAX_FILES = 256;
 
-export interface Configuration {
+interface Configuration {
   readonly settings: Map<string, string>;
   /** With those that do not exist. */
   readonly files: Set<string>;
@@ -20,7 +20,7 @@ export interface Configuration {
 }
 
 /** As the server's user, since the files may be anywhere. Empty for one that it cannot read. */
-async function outputOf({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<string> {
+export async function outputOf({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<string> {
   return (await run(program, args, { user: params.user, allowFailure: true })).stdout;
 }
 
@@ -60,7 +60,7 @@ export async function readSettings(ctx: Ctx): Promise<Configuration> {
 }
 
 /** Adds the files of authentication and TLS. */
-export async function readConfiguration(ctx: Ctx): Promise<Configuration> {
+export async function readConfiguration(ctx: Ctx): Promise<Configuration & { readonly credentials: string[] }> {
   const { dataDirectory, sslrootcert } = ctx.params;
   const found = await readSettings(ctx);
   const pathsOf = (setting: string, preset = ""): string[] => {
@@ -80,5 +80,5 @@ export async function readConfiguration(ctx: Ctx): Promise<Configuration> {
   ];
   for (const file of credentials) found.files.add(file);
   for (const directory of pathsOf("ssl_crl_dir")) found.directories.add(directory);
-  return found;
+  return { ...found, credentials: [...credentials, ...pathsOf("ssl_crl_dir")] };
 }

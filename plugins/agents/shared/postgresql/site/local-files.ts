@@ -1,26 +1,25 @@
-// Keeps a node's own configuration and certificates through a rewind or a copy, which replace the whole data directory.
+// Keeps a node's own files through a rewind or a copy, which replace the whole data directory.
 // They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
 
-import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { parentOf, resolvePath } from "../../path-names.ts";
-import { hasData } from "../files.ts";
-import { canWrite, entriesOf, lines, realPath, succeeds } from "../layout.ts";
+import { readRecord } from "../../replication/record.ts";
+import { hasData, readControl } from "../files.ts";
+import { canWrite, entriesOf, keptSuffix, lines, realPath, renameProblem, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
-import { type Configuration, readConfiguration } from "./configuration.ts";
+import { readSettings } from "./configuration.ts";
+import { below, find, type LocalEntries, localEntries } from "./entries.ts";
 
 /** State key, set while a complete backup of the files exists. */
 const BACKUP = "local-files";
-/** Such files are kept even if no setting names them. */
-const LOCAL_SUFFIX = /\.(conf|crt|cer|key|pem|crl|keytab)$/;
-/** These entries always come from the primary, even if they are links or hold a configuration file. */
-const DATABASE_ENTRY =
-  /^(base|global|pg_(commit_ts|dynshmem|logical|multixact|notify|replslot|serial|snapshots|stat|stat_tmp|subtrans|tblspc|twophase|wal|xact))$/;
 
 const Backup = Type.Object({
   directory: Type.String(),
   /** Entries of the data directory. */
   names: Type.Array(Type.String()),
-  /** Optional includes, which the node must not inherit if it lacks them. */
+  /** Those of them that are restored only if the copy lacks them. */
+  fallbackNames: Type.Array(Type.String()),
+  /** Entries that the node must not inherit. */
   optionalNames: Type.Array(Type.String()),
 });
 type Backup = Static<typeof Backup>;
@@ -30,29 +29,18 @@ async function currentBackup({ state }: Ctx): Promise<Backup | undefined> {
   return matchesSchema(Backup, backup) ? backup : undefined;
 }
 
-/** `data`: the data directory without links. */
-async function localEntries(ctx: Ctx, data: string, { files, directories, optionalFiles }: Configuration) {
-  const entriesWith = (paths: readonly string[]): string[] =>
-    [data, ctx.params.dataDirectory]
-      .flatMap((root) =>
-        paths.flatMap((path) => (path.startsWith(`${root}/`) ? path.slice(root.length + 1).split("/", 1) : [])),
-      )
-      .filter((name) => !DATABASE_ENTRY.test(name));
-
-  const tests = ["-mindepth", "1", "-maxdepth", "1", "(", "-type", "l", "-o", "-readable", ")"];
-  const entries = (await lines(ctx, "find", data, ...tests, "-printf", "%f\\t%l\\n")).map((line) => line.split("\t"));
-  const unnamed = entries.filter(
-    ([name = "", link]) => !DATABASE_ENTRY.test(name) && (link || LOCAL_SUFFIX.test(name)),
-  );
-
-  const paths = [...files, ...directories, ...unnamed.flat().map((path) => resolvePath(data, path))];
-  const wanted = entriesWith([...paths, ...(await lines(ctx, "realpath", "-m", ...paths))]);
-  const names = entries.map(([name = ""]) => name).filter((name) => wanted.includes(name));
-  return { names, optionalNames: entriesWith([...optionalFiles]) };
+/** Data without a readable control file is more likely damaged than foreign. */
+async function isForeign(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  const control = await readControl(ctx).catch(() => undefined);
+  return record !== undefined && control !== undefined && control.database !== record.database;
 }
 
-function below(directory: string, names: readonly string[]): string[] {
-  return names.map((name) => `${directory}/${name}`);
+/** Makes the directories at and below this path writable. Returns the first that belongs to another user. */
+async function unlockDirectories(ctx: Ctx, path: string): Promise<string | undefined> {
+  for (const directory of await find(ctx, path, "-type", "d", "!", "-writable"))
+    if (!(await succeeds(ctx, "chmod", "u+w", directory))) return directory;
+  return undefined;
 }
 
 async function copyDurably(ctx: Ctx, names: readonly string[], source: string, target: string): Promise<void> {
@@ -63,9 +51,16 @@ async function copyDurably(ctx: Ctx, names: readonly string[], source: string, t
 }
 
 /** Called once the data directory is complete, and has the files again. */
-export async function discardLocalFiles(ctx: Ctx): Promise<void> {
+export async function finishLocalFiles(ctx: Ctx): Promise<void> {
   const backup = await currentBackup(ctx);
   if (backup === undefined) return;
+
+  // The server accepts a key that its group can read only from root, and the restored one belongs to the user.
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const { settings } = await readSettings(ctx);
+  const key = await realPath(ctx, resolvePath(data, settings.get("ssl_key_file") ?? "server.key"));
+  if (key.startsWith(`${data}/`))
+    await succeeds(ctx, "chmod", "go=", ctx.params.dataDirectory + key.slice(data.length));
 
   await ctx.state.remove(BACKUP);
   await succeeds(ctx, "rm", "-rf", backup.directory);
@@ -75,24 +70,52 @@ export async function discardLocalFiles(ctx: Ctx): Promise<void> {
 export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   const { dataDirectory, socket, port } = ctx.params;
   if ((await currentBackup(ctx)) !== undefined && !(await hasData(ctx))) return;
-  await discardLocalFiles(ctx);
+  await finishLocalFiles(ctx);
   if ((await entriesOf(ctx, dataDirectory)).length === 0) return;
 
   const data = await realPath(ctx, dataDirectory);
-  const configuration = await readConfiguration(ctx);
-  const entries = await localEntries(ctx, data, configuration);
-  if (entries.names.length === 0) return;
+  const { names, settingNames, optionalNames } = await localEntries(ctx);
+  if (names.length === 0) return;
 
   // Unlike a copy, a rewind needs no access to the parent directory.
   const directory = `${(await canWrite(ctx, parentOf(data))) ? data : `${socket}/${port}`}.systole-files`;
+  await unlockDirectories(ctx, directory);
   await lines(ctx, "rm", "-rf", directory);
   await lines(ctx, "mkdir", "-m", "700", directory);
-  await copyDurably(ctx, entries.names, data, directory);
+  await copyDurably(ctx, names, data, directory);
+  await unlockDirectories(ctx, directory);
 
-  // The server accepts a key that its group can read only from root, and the copy belongs to the user.
-  const key = await realPath(ctx, resolvePath(data, configuration.settings.get("ssl_key_file") ?? "server.key"));
-  if (key.startsWith(`${data}/`)) await succeeds(ctx, "chmod", "go=", directory + key.slice(data.length));
-  await ctx.state.set(BACKUP, JSON.stringify({ directory, ...entries } satisfies Backup));
+  // The settings of another database, such as the defaults of initdb, would lock this one's clients out.
+  const backup: Backup = (await isForeign(ctx))
+    ? { directory, names, fallbackNames: settingNames, optionalNames: [] }
+    : { directory, names, fallbackNames: [], optionalNames };
+  await ctx.state.set(BACKUP, JSON.stringify(backup));
+}
+
+/** Why pg_rewind would fail halfway. Rejects if it would destroy files, and a copy is impossible too. */
+export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<string | undefined> {
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const locked = await unlockDirectories(ctx, data);
+  const endangered = otherNames.filter((name) => name !== logName);
+  const obstacles = locked === undefined ? below(data, endangered) : [locked];
+  if (obstacles.length > 0 && (await renameProblem(ctx, data)) !== undefined)
+    throw new AgentError("generic", `A rewind cannot keep ${obstacles.join(", ")}. Move that out of ${data}.`);
+
+  return locked && `pg_rewind cannot write to ${locked}, which does not belong to ${ctx.params.user}.`;
+}
+
+/** Moves what is not saved out of the reach of pg_rewind, to where a copy would leave it. */
+export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<void> {
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const hasLogDisk = logName !== undefined && (await renameProblem(ctx, `${data}/${logName}`)) !== undefined;
+  const names = otherNames.filter((name) => name !== logName || !hasLogDisk);
+  if (names.length === 0 || (await renameProblem(ctx, data)) !== undefined) return;
+
+  const kept = data + keptSuffix();
+  await lines(ctx, "mkdir", "-m", "700", kept);
+  await lines(ctx, "mv", "-t", kept, ...below(data, names));
+  await lines(ctx, "sync", "--", kept, data, parentOf(data));
+  ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
 }
 
 /** pg_rewind fails at a link or a read-only file. Only those that were saved are removed. */
@@ -105,7 +128,11 @@ export async function removeUnwritableFiles(ctx: Ctx): Promise<void> {
 export async function restoreLocalFiles(ctx: Ctx, target: string): Promise<void> {
   const backup = await currentBackup(ctx);
   if (backup === undefined) return;
-  const { directory, names, optionalNames } = backup;
+
+  const { directory, fallbackNames, optionalNames } = backup;
+  const inherited = (await entriesOf(ctx, target)).filter((name) => fallbackNames.includes(name));
+  const names = backup.names.filter((name) => !inherited.includes(name));
+  if (names.length === 0) return;
   if ((await entriesOf(ctx, directory)).length === 0)
     return ctx.log.warn(`${directory} was deleted, so this node gets the primary's ${names.join(", ")}. Check them.`);
 

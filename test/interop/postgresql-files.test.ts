@@ -1,0 +1,84 @@
+// Tests which files a node keeps through a rewind or a copy: real files and tools, around a scripted server.
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { chownSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { AgentError, type RunOptions } from "systole/sdk";
+import { advanceTransfer, beginRewind, REPLACE } from "../../plugins/agents/shared/postgresql/copy.ts";
+import { FIXED_DEFAULTS } from "../../plugins/agents/shared/postgresql/parameters.ts";
+import { restoreLocalFiles, saveLocalFiles } from "../../plugins/agents/shared/postgresql/site/local-files.ts";
+import { instance } from "../conformance/postgresql/instance.ts";
+import { requires } from "../lab/requires.ts";
+
+const skip = requires("root");
+const NOBODY = { uid: 65_534, gid: 65_534, encoding: "utf8" } as const;
+
+function onDisk(t: TestContext, database = "7") {
+  const root = mkdtempSync(join(tmpdir(), "systole-postgresql-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  chownSync(root, NOBODY.uid, NOBODY.gid);
+  const sh = (script: string) => execFileSync("sh", ["-ec", script], { ...NOBODY, cwd: root }).trim();
+  const fill = (directory: string, text: string, files: string) =>
+    sh(`for f in ${files}; do mkdir -p $(dirname ${directory}/$f); echo ${text} > ${directory}/$f; done`);
+
+  const { world, answers, context } = instance({ database }, { dataDirectory: `${root}/data` });
+  answers.set("psql", { stdout: "t" });
+  const fake = context();
+  const run = async (program: string, args: readonly string[] = [], options: RunOptions = {}) => {
+    if (program.startsWith("/bin/")) return await fake.run(program, args, options);
+    const { status, stdout, stderr } = spawnSync(program, args, { ...NOBODY, cwd: root });
+    if (status !== 0 && !options.allowFailure) throw new AgentError("generic", stderr);
+    return { code: status ?? 1, stdout, stderr };
+  };
+  return { root, world, sh, fill, ctx: { ...fake, run, params: { ...FIXED_DEFAULTS, ...fake.params } } };
+}
+
+test("a rewind keeps the node's files, and sets aside those that it does not carry over", { skip }, async (t) => {
+  const { sh, fill, ctx } = onDisk(t);
+  const local = "postgresql.conf server.pass bin/archive";
+  const others = "log/today pg_extension/state dump secret";
+  const database = "base/1 backup_label pg_tde/keys";
+  fill("data", "node", `${local} ${others} ${database}`);
+  sh("chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
+
+  await beginRewind(ctx, "node2");
+  fill("data", "primary", `${local} ${others} ${database}`);
+  await ctx.daemon.stop();
+  await advanceTransfer(ctx, "rewinding");
+
+  assert.equal(sh(`cd data; sort -u ${local}`), "node");
+  assert.equal(sh(`cd data; sort -u ${others} ${database}`), "primary");
+  assert.equal(sh(`cd data.kept-*; chmod 600 secret; head -qn1 ${others} | uniq`), "node");
+});
+
+test("a rewind waits if it would destroy a file that cannot be set aside", { skip }, async (t) => {
+  const { world, sh, fill, ctx } = onDisk(t);
+  fill("data", "node", "pg_extension/state");
+  sh("chmod 500 .");
+  await assert.rejects(beginRewind(ctx, "node2"), /pg_extension/);
+  assert.equal(world.daemon(), undefined);
+});
+
+test("data with a directory of root is copied instead of rewound", { skip }, async (t) => {
+  const { root, world, fill, ctx } = onDisk(t);
+  fill("data", "node", "tls/key");
+  chownSync(`${root}/data/tls`, 0, NOBODY.gid);
+  await beginRewind(ctx, "node2");
+  assert.deepEqual([world.daemon()?.program, await ctx.state.get(REPLACE)], ["sleep", "yes"]);
+});
+
+test("the copy over another database has the primary's settings and the node's certificates", { skip }, async (t) => {
+  const { root, sh, fill, ctx } = onDisk(t, "8");
+  const settings = "postgresql.conf postgresql.auto.conf pg_hba.conf";
+  fill("data", "node", `${settings} pg_ident.conf server.key tls/key`);
+  sh("echo ssl = on >> data/postgresql.conf");
+  fill("copy", "primary", `${settings} server.key tls/key`);
+
+  await saveLocalFiles(ctx);
+  await restoreLocalFiles(ctx, `${root}/copy`);
+  assert.equal(sh(`cd copy; sort -u ${settings}`), "primary");
+  assert.equal(sh("cd copy; sort -u pg_ident.conf server.key tls/key"), "node");
+});
