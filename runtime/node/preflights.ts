@@ -37,7 +37,8 @@ import {
   preflightText,
   primitivesById,
 } from "../model/records/preflight.ts";
-import { sharedRecord } from "../model/records/shared-record.ts";
+import { safetyRecords } from "../model/records/safety-state.ts";
+import { recordProperty } from "../model/records/shared-record.ts";
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientAttribute } from "../services/attributes/edits.ts";
@@ -251,7 +252,10 @@ export class Preflights {
 
     const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
     const entries = this.#entries;
-    this.#entries = new Map([...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target)]));
+    const records = new Map(safetyRecords(host.cib).map(({ name, pair }) => [name, pair.attributes["value"]]));
+    this.#entries = new Map(
+      [...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target, records.get(recordProperty(id)))]),
+    );
     if (entries.size !== targets.size) this.#published.isOutdated = true;
 
     if (configuration === this.#configuration) return;
@@ -294,7 +298,7 @@ export class Preflights {
       .catch(this.#deps.onError);
   }
 
-  #updated(known: Entry | undefined, target: Target): Entry {
+  #updated(known: Entry | undefined, target: Target, record: string | undefined): Entry {
     const { id } = target.resource;
     const { isCloned } = surveyCall(target, this.#deps.host.cib) ?? {};
     const key = JSON.stringify([agentOf(target.resource), [...target.parameters], isCloned]);
@@ -303,7 +307,6 @@ export class Preflights {
     this.#updatePresence(id, entry);
 
     const hasResumed = entry.target.isPaused && !target.isPaused;
-    const record = sharedRecord(this.#deps.host.cib, id);
     if ((hasResumed || record !== entry.record) && entry.presence !== undefined) this.#due.add(id);
     return Object.assign(entry, { target, record });
   }
