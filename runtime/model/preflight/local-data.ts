@@ -227,13 +227,17 @@ export class LocalData {
 
     const local = judged.filter(({ reach }) => reach === "local");
     if (local.length > 0) {
-      const cause = `${id} would find empty or old data on ${target}, which does not share ${pathList(local)} with ${source}.`;
-      const advice = `Put ${plural(local.length, "it", "them")} on shared or replicated storage. If that is not needed`;
+      const others = there?.data ?? [];
+      const isElsewhere =
+        others.length > 0 && !others.some(({ path }) => here?.data.some((used) => used.path === path));
+      const cause = isElsewhere
+        ? `${id} uses ${pathList(local)} on ${source}, but ${pathList(others)} on ${target}. Configure the same paths, on shared or replicated storage.`
+        : `${id} would find empty or old data on ${target}, which does not share ${pathList(local)} with ${source}. Put ${plural(local.length, "it", "them")} on shared or replicated storage.`;
       // No alert is raised before the target has looked.
       const hasLooked = there !== undefined || isChecked(preflightOf(this.#cib, id, target, this.#moment));
       return {
         code: hasLooked ? "local-data" : "data-unknown",
-        ...withDeclaration(resource, local, `${cause} ${advice}`),
+        ...withDeclaration(resource, local, `${cause} If that is not needed`),
       };
     }
 

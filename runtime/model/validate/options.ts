@@ -122,6 +122,11 @@ const GRANTS: ValueKind = {
   accepts: (value) => splitGrants(value).every(isGrantable),
 };
 
+const ABSOLUTE_PATHS: ValueKind = {
+  wanted: "a list of absolute paths",
+  accepts: (value) => value.split(",").every((path) => /^\s*(\/|$)/.test(path)),
+};
+
 /** Meta attributes of resources and of rsc_defaults. */
 const RESOURCE_OPTIONS = {
   "allow-migrate": LOOSE_BOOLEAN,
@@ -136,7 +141,7 @@ const RESOURCE_OPTIONS = {
   "globally-unique": LOOSE_BOOLEAN,
   interleave: LOOSE_BOOLEAN,
   "is-managed": LOOSE_BOOLEAN,
-  "local-paths": TEXT,
+  "local-paths": ABSOLUTE_PATHS,
   maintenance: LOOSE_BOOLEAN,
   "master-max": INSTANCES,
   "master-node-max": INSTANCES,

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { CIB_LIMITS } from "../../../../runtime/kernel/limits.ts";
 import type { DataLocation } from "../../../../runtime/model/preflight/survey.ts";
 import { definitionOn, preflightText } from "../../../../runtime/model/records/preflight.ts";
+import { RESOURCE_META } from "../../../../runtime/model/validate/options.ts";
 import { pairs, prefers, type Values } from "../../options/configuration.ts";
 import { configured, LOCAL, MOMENT, riskOf, type Surveyed } from "./fixtures.ts";
 
@@ -125,4 +126,16 @@ test("surveys that do not fit into the attribute count as failed", () => {
   const text = preflightText(results, new Set());
   assert.ok(text.length <= CIB_LIMITS.attributeCharacters);
   assert.ok(JSON.parse(text).surveys["*"].failure);
+});
+
+test("if the nodes name different paths, the finding has both", () => {
+  assert.match(riskOf(DB, "", [LOCAL], [LINK])?.text ?? "", /\/srv\/db\/data on n1.*\/var\/lib\/db on n2/);
+});
+
+test("local-paths takes only absolute paths", () => {
+  const values = ["", "/a, /b c,", "var/log", "/a,b"];
+  assert.deepEqual(
+    values.map((value) => RESOURCE_META["local-paths"]?.accepts(value)),
+    [true, true, false, false],
+  );
 });
