@@ -34,6 +34,8 @@ export function mariadbService(): TruthfulService {
       mariadbd: () => ({}),
       pgrep: () => ({ code: 1 }),
       test: () => ({}),
+      find: () => ({}),
+      grep: () => ({ code: 1 }),
       touch: () => ({}),
       sync: () => ({}),
     },

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createFakeWorld, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
+import { createFakeWorld, type FakeRecord, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
 import mariadb from "../../plugins/agents/mariadb.ts";
 import { mariadbService } from "./mariadb-fake.ts";
 import { showProcess } from "./process-fake.ts";
@@ -19,8 +19,9 @@ const PARAMETERS = {
 
 testResourceAgent(mariadb, { edition: 2, world: mariadbService });
 
-function worldWith(commands: Readonly<Record<string, ScriptedRun>>) {
+function worldWith(commands: Readonly<Record<string, ScriptedRun>>, record: FakeRecord = {}) {
   return createFakeWorld({
+    record,
     commands: { mariadbd: () => ({}), pgrep: () => ({ code: 1 }), "mariadb-admin": () => ({ code: 1 }), ...commands },
     files: { "/etc/my.cnf": "", "/srv/db/mysql/db.frm": "" },
   });
@@ -134,4 +135,70 @@ test("a server is degraded if it does not listen on its virtual IP, or only its 
   for (const host of ["0.0.0.0", "192.0.2.10", "[2001:db8::a]"])
     assert.ok(await isHealthy(host, "", ["192.0.2.10", "2001:DB8:0::A"]), host);
   assert.deepEqual([await isHealthy("*", "--log-bin"), await isHealthy("*", "--log-bin=db")], [false, true]);
+});
+
+/** A node whose server answers once it is started. */
+function nodeWith(datadir: string, record: FakeRecord, commands: Readonly<Record<string, ScriptedRun>> = {}) {
+  const admin: ScriptedRun = () => (world.daemon() ? { stdout: "mysqld is alive\n" } : { code: 1 });
+  const check: ScriptedRun = (args) => ({ code: Number(args.includes("-ef")) });
+  const world = worldWith(
+    { mariadbd: printing(`--datadir=${datadir}`), "mariadb-admin": admin, test: check, ...commands },
+    record,
+  );
+  return (params: object = {}) => world.context({ ...OMITTED, ...params });
+}
+
+test("only the parameter changes the data directory, which is recorded as soon as there is quorum", async () => {
+  const record: FakeRecord = { value: "of another agent", fault: "no-quorum" };
+  const [first, second] = [nodeWith("/srv/db", record), nodeWith("/srv/copy", record)];
+  await spec.start(first());
+  assert.equal(await spec.monitor(first()), "running");
+  record.fault = undefined;
+  await spec.monitor(first());
+  await spec.stop(first());
+
+  await assert.rejects(spec.start(second()), /\/srv\/db.*\/srv\/copy/);
+  assert.match(JSON.stringify(await spec.preflight?.(second())), /notReady.*\/srv\/db/);
+  assert.deepEqual((await spec.paths?.(second()))?.data, ["/srv/db"]);
+
+  await spec.start(second({ dataDirectory: "/srv/copy" }));
+  await spec.monitor(second({ dataDirectory: "/srv/copy" }));
+  await assert.rejects(spec.start(first()), /\/srv\/copy.*\/srv\/db/);
+});
+
+test("I/O errors degrade a server and then fail it, also below external tables; other errors are harmless", async (t) => {
+  let nowMs = 0;
+  t.mock.method(Date, "now", () => nowMs);
+  const findings = async (path: string, error: string) => {
+    const context = nodeWith(
+      "/srv/db",
+      {},
+      {
+        find: () => ({ stdout: "/srv/db/d/t.MAD\t/aria/t.MAD\n" }),
+        grep: () => ({ stdout: "/innodb/d/t.ibd\n" }),
+        touch: (args) =>
+          args.includes(path) ? { code: 1, stderr: `touch: setting times of '${path}': ${error}\n` } : {},
+        sync: () => ({}),
+      },
+    );
+    await spec.start(context());
+
+    const monitor = async () => {
+      nowMs += 10_000;
+      const report = await spec.monitor(context());
+      return typeof report === "string" ? report : "state" in report ? report.detail : "failed";
+    };
+    return [await monitor(), await monitor()];
+  };
+
+  assert.deepEqual(await findings("/srv/db", "Input/output error"), ["disk fails", "failed"]);
+  for (const path of ["/aria", "/innodb/d"])
+    assert.deepEqual(await findings(path, "Input/output error"), ["running", "disk fails"]);
+  for (const error of [
+    "No space left on device",
+    "No such file or directory",
+    "Permission denied",
+    "Read-only file system",
+  ])
+    assert.deepEqual(await findings("/srv/db", error), ["running", "running"]);
 });

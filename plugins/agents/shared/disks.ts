@@ -1,5 +1,5 @@
-// Detects a hung disk below a database, which still answers from its memory. The probe sets the access time of each
-// directory and flushes that, so it creates no file and works on a full disk.
+// Detects a hung or failed disk below a database, which still answers from its memory. The probe sets the access time
+// of each directory and flushes that, so it creates no file and works on a full disk.
 
 import {
   type BaseContext,
@@ -11,6 +11,7 @@ import {
   type ReadFiles,
   type Spawn,
   type Static,
+  type Subprocess,
   Type,
 } from "systole/sdk";
 
@@ -27,6 +28,9 @@ const KILL_TIMEOUT_MS = 200;
 /** Longer than the freeze for a snapshot, and than the failover of a storage path or an NFS server. */
 const MAX_HANG_MS = 120_000;
 const POLLING = backoff(2, 100);
+/** A full disk, a missing path, a denial and a read-only mount are no faults. Only an aborted journal refuses a flush. */
+const DISK_ERROR =
+  /^(.*: (Input\/output error|Structure needs cleaning|Transport endpoint is not connected)|sync: error syncing .*: Read-only file system)$/m;
 
 const Probe = Type.Object({
   checkedMs: Type.Number(),
@@ -34,13 +38,16 @@ const Probe = Type.Object({
   hungMs: Type.Optional(Type.Number()),
   /** A process of the probe that could not be killed. It exits when the disk responds. */
   blockedPid: Type.Optional(Type.Integer()),
+  /** The message of a probe that has failed because of the disk. */
+  error: Type.Optional(Type.String()),
 });
 type Probe = Static<typeof Probe>;
-type Timeout = Pick<Probe, "blockedPid">;
+type Fault = Pick<Probe, "blockedPid" | "error">;
 
 type Ctx = BaseContext<{ readonly user?: string }> & { readonly spawn: Spawn; readonly fs: ReadFiles };
 
 export interface HungDisk {
+  readonly detail: "disk hangs" | "disk fails";
   readonly problem: string;
   /** It has lasted long enough for a failover. The stop will probably hang too, and get the node fenced. */
   readonly isOverdue: boolean;
@@ -56,8 +63,19 @@ export async function wasDiskHung(ctx: Ctx): Promise<boolean> {
   return (await lastProbe(ctx)).hungMs !== undefined;
 }
 
-/** Undefined if the program exits in time. Even an error is a response of the disk. */
-async function timeoutOf(ctx: Ctx, program: string, args: readonly string[]): Promise<Timeout | undefined> {
+async function diskErrorOf(child: Subprocess): Promise<Fault | undefined> {
+  if ((await child.wait()).code === 0) return undefined;
+
+  let text = "";
+  for (let bytes = await child.stderr.read(); bytes !== undefined; bytes = await child.stderr.read())
+    text += new TextDecoder().decode(bytes);
+
+  const error = DISK_ERROR.exec(text)?.[0];
+  return error === undefined ? undefined : { error };
+}
+
+/** Undefined if the program exits in time, without an error of the disk. */
+async function faultOf(ctx: Ctx, program: string, args: readonly string[]): Promise<Fault | undefined> {
   const { user } = ctx.params;
   const child = await ctx.spawn(program, args, user === undefined ? {} : { user });
   let hasExited = false;
@@ -67,21 +85,22 @@ async function timeoutOf(ctx: Ctx, program: string, args: readonly string[]): Pr
   await Promise.allSettled([child.stdin.end()]);
 
   const exitsWithin = (timeoutMs: number) => pollUntil(ctx, { interval: POLLING, timeoutMs }, async () => hasExited);
-  if (await exitsWithin(Math.min(PROBE_TIMEOUT.ms, ctx.remainingMs() * PROBE_TIMEOUT.share))) return undefined;
+  if (await exitsWithin(Math.min(PROBE_TIMEOUT.ms, ctx.remainingMs() * PROBE_TIMEOUT.share)))
+    return await diskErrorOf(child);
 
   await child.kill("SIGKILL");
   return (await exitsWithin(KILL_TIMEOUT_MS)) ? {} : { blockedPid: child.pid };
 }
 
 /** A blocked probe stands in for the next, so that none pile up, and a slow disk can complete it. */
-async function probe(ctx: Ctx, paths: readonly string[], blockedPid: number | undefined): Promise<Timeout | undefined> {
+async function probe(ctx: Ctx, paths: readonly string[], blockedPid: number | undefined): Promise<Fault | undefined> {
   if (blockedPid !== undefined) {
     const stat = await ctx.fs.readText(`/proc/${blockedPid}/stat`);
     return /^\d+ \((touch|sync)\) [^Z]/.test(stat ?? "") ? { blockedPid } : undefined;
   }
 
   const operands = ["--", ...paths];
-  return (await timeoutOf(ctx, "touch", ["-c", "-a", ...operands])) ?? (await timeoutOf(ctx, "sync", operands));
+  return (await faultOf(ctx, "touch", ["-c", "-a", ...operands])) ?? (await faultOf(ctx, "sync", operands));
 }
 
 /**
@@ -98,16 +117,25 @@ export async function findHungDisk(
   if (paths.length === 0 || (last.hungMs === undefined && !isSuspect && ageMs() < PROBE_INTERVAL_MS)) return undefined;
 
   // A probe that cannot start says nothing about the disk.
-  const timeout = await probe(ctx, paths, last.blockedPid).catch((error: unknown) => {
+  const fault = await probe(ctx, paths, last.blockedPid).catch((error: unknown) => {
     if (!isAgentError(error) || error.denied || ctx.signal.aborted) throw error;
     return undefined;
   });
   // A longer gap is a pause of the monitors or a step of the clock.
   const hungMs = last.hungMs === undefined || ageMs() > MAX_HANG_MS ? 0 : last.hungMs + ageMs();
-  const next: Probe = { checkedMs: Date.now(), ...(timeout && { ...timeout, hungMs }) };
+  const next: Probe = { checkedMs: Date.now(), ...(fault && { ...fault, hungMs }) };
   await ctx.state.set(DISK_PROBE, JSON.stringify(next), { lazy: true });
-  if (timeout === undefined) return undefined;
+  if (fault === undefined) return undefined;
 
-  const problem = `A disk hangs or is frozen: a write to ${paths.join(" or ")} does not complete. Check the storage, and the kernel's messages (dmesg).`;
-  return { problem, isOverdue: hungMs >= MAX_HANG_MS };
+  const advice = "Check the storage, and the kernel's messages (dmesg).";
+  // Unlike a freeze, a repeated error does not end by itself.
+  if (fault.error !== undefined)
+    return {
+      detail: "disk fails",
+      problem: `A disk fails: ${fault.error}. ${advice}`,
+      isOverdue: last.error !== undefined && hungMs >= PROBE_INTERVAL_MS,
+    };
+
+  const problem = `A disk hangs or is frozen: a write to ${paths.join(" or ")} does not complete. ${advice}`;
+  return { detail: "disk hangs", problem, isOverdue: hungMs >= MAX_HANG_MS };
 }

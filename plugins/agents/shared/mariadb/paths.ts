@@ -1,7 +1,8 @@
 // Lists the option files, the key files and the data of a server.
 
-import type { ResourcePaths } from "systole/sdk";
+import type { ResourcePaths, RunOptions } from "systole/sdk";
 import { parentOf, resolvePath } from "../path-names.ts";
+import { otherDataDirectory } from "./data-directory.ts";
 import type { Ctx } from "./manifest.ts";
 import { configuredLayout, readSettings, type Settings, storedLayout } from "./settings.ts";
 
@@ -27,13 +28,19 @@ async function addIncludes({ fs }: Ctx, files: Set<string>): Promise<void> {
 }
 
 /** Linked databases and tables, and InnoDB's tables with a `DATA DIRECTORY`, each of which a .isl file names. */
-async function externalTables({ params: { user }, run }: Ctx, dataDirectory: string): Promise<string[]> {
+export async function externalTables({ params: { user }, run }: Ctx, dataDirectory: string, options: RunOptions = {}) {
   const lines = async (program: string, ...args: readonly string[]): Promise<string[]> =>
-    (await run(program, args, { user, allowFailure: true })).stdout.match(/^\/.*/gm) ?? [];
+    (await run(program, args, { ...options, user, allowFailure: true })).stdout.match(/^\/.*/gm) ?? [];
 
-  const links = await lines("find", `${dataDirectory}/`, "-maxdepth", "2", "-type", "l");
+  const found = await lines("find", `${dataDirectory}/`, "-maxdepth", "2", "-type", "l", "-printf", "%p\\t%l\\n");
+  const links = found.map((line) => {
+    const [path = "", target = ""] = line.split("\t");
+    const isTable = parentOf(path) !== dataDirectory;
+    return { path, directory: isTable ? parentOf(resolvePath(parentOf(path), target)) : path };
+  });
+
   const tablespaces = await lines("grep", "-rh", "--include=*.isl", "^/", dataDirectory);
-  return [...links, ...tablespaces.map(parentOf)];
+  return [...links, ...tablespaces.map(parentOf).map((path) => ({ path, directory: path }))];
 }
 
 export async function paths(ctx: Ctx): Promise<ResourcePaths> {
@@ -47,13 +54,16 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   // The option file may have changed since the start.
   const started = (await ctx.daemon.adopt()).identity && (await storedLayout(ctx));
   const configured = settings?.layout ?? (await configuredLayout(ctx));
-  const layout = started ?? configured;
-  const tables = layout && (await externalTables(ctx, layout.dataDirectory).catch(note));
+  // No server starts on another directory than the one in use.
+  const used = configured && (await otherDataDirectory(ctx, configured).catch(note));
+  const directories = used ? [used] : configured?.directories;
+  const dataDirectory = started?.dataDirectory ?? used ?? configured?.dataDirectory;
+  const tables = dataDirectory ? await externalTables(ctx, dataDirectory).catch(note) : [];
 
   const [incomplete] = problems;
   return {
     configuration: [...files, ...(settings ? keyFiles(settings) : [])],
-    data: [started?.directories, configured?.directories, tables].flatMap((list) => list ?? []),
+    data: [started?.directories, directories, tables?.map(({ path }) => path)].flatMap((list) => list ?? []),
     ...(incomplete && { incomplete }),
   };
 }

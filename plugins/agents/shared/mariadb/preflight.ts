@@ -1,6 +1,7 @@
 // Checks whether the server could start on this node.
 
 import { type AgentError, checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
+import { checkDataDirectory } from "./data-directory.ts";
 import { type Ctx, FIXED_DEFAULTS } from "./manifest.ts";
 import { keyFiles } from "./paths.ts";
 import { describeStray, ping, runtimeDirectories, runtimeDirectory, serverArguments, strayServer } from "./server.ts";
@@ -69,6 +70,7 @@ async function checkOptions(ctx: Ctx, settings: Settings): Promise<PreflightResu
 /** What the server would not refuse by itself, or not without harm. */
 export function checkStart(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   return checkAll(
+    () => checkDataDirectory(ctx, settings.layout),
     () => checkOtherServers(ctx, settings),
     () => checkData(ctx, settings),
   );
@@ -78,6 +80,7 @@ function checkSettings(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   const { dataDirectory } = settings.layout;
   // The data comes last: on shared storage it is missing, which would hide the other findings.
   return checkAll(
+    () => checkDataDirectory(ctx, settings.layout),
     () => checkOtherServers(ctx, settings),
     () => checkAccess(ctx, "read", keyFiles(settings)),
     () => checkOptions(ctx, settings),

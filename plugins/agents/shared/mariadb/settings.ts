@@ -20,6 +20,8 @@ const Layout = Type.Object({
   socket: Type.String(),
   /** All that hold state, with the data directory. */
   directories: Type.Array(Type.String()),
+  /** Of tables outside the data directory, as of the last monitor. */
+  tableDirectories: Type.Optional(Type.Array(Type.String())),
   isLogNamedByHost: Type.Boolean(),
 });
 export type Layout = Static<typeof Layout>;

@@ -1,0 +1,47 @@
+// Keeps a resource on one data directory. With `siteDefaults`, each node's option file could name another, so the
+// shared record holds the one in use.
+
+import { isAgentError, matchesSchema, type PreflightResult, parseJson, Type } from "systole/sdk";
+import type { Ctx } from "./manifest.ts";
+import type { Layout } from "./settings.ts";
+
+const DirectoryRecord = Type.Object({ dataDirectory: Type.String({ pattern: "^/" }) });
+
+/** The parameter overrides the record. A record of another form is that of a deleted resource. */
+function requiredDirectory({ params }: Ctx, text: string | undefined): string | undefined {
+  const stored = parseJson(text);
+  return params.dataDirectory === undefined && matchesSchema(DirectoryRecord, stored)
+    ? stored.dataDirectory
+    : undefined;
+}
+
+/** Called while the server runs. Without quorum it fails, and the next monitor tries again. */
+export async function recordDataDirectory(ctx: Ctx, { dataDirectory }: Layout): Promise<void> {
+  if (!ctx.params.siteDefaults) return;
+
+  try {
+    const [stored, text] = [await ctx.record.get(), JSON.stringify({ dataDirectory })];
+    if (stored !== text && requiredDirectory(ctx, stored) === undefined) await ctx.record.replace(stored, text);
+  } catch (error) {
+    if (!isAgentError(error) || ctx.signal.aborted) throw error;
+    ctx.log.warn(`The data directory is not recorded yet: ${error.message}`);
+  }
+}
+
+/** The directory that the resource has used, if this node's option file names another. */
+export async function otherDataDirectory(ctx: Ctx, { dataDirectory }: Layout): Promise<string | undefined> {
+  if (!ctx.params.siteDefaults || ctx.params.dataDirectory !== undefined) return undefined;
+
+  const used = requiredDirectory(ctx, await ctx.record.get());
+  if (used === undefined || used === dataDirectory) return undefined;
+  return (await ctx.run("test", [used, "-ef", dataDirectory], { allowFailure: true })).code === 0 ? undefined : used;
+}
+
+export async function checkDataDirectory(ctx: Ctx, layout: Layout): Promise<PreflightResult> {
+  const used = await otherDataDirectory(ctx, layout);
+  if (used === undefined) return "ready";
+
+  const problem = `The database is in ${used}, but datadir on this node is ${layout.dataDirectory}.`;
+  const advice = "Correct the option file. To change the directory on purpose, set the parameter dataDirectory.";
+  return { notReady: `${problem} ${advice}`, cause: "local" };
+}
