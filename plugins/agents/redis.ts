@@ -14,10 +14,11 @@ import { type HungDisk, wasDiskHung } from "./shared/disks.ts";
 import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./shared/redis/busy.ts";
 import { type Connection, errorCode, isNotListening, Unavailable } from "./shared/redis/client.ts";
 import { accessProblem } from "./shared/redis/clients.ts";
-import { lastWarnings, seedAppendOnlyFile, setDamagedDataAside } from "./shared/redis/files.ts";
+import { lastWarnings, setDamagedDataAside } from "./shared/redis/files.ts";
 import { withDefaults } from "./shared/redis/installation.ts";
 import { type Ctx, parameters, permissions } from "./shared/redis/parameters.ts";
 import { checkDisks, paths, recordDirectories } from "./shared/redis/paths.ts";
+import { prepareData, recordPersistence, withFinalPersistence } from "./shared/redis/persistence.ts";
 import { isInPhase, recordPhase } from "./shared/redis/phase.ts";
 import { currentPosition } from "./shared/redis/position.ts";
 import { preflight } from "./shared/redis/preflight.ts";
@@ -89,6 +90,7 @@ async function monitorServer(
     await recordPhase(ctx, reading.isPrimary ? "primary" : reading.loadedPercent === undefined ? "replica" : "loading");
     await recordUnblocked(ctx);
     await recordDirectories(ctx, redis, pid);
+    if ((await ctx.schedule.intervalMs()) > 0) await recordPersistence(ctx, redis, reading);
     // As the primary, it would block at its first write.
     if (disk !== undefined && !reading.isPrimary && reading.appendOnlyFile !== undefined)
       return await monitorHungDisk(ctx, disk, false);
@@ -170,11 +172,11 @@ export default defineResourceAgent({
   start: withDefaults(async (ctx) => {
     if (!(await isAlive(ctx))) {
       requireReady(await checkPort(ctx));
-      await seedAppendOnlyFile(ctx);
+      const overrides = await prepareData(ctx);
       // A long load fails after the start has returned.
       if (await isInPhase(ctx, "unloadable")) await setDamagedDataAside(ctx);
       await recordUnblocked(ctx);
-      await launch(ctx);
+      await launch(ctx, overrides);
     }
     await untilResponding(ctx).catch(async (error: unknown) => {
       if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx))) throw error;
@@ -187,7 +189,8 @@ export default defineResourceAgent({
     const isRunning = await isAlive(ctx);
     if (!isRunning && (await isInPhase(ctx, "loading"))) await recordPhase(ctx, "unloadable");
 
-    await ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
+    const stop = async () => ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
+    await (isRunning && !(await isHung(ctx).catch(() => true)) ? withFinalPersistence(ctx, stop) : stop());
     await stopStrayServer(ctx);
     await withdraw(ctx);
   }),

@@ -134,7 +134,11 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
       return new TextEncoder().encode(execute(redis, words));
     });
   };
-  const world = createFakeWorld({ ...options, streams: { "127.0.0.1:6379": serve } });
+  const world = createFakeWorld({
+    ...options,
+    commands: { find: () => ({}), ...options.commands },
+    streams: { "127.0.0.1:6379": serve, "127.0.0.1:6380": serve },
+  });
   return { world, redis };
 }
 

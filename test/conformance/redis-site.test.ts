@@ -69,6 +69,18 @@ test("a former primary closes the remaining connections once, when it follows it
   assert.deepEqual(closes, [1, 0]);
 });
 
+test("a replica with a new port follows the primary on the old one, also while its notice is missing", async () => {
+  const { one, two, params } = await replicating();
+  params.port = 6380;
+  await two.restart();
+  assert.equal(two.redis.upstream, "192.0.2.1 6379");
+
+  two.redis.isStreaming = true;
+  one.world.attributes.clear();
+  await spec.monitor(two.context());
+  assert.equal(two.redis.upstream, "192.0.2.1 6379");
+});
+
 /** Neither a probe of the disk nor the server answers. */
 function onHungDisk(ctx: Ctx): Ctx {
   const never = () => new Promise<never>(() => undefined);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -49,4 +49,67 @@ test("a server keeps its included port and its unsaved keys, although appendonly
 
   writeFileSync(included, "port 1\n");
   assert.equal(await resource.state(), "running", "a changed port counts only from the next start");
+});
+
+test("a start loads the newest data", { skip }, async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "systole-redis-"));
+  const agents = new AgentHarness();
+  t.after(async () => {
+    await agents.close();
+    rmSync(root, { recursive: true });
+  });
+
+  const serve = async (id: string, settings: string) => {
+    const [directory, configuration, port] = [join(root, id), join(root, `${id}.conf`), `${await freePort()}`];
+    const common = 'bind 127.0.0.1\nsave ""\nreplica-read-only no\nenable-protected-configs yes';
+    mkdirSync(directory);
+    writeFileSync(configuration, `${common}\ndir ${directory}\n${settings}\n`);
+    const named = (name: string) => agents.resource("redis", { configuration, port, user: "root" }, name);
+    const resource = named(id);
+    await resource.does("start");
+
+    const cli = (input: string) => spawnSync("redis-cli", ["-p", port], { input, encoding: "utf8" }).stdout.trim();
+    const outcome = async (successor = resource) => {
+      await resource.does("stop");
+      await successor.does("start");
+      return [cli("GET key"), ...readdirSync(directory).flatMap((name) => /.*(?=\.kept-)/.exec(name)?.[0] ?? [])];
+    };
+    const ageAppendOnlyFile = () => {
+      const parts = join(directory, "appendonlydir");
+      for (const name of readdirSync(parts)) utimesSync(join(parts, name), 1_000, 1_000);
+    };
+    return { resource, named, cli, outcome, ageAppendOnlyFile };
+  };
+
+  await t.test("the append-only file, until it is turned off", async () => {
+    const { cli, outcome, ageAppendOnlyFile } = await serve("off", "appendonly yes");
+    cli('SET key old\nCONFIG SET save "3600 1"');
+    ageAppendOnlyFile();
+    assert.deepEqual(await outcome(), ["old"]);
+
+    cli("CONFIG SET appendonly no\nSET key new");
+    assert.deepEqual(await outcome(), ["new", "appendonlydir"]);
+  });
+
+  await t.test("the later snapshot of an unknown server", async () => {
+    const { cli, named, outcome, ageAppendOnlyFile } = await serve("unknown", "appendonly yes");
+    cli("SET key old\nCONFIG SET appendonly no\nSET key new\nSAVE");
+    ageAppendOnlyFile();
+    assert.deepEqual(await outcome(named("successor")), ["new", "appendonlydir"]);
+  });
+
+  await t.test("an append-only file that was turned on", async () => {
+    const { cli, outcome } = await serve("on", "");
+    cli("SET key old\nSAVE\nCONFIG SET appendonly yes");
+    await eventually(() => cli("INFO").includes("aof_rewrite_in_progress:0"), "the rewrite");
+    cli("SET key new");
+    assert.deepEqual(await outcome(), ["new"]);
+  });
+
+  await t.test("nothing, if the data is in another directory", async () => {
+    const { cli, resource } = await serve("moved", "");
+    cli(`CONFIG SET dir ${root}\nSET key new\nSAVE`);
+    await resource.does("stop");
+    assert.ok((await resource.call("start")).reason?.includes(`"dir ${root}"`));
+  });
 });

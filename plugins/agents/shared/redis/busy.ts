@@ -9,6 +9,7 @@ import { readRecord } from "../replication/record.ts";
 import type { Unavailability, Unavailable } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 import { isInPhase } from "./phase.ts";
+import { serverNotice } from "./server.ts";
 
 /** State key: since when one command has kept the server from serving anybody. */
 const BLOCKED_SINCE = "blocked-since";
@@ -66,7 +67,7 @@ async function keepRole(ctx: Ctx, isBlocked: boolean): Promise<ResourceReport["s
   } else if ((await ctx.schedule.intervalMs()) > 0) {
     await ctx.promotionScore(SCORES.primary);
     // A blocked primary acknowledges no writes, so its replicas do not fall behind.
-    await publish(ctx, { role: "primary", isUnmonitored: !isBlocked });
+    await publish(ctx, { role: "primary", isUnmonitored: !isBlocked, ...serverNotice(ctx) });
   }
 
   await ctx.schedule.recheck(RECHECK_MS);
@@ -85,13 +86,13 @@ async function hasSuccessor(ctx: Ctx): Promise<boolean> {
 /** A stop would hang too, and get the node fenced. Only a failover is worth that. */
 export async function monitorHungDisk(
   ctx: Ctx,
-  { problem, isOverdue }: HungDisk,
+  { detail, problem, isOverdue }: HungDisk,
   isBlocked: boolean,
 ): Promise<ResourceState | ResourceReport> {
   if (isBlocked && isOverdue && (await hasSuccessor(ctx))) return await giveUp(ctx, problem);
 
   const state = await keepRole(ctx, isBlocked);
-  return { state, detail: "disk hangs", degraded: problem, ...(isBlocked && { unavailable: problem }) };
+  return { state, detail, degraded: problem, ...(isBlocked && { unavailable: problem }) };
 }
 
 /** `workTicks`: the CPU time that the server has used during this monitor. */

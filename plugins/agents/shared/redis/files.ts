@@ -1,4 +1,4 @@
-// The files of a Redis server that is down: its log, its runtime directory, and a missing or damaged append-only file.
+// The files of a Redis server that is down: its log, its runtime directory, and a damaged append-only file.
 
 import { AgentError } from "systole/sdk";
 import { resolvePath } from "../path-names.ts";
@@ -44,26 +44,6 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
     if (!(await exists(ctx, directory)))
       await ctx.run("install", ["-d", "-o", ctx.params.user, directory], { allowFailure: true });
   }
-}
-
-/**
- * With `appendonly yes` but no such file yet, Redis starts empty, and later overwrites its snapshot. A snapshot is a
- * valid append-only file, so a copy of it becomes the first one.
- */
-export async function seedAppendOnlyFile(ctx: Ctx): Promise<void> {
-  const found = await readConfiguration(ctx, ctx.params.configuration);
-  const { isAppendOnly, manifest, singleFile, snapshot } = dataFiles(found);
-  if (!isAppendOnly || found.unreadable.length > 0) return;
-
-  const options = { user: ctx.params.user };
-  const has = (path: string) => exists(ctx, path, options);
-  if ((await has(manifest)) || (await has(singleFile)) || !(await has(snapshot))) return;
-
-  const seed = `${singleFile}.seed`;
-  await ctx.run("cp", ["-T", snapshot, seed], options);
-  await ctx.run("sync", ["--", seed], options);
-  await ctx.run("mv", ["-nT", seed, singleFile], options);
-  ctx.log.info(`Starting from the snapshot ${snapshot}, because there is no append-only file yet.`);
 }
 
 /**

@@ -100,14 +100,18 @@ export const permissions = {
     "mv -nT *.seed *",
     `grep -aiE ${DIRECTIVE_PATTERN} *`,
     "find -L * -maxdepth * -path *",
+    "find -L * -maxdepth 1 -type f -not -name temp-* -printf %T@,",
+    "od -An -v -tx1 -N128 *",
     "systemctl stop --no-block redis*",
     "systemctl stop --no-block valkey*",
     ...DISK_PERMISSIONS.run,
   ],
-  daemon: ["{program}", "redis-server", "valkey-server"].flatMap((program) => [
-    `${program} * --port * ${SERVER_OPTIONS}`,
-    `${program} * --port 0 --tls-port * --tls-replication yes ${SERVER_OPTIONS}`,
-  ]),
+  daemon: ["{program}", "redis-server", "valkey-server"].flatMap((program) =>
+    ["*", "0 --tls-port * --tls-replication yes"].flatMap((ports) => [
+      `${program} * --port ${ports} ${SERVER_OPTIONS}`,
+      `${program} * --port ${ports} ${SERVER_OPTIONS} --appendonly yes`,
+    ]),
+  ),
   user: ["{user}", "redis", "valkey"],
   net: ["127.0.0.1:*/tcp"],
   read: [

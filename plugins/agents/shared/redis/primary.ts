@@ -22,7 +22,7 @@ import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPhase } from "./phase.ts";
 import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
-import { type Reading, read, recordMembership, replicaOf } from "./server.ts";
+import { type Reading, read, recordMembership, replicaOf, serverNotice } from "./server.ts";
 import { isUnwrittenBetween, isUnwrittenSince, recordWrites } from "./writes.ts";
 
 /** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
@@ -155,7 +155,7 @@ async function withWriteQuorum(
 
 export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
   const measurement = await measurePrimary(ctx, redis, reading);
-  const { report: measured, record } = await supervise(ctx, measurement, () => false);
+  const { report: measured, record } = await supervise(ctx, measurement, () => false, serverNotice(ctx));
   const supervised = await withWriteQuorum(redis, measured, measurement);
   const isPrimary = record?.primary === ctx.node;
   const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
@@ -208,7 +208,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
   await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
   await publishGeneration(ctx, claimed.term, offset);
   await ctx.promotionScore(SCORES.primary);
-  await publish(ctx, { role: "primary" });
+  await publish(ctx, { role: "primary", ...serverNotice(ctx) });
 }
 
 export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {

@@ -39,7 +39,7 @@ export async function reinit(ctx: Ctx): Promise<string> {
     await ctx.promotionScore(SCORES.never);
     await recordHighWater(ctx, undefined);
     // This gives it a new replication id, which rules out a partial resynchronization.
-    await follow(ctx, redis, primary.node, ["REPLICAOF", "NO", "ONE"]);
+    await follow(ctx, redis, primary, ["REPLICAOF", "NO", "ONE"]);
     await ctx.schedule.recheck(100);
     return `${ctx.node} is being copied from ${primary.node}.${kept}`;
   });

@@ -39,11 +39,11 @@ const RECHECK_MS = 500;
 const MAX_SILENCE_MS = 5_000;
 
 /** `first`: commands to pipeline before REPLICAOF. */
-export async function follow(ctx: Ctx, redis: Connection, node: string, ...first: readonly Command[]): Promise<void> {
+export async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: readonly Command[]): Promise<void> {
   await registerFollower(ctx);
   await setReplicationLogin(ctx, redis);
   await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(ctx.params.addresses, ctx.node));
-  expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, node)));
+  expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, primary)));
 }
 
 export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<ResourceReport> {
@@ -85,7 +85,7 @@ export async function monitorFollower(
   reading: Reading,
   primary: Peer,
 ): Promise<ResourceReport> {
-  const isNew = !isFollowing(ctx, reading, primary.node);
+  const isNew = !isFollowing(ctx, reading, primary);
   if (isNew && isUnverified(await readRecord(ctx.record), primary))
     return await monitorCandidate(ctx, await detach(ctx, redis, reading), false);
   if (isNew) {
@@ -97,7 +97,7 @@ export async function monitorFollower(
       await publish(ctx, { role: "empty" });
       return { state: "running", detail: "not replicating", degraded };
     }
-    await follow(ctx, redis, primary.node);
+    await follow(ctx, redis, primary);
   }
 
   const record = await readRecord(ctx.record);

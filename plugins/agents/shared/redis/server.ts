@@ -3,6 +3,7 @@
 import { AgentError } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
 import { addressOf } from "../replication/parameters.ts";
+import type { Notice, Peer } from "../replication/peers.ts";
 import { type Position, readRecord } from "../replication/record.ts";
 import { type AppendOnlyFile, positionAfter } from "./append-only.ts";
 import { type Command, type Connection, errorCode, expectSuccess, withConnection } from "./client.ts";
@@ -40,6 +41,8 @@ export interface Reading extends Data {
   /** For a primary: it has written nothing since it was a replica. */
   readonly isUnwritten: boolean;
   readonly appendOnlyFile: AppendOnlyFile | undefined;
+  /** A rewrite of that file runs, is scheduled, or has failed. */
+  readonly isRewritePending: boolean;
   readonly canPersist: boolean;
   /** The number of writes since the snapshot that ended at this time. */
   readonly unsaved: { readonly writes: number; readonly sinceSeconds: number };
@@ -61,12 +64,12 @@ export async function isAlive({ daemon }: Ctx): Promise<boolean> {
   return (await daemon.adopt()).identity !== undefined;
 }
 
-export async function launch(ctx: Ctx): Promise<void> {
+export async function launch(ctx: Ctx, overrides: readonly string[] = []): Promise<void> {
   await createRuntimeDirectories(ctx);
   await recordInstallation(ctx);
   await recordRestart(ctx);
   await recordPhase(ctx, "loading");
-  await ctx.daemon.start(ctx.params.program, serverArguments(ctx), { user: ctx.params.user });
+  await ctx.daemon.start(ctx.params.program, [...serverArguments(ctx), ...overrides], { user: ctx.params.user });
 }
 
 /** `timeLeftMs`: see Session. */
@@ -134,6 +137,7 @@ export async function read(redis: Connection): Promise<Reading> {
     hasBacklog: value("repl_backlog_active") === "1",
     isUnwritten: offset === Number(value("second_repl_offset")) - 1,
     appendOnlyFile: value("aof_enabled") === "1" ? { bytes, readAtMs } : undefined,
+    isRewritePending: /^aof_(rewrite_(in_progress|scheduled):1|last_bgrewrite_status:err)/m.test(info),
     canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
     unsaved: {
       writes: Number(value("rdb_changes_since_last_save")),
@@ -145,17 +149,25 @@ export async function read(redis: Connection): Promise<Reading> {
   };
 }
 
-function upstreamOf({ params }: Ctx, node: string | undefined): Command {
-  return node === undefined ? NO_UPSTREAM : [addressOf(params.addresses, node), `${params.port}`];
+/** What a primary publishes for its replicas, whose own port may differ. */
+export function serverNotice({ params: { port } }: Ctx): Pick<Notice, "server"> {
+  return { server: { port } };
 }
 
-/** `node`: undefined to detach. */
-export function replicaOf(ctx: Ctx, node: string | undefined): Command {
-  return ["REPLICAOF", ...upstreamOf(ctx, node)];
+function upstreamOf({ params }: Ctx, primary: Peer | undefined, defaultPort = `${params.port}`): Command {
+  if (primary === undefined) return NO_UPSTREAM;
+  return [addressOf(params.addresses, primary.node), `${primary.notice?.server?.port ?? defaultPort}`];
 }
 
-export function isFollowing(ctx: Ctx, { upstream }: Reading, node: string | undefined): boolean {
-  return upstream === upstreamOf(ctx, node).join(" ");
+/** `primary`: undefined to detach. */
+export function replicaOf(ctx: Ctx, primary: Peer | undefined): Command {
+  return ["REPLICAOF", ...upstreamOf(ctx, primary)];
+}
+
+/** A working link stays while the primary's notice is missing, as after a restart of Systole. */
+export function isFollowing(ctx: Ctx, { upstream, isStreaming }: Reading, primary: Peer | undefined): boolean {
+  const workingPort = isStreaming && primary?.notice === undefined ? upstream.split(" ")[1] : undefined;
+  return upstream === upstreamOf(ctx, primary, workingPort).join(" ");
 }
 
 /** Called while the server is the primary or streams from it. */

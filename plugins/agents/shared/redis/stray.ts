@@ -14,7 +14,8 @@ import {
 } from "systole/sdk";
 import { isNotListening, Unavailable } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
-import { hasBeenMember, infoValue, serverArguments, withServer, withServerBriefly } from "./server.ts";
+import { recordPersistence } from "./persistence.ts";
+import { hasBeenMember, infoValue, read, serverArguments, withServer, withServerBriefly } from "./server.ts";
 
 const REMEDY = "Stop it, and disable its unit.";
 
@@ -69,7 +70,10 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
     const reserveMs = ctx.remainingMs() / 2;
     await withServer(
       ctx,
-      (redis) => redis.call("SAVE"),
+      async (redis) => {
+        await redis.call("SAVE");
+        await recordPersistence(ctx, redis, await read(redis));
+      },
       () => ctx.remainingMs() - reserveMs,
     ).catch((error: unknown) => ctx.log.warn(String(error)));
   }

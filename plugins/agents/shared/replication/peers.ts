@@ -38,7 +38,7 @@ const Notice = Type.Object({
   /** For a primary: it accepts writes, but its agent cannot measure the replicas. */
   isUnmonitored: Type.Optional(Type.Boolean()),
   /** For a primary: what a node without data needs in order to copy it. */
-  server: Type.Optional(Type.Object({ version: Type.Integer(), port: Type.Integer() })),
+  server: Type.Optional(Type.Object({ version: Type.Optional(Type.Integer()), port: Type.Integer() })),
   /** For a primary that archives its log. */
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */

@@ -1,0 +1,179 @@
+// Makes a server start from its newest data. Redis loads what its configuration names, however old that is, and later
+// overwrites the rest. File times alone do not tell which is stale, because an ordinary shutdown writes the snapshot
+// last. So the agent records how the running server persists.
+
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import type { Connection } from "./client.ts";
+import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
+import { exists, keptName } from "./files.ts";
+import { liveSetting } from "./login.ts";
+import type { Ctx } from "./parameters.ts";
+import { hasBeenMember, type Reading, read, withServerBriefly } from "./server.ts";
+import { primaryToCopy } from "./upstream.ts";
+
+/** State key: how the last server persisted. */
+const PERSISTENCE = "persistence";
+/** State key: whether the configuration had `appendonly yes` at the last start. */
+const CONFIGURED = "configured-append-only";
+/** The field `ctime` in a snapshot's header, in hexadecimal: seconds, with the lowest byte first. */
+const CREATION_TIME = /fa056374696d65c2(..)(..)(..)(..)/;
+
+const Persistence = Type.Object({
+  /** Both are empty if CONFIG is renamed. */
+  dir: Type.String(),
+  dbfilename: Type.String(),
+  isAppendOnly: Type.Boolean(),
+  /** No later snapshot is known. */
+  savedSeconds: Type.Number(),
+});
+type Persistence = Static<typeof Persistence>;
+type DataFiles = ReturnType<typeof dataFiles>;
+
+async function lastPersistence({ state }: Ctx): Promise<Persistence | undefined> {
+  const stored = parseJson(await state.get(PERSISTENCE));
+  return matchesSchema(Persistence, stored) ? stored : undefined;
+}
+
+export async function recordPersistence(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+): Promise<Persistence | undefined> {
+  // Redis suspends its append-only file meanwhile.
+  if (reading.loadedPercent !== undefined || reading.copiedBytes !== undefined) return undefined;
+
+  const last = await lastPersistence(ctx);
+  const now: Persistence = {
+    dir: await liveSetting(redis, "dir"),
+    dbfilename: await liveSetting(redis, "dbfilename"),
+    // After it is turned on, the file is stale until its first rewrite ends.
+    isAppendOnly: reading.appendOnlyFile !== undefined && (last?.isAppendOnly !== false || !reading.isRewritePending),
+    savedSeconds: reading.unsaved.sinceSeconds,
+  };
+
+  const lazy = JSON.stringify({ ...last, savedSeconds: now.savedSeconds }) === JSON.stringify(now);
+  await ctx.state.set(PERSISTENCE, JSON.stringify(now), { lazy });
+  return now;
+}
+
+/** Records how the server persists up to its exit. Only `stop` can make this fail. */
+export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown>): Promise<void> {
+  const last = await withServerBriefly(ctx, async (redis) => {
+    const now = await recordPersistence(ctx, redis, await read(redis));
+    // Without a save point, it would exit with its data in neither file.
+    if (now?.isAppendOnly === false && (await ctx.state.get(CONFIGURED)) === "true")
+      await redis.attempt("CONFIG", "SET", "save", "86400 1");
+    return now;
+  }).catch(() => undefined);
+
+  await stop();
+  if (last === undefined) return;
+  await ctx.state
+    .set(PERSISTENCE, JSON.stringify({ ...last, savedSeconds: Date.now() / 1_000 }))
+    .catch(() => undefined);
+}
+
+/** The last write to these files, or to those in these directories. 0 if there are none. */
+async function modifiedSeconds({ params: { user }, run }: Ctx, ...paths: readonly string[]): Promise<number> {
+  const times = [0];
+  for (const path of paths) {
+    const search = ["-L", path, "-maxdepth", "1", "-type", "f", "-not", "-name", "temp-*", "-printf", "%T@,"];
+    const { stdout } = await run("find", search, { user, allowFailure: true });
+    times.push(...stdout.split(",").map(Number));
+  }
+  return Math.max(...times);
+}
+
+/** The second in which a snapshot was begun. It lacks what was written while it was being saved. */
+async function begunSeconds({ params: { user }, run }: Ctx, snapshot: string): Promise<number | undefined> {
+  const { stdout } = await run("od", ["-An", "-v", "-tx1", "-N128", snapshot], { user, allowFailure: true });
+  const bytes = CREATION_TIME.exec(stdout.replace(/\s/g, ""))?.slice(1);
+  return bytes && Number.parseInt(bytes.reverse().join(""), 16);
+}
+
+/** After `CONFIG SET dir`, the data may be spread over both places, so the administrator has to choose. */
+async function requireSamePlace(ctx: Ctx, found: Configuration, { dir, dbfilename }: Persistence): Promise<void> {
+  const next = dataFiles(found);
+  const used = dataFiles({ ...found, directory: dir, settings: new Map(found.settings).set("dbfilename", dbfilename) });
+  if (dir === "" || used.snapshot === next.snapshot || (await primaryToCopy(ctx)) !== undefined) return;
+
+  const newest = (files: DataFiles) => modifiedSeconds(ctx, files.snapshot, files.appendDirectory, files.singleFile);
+  // A copy may lose the fraction.
+  if (Math.floor(await newest(used)) <= (await newest(next))) return;
+  throw new AgentError(
+    "generic",
+    `Redis last ran with "dir ${dir}" and "dbfilename ${dbfilename}", and would now start from older data. Set these in ${ctx.params.configuration}, or move the files.`,
+  );
+}
+
+/** A snapshot is a valid append-only file, so a copy of it becomes the first one. */
+async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readonly string[]): Promise<void> {
+  const options = { user: ctx.params.user };
+  const seed = `${files.singleFile}.seed`;
+  await ctx.run("cp", ["-T", files.snapshot, seed], options);
+  await ctx.run("sync", ["--", seed], options);
+
+  for (const path of stalePaths) {
+    if (!(await exists(ctx, path, options))) continue;
+    const kept = keptName(path, new Date());
+    await ctx.run("mv", ["-T", path, kept], options);
+    ctx.log.warn(`The append-only file is older than the snapshot. It is kept in ${kept}.`);
+  }
+
+  await ctx.run("mv", ["-nT", seed, files.singleFile], options);
+  ctx.log.info(`Starting from the snapshot ${files.snapshot}, because there is no current append-only file.`);
+}
+
+/** A hard link suffices, because Redis replaces its snapshot by renaming. */
+async function keepUnusedSnapshot(ctx: Ctx, snapshot: string, savedSeconds: number): Promise<void> {
+  const kept = keptName(snapshot, new Date(savedSeconds * 1_000));
+  const { code, stderr } = await ctx.run("ln", ["-T", snapshot, kept], { user: ctx.params.user, allowFailure: true });
+  const outcome = code === 0 ? `It is kept in ${kept}.` : stderr.trim();
+  ctx.log.warn(`Starting from the append-only file, although ${snapshot} was written later. ${outcome}`);
+}
+
+/** Resolves with whether the existing append-only file is the one to load. */
+async function chooseFile(ctx: Ctx, files: DataFiles, last: Persistence | undefined): Promise<boolean> {
+  const { appendDirectory, isAppendOnly, manifest, singleFile, snapshot } = files;
+  const savedSeconds = await modifiedSeconds(ctx, snapshot);
+  if ((await modifiedSeconds(ctx, manifest, singleFile)) === 0) {
+    if (isAppendOnly && savedSeconds > 0) await seedAppendOnlyFile(ctx, files, []);
+    return false;
+  }
+
+  const appendedSeconds = await modifiedSeconds(ctx, appendDirectory, singleFile);
+  if (appendedSeconds > savedSeconds) return true;
+
+  const leadSeconds = ((await begunSeconds(ctx, snapshot)) ?? savedSeconds) - Math.floor(appendedSeconds);
+  if (!isAppendOnly && leadSeconds >= 0) return false;
+
+  // Of a server that the agent has never seen, only a snapshot from a later second surely has every write.
+  const isStale = last ? !last.isAppendOnly && leadSeconds >= 0 : leadSeconds > 0 && !(await hasBeenMember(ctx));
+  if (isStale) await seedAppendOnlyFile(ctx, files, [appendDirectory, singleFile]);
+  else if (!last?.isAppendOnly || Math.floor(savedSeconds) > last.savedSeconds)
+    await keepUnusedSnapshot(ctx, snapshot, savedSeconds);
+  return !isStale;
+}
+
+/** Called before a start. Resolves with the arguments that the server needs to load its newest data. */
+export async function prepareData(ctx: Ctx): Promise<readonly string[]> {
+  const { configuration } = ctx.params;
+  const found = await readConfiguration(ctx, configuration);
+  if (found.unreadable.length > 0) return [];
+
+  const last = await lastPersistence(ctx);
+  if (last !== undefined) await requireSamePlace(ctx, found, last);
+
+  // Whoever turns it off in the file means it, as for the restore of a snapshot.
+  const files = dataFiles(found);
+  const isTurnedOff = !files.isAppendOnly && (await ctx.state.get(CONFIGURED)) === "true";
+  if (isTurnedOff && last) await ctx.state.set(PERSISTENCE, JSON.stringify({ ...last, isAppendOnly: false }));
+  await ctx.state.set(CONFIGURED, `${files.isAppendOnly}`);
+  if (isTurnedOff || !(files.isAppendOnly || last?.isAppendOnly)) return [];
+
+  const needsAppendOnlyFile = await chooseFile(ctx, files, last);
+  if (!needsAppendOnlyFile || files.isAppendOnly) return [];
+
+  ctx.log.warn(`Starting with "appendonly yes", as Redis last ran: its snapshot is older. Set it in ${configuration}.`);
+  return ["--appendonly", "yes"];
+}
