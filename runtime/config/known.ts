@@ -98,6 +98,8 @@ export interface Agents {
     readonly source?: Flag;
     /** Leave the TCP connections of the address open at a stop, instead of resetting them */
     readonly keepConnections?: Flag;
+    /** After a stop, relay new TCP connections of an IPv4 address to its next node; needs nftables */
+    readonly relayConnections?: Flag;
     /** The time over which the start spreads its first IPv4 announcements. Default: 0s */
     readonly announceFor?: Duration;
   };
@@ -111,8 +113,6 @@ export interface Agents {
     readonly socket?: string;
     /** Whether the service's own configuration supplies the default of `dataDirectory` and `socket`. New resources get `true`. Default: false */
     readonly siteDefaults?: Flag;
-    /** Whether all clients run on the server's node, so that it need not listen on the network */
-    readonly localClients?: Flag;
     /** User to run as, and to log in as. Default: mysql */
     readonly user?: string;
     /** The server: its name in PATH or its absolute path. Default: mariadbd */

@@ -55,5 +55,5 @@ export async function monitorDisks(ctx: Ctx, isSuspect: boolean): Promise<Resour
     ? publish(ctx, { ...(await readNotice(ctx, ctx.node)), role: "primary", isUnmonitored: true })
     : publishUnfit(ctx));
   await ctx.schedule.recheck(RECHECK_MS);
-  return { state: isPrimary ? "promoted" : "running", detail: "disk hangs", degraded: hung.problem };
+  return { state: isPrimary ? "promoted" : "running", detail: hung.detail, degraded: hung.problem };
 }
