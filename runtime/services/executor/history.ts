@@ -7,6 +7,8 @@ import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
 import {
   isLastFailure,
+  isLastOperation,
+  isMigration,
   lastFailureId,
   lastOperationId,
   ORPHAN_ON_FAIL,
@@ -142,6 +144,14 @@ function withOutdatedStart(
   return [...others, withAttributes(entryOf(id, result, nodeName, digest), start)];
 }
 
+/** A probe replaces the last start or stop. The migrations before that, with their old digests, must not count again. */
+function withoutPastMigrations(entries: readonly Element[]): Element[] {
+  const last = entries.find(isLastOperation)?.attributes;
+  const lastCallId = last?.["operation"] === "monitor" ? 0 : Number(last?.["call-id"] ?? 0);
+  const isPast = ({ attributes }: Element) => !isPending(attributes) && Number(attributes["call-id"]) < lastCallId;
+  return entries.filter((entry) => !(isMigration(entry.attributes["operation"] ?? "") && isPast(entry)));
+}
+
 export function recordResult(
   previous: Element | undefined,
   result: OperationResult,
@@ -166,6 +176,7 @@ export function recordResult(
   let entries = [...(previous?.children ?? [])];
   if (endsRecurring(result.operation)) entries = entries.filter((entry) => !isRecurring(entry));
   if (endsRecurring(result.operation)) entries = withOutdatedStart(entries, result, nodeName, digest);
+  if (isProbeOperation(result.operation)) entries = withoutPastMigrations(entries);
   if (isRecorded(result.operation)) {
     for (const id of entryIds(result)) {
       const entry = entryOf(id, result, nodeName, digest, previous);

@@ -8,6 +8,24 @@ import { Cluster } from "./cluster.ts";
 const SETTLE_MS = 30_000;
 const REFUSED: AgentOutcome = { outcome: "error", code: "generic", reason: "refused" };
 
+/** Leaves migrations with earlier parameters in the histories of n2 and n3. */
+function migrateAndReconfigure(cluster: Cluster) {
+  const home = [{ name: "constraints" }, { name: "rsc_location", id: "home" }];
+  const vm = [{ name: "resources" }, { name: "primitive", id: "vm" }];
+  const parameter = [...vm, { name: "instance_attributes", id: "i" }, { name: "nvpair", id: "i-c" }];
+  const changes = [
+    [home, { node: "n3" }],
+    [home, { node: "n2" }],
+    [parameter, { name: "config", value: "new" }],
+  ] as const;
+
+  for (const [index, [path, attributes]] of changes.entries()) {
+    const edits = [{ edit: "set", path: [{ name: "configuration" }, ...path], attributes }] as const;
+    cluster.input(2, { type: "change", request: { id: `past-${index}`, who: "test", why: "test", edits } });
+    cluster.run(SETTLE_MS);
+  }
+}
+
 /** The machine is about to leave `source` for n3. n1 coordinates. The call `verb` leaves it on the nodes `left`. */
 function migration({
   verb = "migrateTo",
@@ -17,6 +35,7 @@ function migration({
   source = "n2",
   probes = true,
   partial = false,
+  hasPast = false,
 }) {
   const cluster = new Cluster(
     3,
@@ -31,6 +50,7 @@ function migration({
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
   cluster.run(SETTLE_MS);
+  if (hasPast) migrateAndReconfigure(cluster);
 
   const calls: string[] = [];
   cluster.onAgentCall = (node, call) => {
@@ -77,8 +97,12 @@ const OUTCOMES: [Parameters<typeof migration>[0], string][] = [
   [{ onFail: "block", left: ["n2", "n3"] }, "-> n2,n3"],
 ];
 
-for (const [options, outcome] of OUTCOMES)
-  test(`a failed migration with ${JSON.stringify(options)}`, () => assert.equal(migration(options).settle(), outcome));
+for (const [options, outcome] of OUTCOMES) {
+  test(`a failed migration with ${JSON.stringify(options)}`, () => {
+    assert.equal(migration(options).settle(), outcome);
+    assert.equal(migration({ ...options, hasPast: true }).settle(), outcome);
+  });
+}
 
 const SEQUELS: Record<string, [(cluster: Cluster) => unknown, string]> = {
   "a cleanup": [
