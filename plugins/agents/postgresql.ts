@@ -201,8 +201,8 @@ async function demote(ctx: Ctx): Promise<void> {
 
 async function notify(ctx: Ctx, notification: Notification): Promise<void> {
   const { type, operation, promoting } = notification;
-  // A promotion usually follows a demotion, and a monitor in between would delay it.
-  if (type === "post") await ctx.schedule.recheck(operation === "demote" ? CONNECT_MS : 100);
+  // A monitor between the steps of a switchover would delay it, or the first clients after it.
+  if (type === "post") await ctx.schedule.recheck(operation === "demote" || operation === "promote" ? CONNECT_MS : 100);
   const isImminent = type === "pre" && operation === "promote";
   if (isImminent && (await currentJob(ctx)) === "resting") {
     // Data that may no longer resume has to be promoted as a standby.

@@ -314,7 +314,8 @@ export class Preflights {
   #updatePresence(id: string, entry: Entry): void {
     const presence = this.#presences.get(id);
     // Without a probe it may be running here, so it waits for that, or for the next round.
-    if (presence !== undefined && entry.presence !== presence) {
+    const keepsRunning = isRunning(presence) && isRunning(entry.presence);
+    if (presence !== undefined && entry.presence !== presence && !keepsRunning) {
       this.#due.add(id);
       entry.isSurveyed = false;
     }
