@@ -1,7 +1,7 @@
 // Classifies the entries of a data directory: the database comes from the primary, and all else belongs to the node.
 
 import { resolvePath } from "../../path-names.ts";
-import { entriesOf, lines, realPath } from "../layout.ts";
+import { entriesOf, lines, linkedPaths, realPath } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { outputOf, readConfiguration } from "./configuration.ts";
 
@@ -51,10 +51,18 @@ async function smallest(ctx: Ctx, paths: readonly string[]): Promise<string[]> {
   return fitting;
 }
 
+/** The entries in which a tablespace or the WAL lies. They are part of the database. */
+export async function linkedEntries(ctx: Ctx): Promise<string[]> {
+  const root = `${await realPath(ctx, ctx.params.dataDirectory)}/`;
+  const inside = [...(await linkedPaths(ctx)).values()].filter((path) => path.startsWith(root));
+  return inside.flatMap((path) => path.slice(root.length).split("/", 1));
+}
+
 export async function localEntries(ctx: Ctx): Promise<LocalEntries> {
   const { dataDirectory } = ctx.params;
   const data = await realPath(ctx, dataDirectory);
-  const isLocal = (name: string) => !DATABASE_ENTRIES.some((pattern) => pattern.test(name));
+  const linked = await linkedEntries(ctx);
+  const isLocal = (name: string) => !linked.includes(name) && !DATABASE_ENTRIES.some((pattern) => pattern.test(name));
   const entriesWith = async (paths: readonly string[]): Promise<string[]> => {
     const resolved = paths.length === 0 ? [] : [...paths, ...(await lines(ctx, "realpath", "-m", ...paths))];
     const within = (root: string) =>

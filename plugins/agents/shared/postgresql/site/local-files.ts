@@ -8,7 +8,7 @@ import { hasData, readControl } from "../files.ts";
 import { canWrite, entriesOf, keptSuffix, lines, realPath, renameProblem, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { readSettings } from "./configuration.ts";
-import { below, find, type LocalEntries, localEntries } from "./entries.ts";
+import { below, find, type LocalEntries, linkedEntries, localEntries } from "./entries.ts";
 
 /** State key, set while a complete backup of the files exists. */
 const BACKUP = "local-files";
@@ -131,7 +131,9 @@ export async function restoreLocalFiles(ctx: Ctx, target: string): Promise<void>
 
   const { directory, fallbackNames, optionalNames } = backup;
   const inherited = (await entriesOf(ctx, target)).filter((name) => fallbackNames.includes(name));
-  const names = backup.names.filter((name) => !inherited.includes(name));
+  // The primary may have made a tablespace of a directory meanwhile.
+  const linked = await linkedEntries(ctx);
+  const names = backup.names.filter((name) => !inherited.includes(name) && !linked.includes(name));
   if (names.length === 0) return;
   if ((await entriesOf(ctx, directory)).length === 0)
     return ctx.log.warn(`${directory} was deleted, so this node gets the primary's ${names.join(", ")}. Check them.`);
