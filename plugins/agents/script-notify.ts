@@ -136,6 +136,7 @@ export default defineResourceAgent({
   promotion: {
     async promote(ctx) {
       if (!(await isActive(ctx))) throw new Error("It does not run, so it cannot be promoted.");
+      if ((await ctx.state.get(STATE_KEY)) === "FAULT") await enter(ctx, "BACKUP");
       await enter(ctx, "MASTER");
     },
     async demote(ctx) {
