@@ -114,6 +114,15 @@ test("a container that could not be created again is degraded, in the words that
   assert.equal(await isUnstartable("A=1"), true);
 });
 
+test("an anonymous volume degrades the container, unless a parameter asks for it", async () => {
+  const { podman, own } = await started();
+  own.mounts = [{ Name: "a".repeat(64), Source: "/v/a", Destination: "/my data", RW: true }];
+  const monitor = (volumes: string[]) => spec.monitor(podman.world.context({ image: "shop", ...LISTS, volumes }));
+
+  assert.match(JSON.stringify(await monitor([])), /degraded.*\/my data/);
+  assert.equal(await monitor(["/my data/"]), "running");
+});
+
 test("the data paths are the writable mounts, with volumes where Podman has or would create them", async () => {
   const volume = (Name: string, Options = {}) => ({ Name, Driver: "local", Mountpoint: `/v/${Name}/_data`, Options });
   const objects: Readonly<Record<string, unknown>> = {

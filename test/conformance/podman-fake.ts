@@ -8,6 +8,7 @@ export interface FakeContainer {
   readonly name: string;
   readonly owner: string;
   pid: number;
+  mounts?: readonly object[];
   status: "running" | "paused" | "exited";
 }
 
@@ -75,8 +76,9 @@ export class FakePodman implements TruthfulService {
     const container = [...this.containers].find(({ id, name }) => id === wanted || name === wanted);
     if (container === undefined) return failure(`no such container ${wanted}`);
 
-    const { id, name, status, pid, owner } = container;
-    if (command === "container") return { stdout: `${id} ${name} ${status} ${pid} ${pid > 0 ? 0 : 137} ${owner}\n` };
+    const { id, name, status, pid, owner, mounts = [] } = container;
+    if (command === "container")
+      return { stdout: `${id} ${name} ${status} ${pid} ${pid > 0 ? 0 : 137} ${owner} ${JSON.stringify(mounts)}\n` };
     if (command === "stop" && status === "paused") return failure("container state improper");
 
     if (command === "unpause") container.status = "running";

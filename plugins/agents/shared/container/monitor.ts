@@ -6,6 +6,7 @@ import { type Health, urlHealth } from "../http.ts";
 import type { Observation } from "../startup.ts";
 import { storeProcess } from "../stored-process.ts";
 import type { Ctx } from "./manifest.ts";
+import { unmountedVolumes } from "./paths.ts";
 import {
   type Container,
   environmentProblem,
@@ -47,6 +48,14 @@ async function restartHealth(ctx: Ctx, timeoutMs: number): Promise<Health> {
   const problem = environmentProblem(ctx) ?? ofImage;
   if (problem === undefined) return "running";
   return { state: "running", degraded: `It cannot be started here again: ${problem}` };
+}
+
+function volumeHealth(ctx: Ctx, { mounts }: Container): Health {
+  const [path] = unmountedVolumes(ctx, mounts);
+  if (path === undefined) return "running";
+
+  const advice = `Copy it to a directory, and add DIRECTORY:${path} to volumes. If it is disposable, add only ${path}.`;
+  return { state: "running", degraded: `The next start loses what the container has written to ${path}. ${advice}` };
 }
 
 /** All checks run at once, so that each can take all the time. A failure outweighs a warning. */
@@ -94,5 +103,6 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
     return { state: "running", detail: "paused", unavailable: "The container is paused. Run: podman unpause" };
   if (container.status !== "running") return { failed: `The container is in the state ${container.status}.` };
 
-  return await worstHealth(ctx, [restartHealth(ctx, podmanMs), commandHealth(ctx, container, healthMs)], healthMs);
+  const checks = [restartHealth(ctx, podmanMs), commandHealth(ctx, container, healthMs), volumeHealth(ctx, container)];
+  return await worstHealth(ctx, checks, healthMs);
 }

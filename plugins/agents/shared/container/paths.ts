@@ -2,22 +2,15 @@
 // podman-volume-create(1).
 
 import { matchesSchema, parseJson, type ResourcePaths, type Static, Type } from "systole/sdk";
+import { resolvePath } from "../path-names.ts";
 import type { Ctx } from "./manifest.ts";
-import { inspect } from "./podman.ts";
+import { inspect, type Mount } from "./podman.ts";
 
 /** Interfaces of the kernel, and sockets. */
-const DISPOSABLE = /^\/((proc|sys|run|var\/run|dev\/(shm|log))(\/|$)|dev\/?$)/;
+const DISPOSABLE = /^\/((proc|sys|run|var\/run|dev\/(shm|log|null|zero|u?random|fuse|net))(\/|$)|dev\/?$)/;
 
-/** `Source` is a path or the name of a volume; empty for an anonymous volume that does not exist yet. */
-const Mounts = Type.Array(
-  Type.Object({
-    Name: Type.Optional(Type.String()),
-    Source: Type.String(),
-    Destination: Type.String(),
-    RW: Type.Boolean(),
-  }),
-);
-type Mount = Static<typeof Mounts>[number];
+/** The name that Podman makes up. It differs at each start. */
+const ANONYMOUS = /^[\da-f]{64}$/;
 
 const Volume = Type.Object({
   Name: Type.String(),
@@ -64,6 +57,15 @@ function plannedMounts(ctx: Ctx, imageVolumes: readonly string[]): Mount[] {
   return [...mounts, ...imageVolumes.filter((path) => !covered.includes(trimmed(path))).map(parseVolume)];
 }
 
+/** The image's `VOLUME`s that no parameter mentions. */
+export function unmountedVolumes(ctx: Ctx, mounts: readonly Mount[]): string[] {
+  if (optionValues(ctx, "volumes-from").length > 0) return [];
+
+  const declared = plannedMounts(ctx, []).map(({ Destination }) => resolvePath(Destination));
+  const anonymous = mounts.filter(({ Name = "" }) => ANONYMOUS.test(Name)).map(({ Destination }) => Destination);
+  return anonymous.filter((path) => !declared.includes(resolvePath(path)));
+}
+
 /** Nothing for a volume on the network, in memory, or of a plugin. */
 function locationOf({ Driver, Mountpoint, Options }: Static<typeof Volume>): string[] {
   const { device = Mountpoint, type } = Options;
@@ -71,7 +73,7 @@ function locationOf({ Driver, Mountpoint, Options }: Static<typeof Volume>): str
 }
 
 async function dataPaths(ctx: Ctx, mounts: readonly Mount[]): Promise<string[]> {
-  const sources = mounts.filter(({ RW }) => RW).map(({ Name, Source }) => Name || Source);
+  const sources = mounts.filter(({ RW }) => RW).map(({ Name, Source }) => (Name || Source).replace(ANONYMOUS, ""));
   const paths = sources.filter((source) => source.startsWith("/") && !DISPOSABLE.test(source));
 
   let directory: string | undefined;
@@ -93,8 +95,7 @@ async function dataPaths(ctx: Ctx, mounts: readonly Mount[]): Promise<string[]> 
 export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   const configuration = optionValues(ctx, "env-file");
   const container = await inspect(ctx, ctx.remainingMs() / 2);
-  const mounts = container?.isOwn && container.pid > 0 && (await query(ctx, "container", container.id, "Mounts"));
-  if (matchesSchema(Mounts, mounts)) return { configuration, data: await dataPaths(ctx, mounts) };
+  if (container?.isOwn && container.pid > 0) return { configuration, data: await dataPaths(ctx, container.mounts) };
 
   const { image } = ctx.params;
   const volumes = await query(ctx, "image", image, "Config.Volumes");

@@ -1,16 +1,36 @@
 // Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the
 // behaviour of Podman 4.3.
 
-import { AgentError, inspectProcess, type LiveProcess, quotedOutput } from "systole/sdk";
+import {
+  AgentError,
+  inspectProcess,
+  type LiveProcess,
+  matchesSchema,
+  parseJson,
+  quotedOutput,
+  type Static,
+  Type,
+} from "systole/sdk";
 import { storedProcess } from "../stored-process.ts";
 import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
 
 /** Its value is the id of the resource that has created the container. */
 const OWNER_LABEL = "systole.resource";
-const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}}`;
+const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}} {{json .Mounts}}`;
 /** Podman also takes a name for the prefix of an id. */
 const NOT_FOUND = /no such (container|object)|more than one result/i;
 const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
+
+/** `Source` is a path or the name of a volume; empty for an anonymous volume that does not exist yet. */
+const Mounts = Type.Array(
+  Type.Object({
+    Name: Type.Optional(Type.String()),
+    Source: Type.String(),
+    Destination: Type.String(),
+    RW: Type.Boolean(),
+  }),
+);
+export type Mount = Static<typeof Mounts>[number];
 
 export interface Container {
   readonly id: string;
@@ -19,6 +39,7 @@ export interface Container {
   readonly status: string;
   readonly pid: number;
   readonly exitCode: number;
+  readonly mounts: readonly Mount[];
 }
 
 export function containerName({ params, resource }: Ctx): string {
@@ -47,10 +68,13 @@ export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | 
   if (code !== 0 && NOT_FOUND.test(stderr)) return undefined;
   if (code !== 0) throw podmanError("inspect", stderr);
 
-  const [id = "", name, status, pid, exitCode, owner] = stdout.trim().split(" ");
+  const [id = "", name, status, pid, exitCode, owner, ...rest] = stdout.trim().split(" ");
   if (status === undefined) throw podmanError("inspect", `it has printed ${JSON.stringify(stdout)}`);
   if (name !== containerName(ctx)) return undefined;
-  return { id, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
+
+  const listed = parseJson(rest.join(" "));
+  const mounts = matchesSchema(Mounts, listed) ? listed : [];
+  return { id, mounts, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
 }
 
 interface MainProcess {
