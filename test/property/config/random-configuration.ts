@@ -40,6 +40,7 @@ const TYPED = [
   "2026-03-01",
   "2026-03-01 08:00:00",
   "property:primary",
+  "/srv/cache",
 ];
 const STATE = ["systole-restarted", "standby", "maintenance-mode", "dc-version", "db-data-status", "db_REPL_INFO"];
 const AGENTS = [
