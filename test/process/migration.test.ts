@@ -140,6 +140,11 @@ class Lab {
     });
   }
 
+  /** A failed arrival leaves its memory behind, which the next migration would take for its own. */
+  discardMemory(): void {
+    rmSync(join(this.#directory, "memory"), { force: true });
+  }
+
   misbehave(how: string, wanted: boolean): void {
     const path = join(this.#directory, how);
     if (wanted) writeFileSync(path, "");
@@ -166,14 +171,13 @@ class Lab {
 
 /** A machine moves live. It stays if it cannot leave, and is restarted if it cannot arrive. */
 async function migrations(lab: Lab): Promise<void> {
+  // An earlier change would abort the migration with a restart.
+  const sourceStops = (since: number) =>
+    lab.cluster.event("the source's stop", since, ({ code, resource }) => code === "stop-done" && resource === lab.id);
+
   const begin = lab.cluster.watch.events.length;
   await lab.prefer("n2");
-  // An earlier change would abort the migration with a restart.
-  await lab.cluster.event(
-    "the source's stop",
-    begin,
-    ({ code, resource }) => code === "stop-done" && resource === lab.id,
-  );
+  await sourceStops(begin);
   await lab.runsOn("n2");
   assert.equal(lab.story(), "n1, goes on on n2");
 
@@ -194,8 +198,10 @@ async function migrations(lab: Lab): Promise<void> {
     const hasStayed = how.endsWith("-to");
     if (hasStayed) {
       assert.equal(lab.story(), parts, how);
+      lab.discardMemory();
       await lab.prefer(target);
       await lab.cluster.systole(lab.cluster.node("n3"), "resource", "cleanup", lab.id);
+      await sourceStops(since);
     }
     await lab.runsOn(target);
     assert.equal(lab.story(), `${parts}, ${hasStayed ? "goes on on " : ""}${target}`, how);
