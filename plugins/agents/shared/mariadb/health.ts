@@ -27,7 +27,7 @@ async function recordTableDirectories(ctx: Ctx, layout: Layout): Promise<void> {
 
 export async function serverHealth(ctx: Ctx): Promise<Health> {
   const layout = await runningLayout(ctx);
-  // Always probed anew, so that a server is not restarted for a disk that has just begun to hang.
+  // Probed every time, so that a server is not restarted for a disk that has just begun to hang.
   const disk = await findHungDisk(ctx, [...layout.directories, ...(layout.tableDirectories ?? [])], true);
   if (disk?.isOverdue) return { failed: disk.problem };
   if (disk !== undefined) return { state: "running", detail: disk.detail, degraded: disk.problem };
