@@ -24,6 +24,7 @@ import type { TransitionEngine } from "../transition/engine.ts";
 import { progressOf, type TransitionStatus } from "../transition/moves.ts";
 import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
+import { Corrections } from "./corrections.ts";
 import { withMigrationsCompleted } from "./migrations.ts";
 import { NewResources } from "./new-resources.ts";
 import { PlanThrottle } from "./plan-throttle.ts";
@@ -56,6 +57,7 @@ export class Planning {
   readonly #throttle = new PlanThrottle();
   readonly #background = new BackgroundPlan();
   readonly #newResources = new NewResources();
+  readonly #corrections = new Corrections();
   #tookMs = 0;
   #count = 0;
   #followUps = 0;
@@ -141,6 +143,7 @@ export class Planning {
     this.#throttle.clear();
     this.#background.settled();
     this.#newResources.clear();
+    this.#corrections.clear();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
   }
@@ -198,6 +201,7 @@ export class Planning {
       this.#execute(context);
       if (engine.isOver) this.#finish(context);
       else if (engine.isStalled) this.#planAhead();
+      if (this.isIdle) this.#corrections.reconcile(context, true);
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
@@ -239,6 +243,7 @@ export class Planning {
 
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
+    this.#corrections.reconcile(context, false);
     describeOrphans(context);
     const { schedule, plansInBackground, md5Hex, timeZoneOffsetMinutes } = context.config;
     const cib = withKeptServicesProbed(context);
