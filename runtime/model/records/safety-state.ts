@@ -127,6 +127,8 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   REMOTE_INVITATION,
   ACTIVATION,
   NEVER_RUN,
+  // An old copy would give the turn to a second node (patch-turn.ts).
+  { of: "cluster", name: "systole-patch" },
   // An old copy would let `cluster start` take an unclean node for one that has stopped cleanly.
   { of: "cluster", name: NOTES.ending, mayVanish: true },
   { of: "cluster", name: NOTES.empty, mayVanish: true },
