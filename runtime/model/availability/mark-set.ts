@@ -155,7 +155,7 @@ function dayOf({ epochMs }: Mark): number {
   return Math.floor(epochMs / DAY_MS);
 }
 
-function checksumOf(text: string): number {
+export function checksumOf(text: string): number {
   let sum = 0;
   for (let at = 0; at < text.length; at += 1) {
     sum = Math.imul(sum ^ text.charCodeAt(at), 0x2c1b3c6d);

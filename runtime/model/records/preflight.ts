@@ -191,6 +191,12 @@ export function preflightOf(cib: Element, resource: string, node: string, moment
   return results.byFingerprint.get(fingerprint ?? "") ?? NOT_CHECKED;
 }
 
+/** Identifies the definition of a primitive on a node, without its secrets. Undefined if the node reports nothing. */
+export function fingerprintOn(cib: Element, resource: ConfiguredResource, node: string, moment: Moment) {
+  const results = resultsOf(cib, node);
+  return results && fingerprintOf(definitionOn(cib, resource, node, moment), results.secretNames);
+}
+
 /** Whether the node has any such result. It is much cheaper than asking for each resource. */
 export function hasNotReady(cib: Element, node: string): boolean {
   return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(({ state }) => state === "not-ready");

@@ -75,6 +75,9 @@ export const ACTIVATION: SafetyKind = { of: "cluster", name: ACTIVATION_PREFIX, 
 /** Resources that have never run (never-run.ts). They may have run since an old copy was made. */
 export const NEVER_RUN: SafetyKind = { of: "cluster", name: "systole-never-run-" };
 
+/** The results of drills (proofs.ts). An old copy may have been withdrawn since. */
+export const PROOFS: SafetyKind = { of: "cluster", name: "systole-proofs-" };
+
 /** The eras of the log (eras.ts). */
 export const ERAS: SafetyKind = {
   of: "cluster",
@@ -123,6 +126,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   ERAS,
   WEB_TOKEN,
   WEB_REVOCATION,
+  PROOFS,
   CLUSTER_SECRET,
   REMOTE_INVITATION,
   ACTIVATION,
