@@ -120,6 +120,9 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "clone-max": option("For a clone: how many instances run. Without this, one for each node."),
   "clone-min": option("For a clone: how many instances must run before its dependents start.", "0"),
   "clone-node-max": option("For a clone: how many instances may run on one node.", "1"),
+  "compare-accept": option("Comma-separated paths that may differ between the nodes, but must not be missing."),
+  "compare-ignore": option("Comma-separated paths that are left out when the nodes are compared."),
+  "compare-paths": option("Comma-separated files and directories to compare, besides those that the agent declares."),
   "container-attribute-target": option(
     "In a bundle or on a guest node: with host, its promotion score and notifications refer to the node of the container or machine.",
   ),
