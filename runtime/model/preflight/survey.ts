@@ -1,5 +1,5 @@
-// Schema of a survey: where the data of one resource lies on one node. It holds only observations, so it stays valid
-// when groups, constraints or options change. local-data.ts judges it.
+// Schema of a survey: where the data of one resource lies on one node, and which files it has there. It holds only
+// observations, so it stays valid when groups, constraints or options change.
 
 import * as Type from "typebox";
 import { closed } from "../values/schema.ts";
@@ -19,11 +19,50 @@ const locationSchema = closed({
 });
 export type DataLocation = Type.Static<typeof locationSchema>;
 
+/** Of one resource. */
+export const MAX_SURVEYED_FILES = 256;
+
+const fileSchema = closed({
+  /** As declared, and so comparable between nodes. */
+  path: line,
+  /** With its links resolved, if that differs. It tells whether the file is below the mount point of a resource. */
+  realPath: Type.Optional(line),
+  kind: Type.Enum(["program", "configuration", "content"]),
+  /**
+   * `empty`: no bytes or no entries. `unreadable`: the user who needs it may not read it, or not execute a program.
+   * `unknown`: it was not examined, as on a file system that hangs.
+   */
+  state: Type.Enum(["present", "missing", "empty", "unreadable", "unknown"]),
+  /** Keyed, of the path and the content. Only a regular file that was read has one, and a summarised directory. */
+  digest: Type.Optional(line),
+  /** The mode and the names of owner and group, as in "0640 root:ssl-cert". */
+  access: Type.Optional(line),
+  /** Its entries are listed too, unless it has a `summary`. */
+  isDirectory: Type.Optional(Type.Literal(true)),
+  /** Of a directory with too many files to list: how many below it are `present`. The digest covers them all. */
+  summary: Type.Optional(closed({ present: Type.Integer({ minimum: 0 }) })),
+  /** It is on a network or cluster file system, and has no digest. */
+  isShared: Type.Optional(Type.Literal(true)),
+});
+export type SurveyedFile = Type.Static<typeof fileSchema>;
+
+const filesSchema = closed({
+  /** Digests are comparable only if this is equal. It changes with the cluster's key. */
+  keyId: line,
+  /** Sorted by path. A file that only a pattern or a directory leads to is not listed where it is missing. */
+  entries: Type.Immutable(Type.Array(fileSchema, { maxItems: MAX_SURVEYED_FILES })),
+  /** Why files may be missing from the list. */
+  incomplete: Type.Optional(line),
+});
+export type SurveyedFiles = Type.Static<typeof filesSchema>;
+
 export const surveySchema = closed({
   data: Type.Immutable(Type.Array(locationSchema, { maxItems: 512 })),
   /** Of a file system resource: its mount point, if links lead elsewhere. */
   mountPoint: Type.Optional(line),
   /** Why data may be missing from the list. */
   failure: Type.Optional(line),
+  /** Absent if the resource declares none. */
+  files: Type.Optional(filesSchema),
 });
 export type Survey = Type.Static<typeof surveySchema>;
