@@ -68,13 +68,13 @@ export async function whatIfAssuming(
 }
 
 /** The health check makes every member repeat its preflight checks, and ask the arbiter. */
-async function renewChecks(connection: Connection): Promise<void> {
+export async function renewChecks(connection: Connection): Promise<void> {
   await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
     if (!hasCode(error, "node-too-old")) throw error;
   });
 }
 
-async function joinedReport(connection: Connection): Promise<JoinedReport> {
+export async function joinedReport(connection: Connection): Promise<JoinedReport> {
   const { standing, ...report } = await queryReport(connection);
   if (standing !== undefined) return { ...report, standing };
   throw refused("no-coordinator", `${report.node.name} has not joined its cluster yet. Try again in a moment.`);

@@ -41,7 +41,7 @@ export interface DataRisk {
 /** `moves`: a resource brings the storage along. A resource is the file system that would, if it were tied. */
 type Reach = DataLocation["storage"] | "moves" | ConfiguredResource;
 
-function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
+export function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
   const values = new Map<string, Value>();
   return (key) => {
     const value = values.get(key) ?? compute(key);
@@ -56,8 +56,9 @@ function ancestorsOf(path: string): string[] {
   return end <= 0 ? [path] : [path, ...ancestorsOf(path.slice(0, end))];
 }
 
-function declaredLocal({ meta }: ConfiguredResource): string[] {
-  const paths = meta.get(LOCAL_PATHS)?.split(",") ?? [];
+/** Those in the meta attribute of that name. */
+export function declaredPaths({ meta }: ConfiguredResource, name: string): string[] {
+  const paths = meta.get(name)?.split(",") ?? [];
   return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));
 }
 
@@ -101,7 +102,7 @@ export class LocalData {
       for (const [id, presence] of presencesIn(findNodeState(this.#cib, node))) {
         const resource = this.#primitives.get(id);
         if (resource === undefined || presence !== (isPromotable(resource) ? "promoted" : "running")) continue;
-        if (faults.length >= limit || this.#surveyOf(resource, node) === undefined) continue;
+        if (faults.length >= limit || this.surveyOf(resource, node) === undefined) continue;
 
         const risk = this.worstRisk(resource, node, nodes);
         if (risk !== undefined && risk.code !== "data-unknown") faults.push({ ...risk, node });
@@ -137,7 +138,12 @@ export class LocalData {
     return storage;
   }
 
-  #surveyOf(resource: ConfiguredResource, node: string): Survey | undefined {
+  /** Of the file system resources. */
+  mountPointsOn(node: string): string[] {
+    return [...this.#mountsOn(node).keys()];
+  }
+
+  surveyOf(resource: ConfiguredResource, node: string): Survey | undefined {
     const survey = this.#fresh?.(resource.id, node) ?? recordedSurvey(this.#cib, resource, node, this.#moment);
     return survey !== undefined && Check(surveySchema, survey) ? survey : undefined;
   }
@@ -154,7 +160,7 @@ export class LocalData {
       const [written] = mountPointsOf(definition);
       if (written === undefined || [...definition.parameters.values()].some((value) => /^(tmp|ram)fs$/.test(value)))
         return [];
-      return { mount, directory: this.#surveyOf(mount, node)?.mountPoint ?? written.replace(/\/+$/, "") };
+      return { mount, directory: this.surveyOf(mount, node)?.mountPoint ?? written.replace(/\/+$/, "") };
     });
     return groupBy(mounts, ({ directory }) => directory);
   }
@@ -207,9 +213,9 @@ export class LocalData {
 
   #riskOfMove(resource: ConfiguredResource, source: string, target: string): DataRisk | undefined {
     const { id } = resource;
-    const declared = declaredLocal(resource);
-    const here = this.#surveyOf(resource, source);
-    const there = this.#surveyOf(resource, target);
+    const declared = declaredPaths(resource, LOCAL_PATHS);
+    const here = this.surveyOf(resource, source);
+    const there = this.surveyOf(resource, target);
     if ((here ?? there) === undefined || declared.includes("/")) return undefined;
 
     const judged = (here?.data ?? [])
@@ -263,7 +269,7 @@ function pathList(locations: readonly DataLocation[]): string {
 
 /** Completes a text that ends with a condition. */
 function withDeclaration(resource: ConfiguredResource, locations: readonly DataLocation[], text: string) {
-  const paths = [...declaredLocal(resource), ...locations.slice(0, MAX_PATHS).map(({ path }) => path)];
+  const paths = [...declaredPaths(resource, LOCAL_PATHS), ...locations.slice(0, MAX_PATHS).map(({ path }) => path)];
   const command = commandLine("resource", "update", resource.id, "--meta", `${LOCAL_PATHS}=${paths.join(",")}`);
   return { text: `${text}, run: ${command}`, command };
 }

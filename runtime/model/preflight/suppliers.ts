@@ -25,7 +25,7 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
   return traits.supplies === "mount" ? traitValues(traits, "mountParameter", parameters) : [];
 }
 
-function couldSupply(supplier: Definition, { cause }: NotReady, paths: readonly string[]): boolean {
+export function couldSupply(supplier: Definition, cause: NotReady["cause"], paths: readonly string[]): boolean {
   if (cause === "local") return false;
   if (cause === undefined) return true;
 
@@ -46,7 +46,7 @@ export function qualified({ result, paths }: PreflightFinding, absent: Iterable<
 
   for (const supplier of absent) {
     const when = `It cannot be checked before ${supplier.resource.id} runs on the node`;
-    if (result !== "ready" && couldSupply(supplier, result, paths))
+    if (result !== "ready" && couldSupply(supplier, result.cause, paths))
       return { state: "unknown", reason: `${when}: ${result.notReady}` };
     // The agent has seen only what the mount will hide.
     if (result === "ready" && isAnyWithin(paths, mountPointsOf(supplier)))

@@ -6,6 +6,8 @@ import { closed } from "../values/schema.ts";
 export const MAX_READINESS_CHARACTERS = 2_000;
 export const MAX_FAULTS = 50;
 export const MAX_LOSSES = 1_024;
+/** The code of the faults that the comparison of files finds. */
+export const MISSING_FILE = "missing-file";
 
 const text = Type.String({ maxLength: MAX_READINESS_CHARACTERS });
 

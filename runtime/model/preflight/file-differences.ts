@@ -1,0 +1,138 @@
+// Compares the file lists that two nodes have made for one resource. See docs/compare.md.
+
+import { compareText } from "../values/text.ts";
+import { counted } from "../values/wording.ts";
+import { isAnyWithin } from "./suppliers.ts";
+import type { SurveyedFile, SurveyedFiles } from "./survey.ts";
+
+export interface FileDifference {
+  readonly path: string;
+  /** `unused`: the node does not list it, and may not need it. `access`: the mode, owner or group. */
+  readonly code: "missing" | "empty" | "unreadable" | "unused" | "content" | "access";
+  readonly severity: "fault" | "difference" | "accepted";
+  /** The node that lacks the file, or else the standby. */
+  readonly node: string;
+  /** Completes a sentence that begins with the path. */
+  readonly text: string;
+}
+
+export interface FileList extends SurveyedFiles {
+  readonly node: string;
+}
+
+export interface ComparisonRules {
+  /** Paths that may differ, with all below them. */
+  readonly accepted: readonly string[];
+  /** Both nodes serve, so each needs what the other has. */
+  readonly isSymmetric: boolean;
+  /** The parameters or an unseen configuration file may make the nodes use different files. */
+  readonly mayUseOthers: boolean;
+}
+
+function isUsable({ state }: SurveyedFile): boolean {
+  return state === "present" || state === "empty";
+}
+
+function isBelow(path: string, directory: string): boolean {
+  return path !== directory && isAnyWithin([path], [directory]);
+}
+
+function byPath({ entries }: FileList): ReadonlyMap<string, SurveyedFile> {
+  return new Map(entries.map((file) => [file.path, file]));
+}
+
+/** Sorted by path, with at most one for each. The service works on the node of `active`. */
+export function fileDifferences(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
+  const isAccepted = (path: string): boolean => isAnyWithin([path], rules.accepted);
+  const changed = changedFiles(active, standby);
+  const edited = changed.filter(({ code, kind }) => code === "content" && kind === "configuration");
+
+  // A configuration that differs on purpose explains a file only if the other node has one instead.
+  const hasSubstitutes = unlistedFiles(active, standby).length > 0 && unlistedFiles(standby, active).length > 0;
+  const mayUseOthers = rules.mayUseOthers || edited.some(({ path }) => hasSubstitutes || !isAccepted(path));
+
+  const found = [
+    ...changed.map(({ kind: _, ...difference }) => difference),
+    ...absentFiles(active, standby, { isNeeded: true, mayUseOthers }),
+    ...absentFiles(standby, active, { isNeeded: rules.isSymmetric, mayUseOthers }),
+  ];
+  return [...new Map(found.map((difference) => [difference.path, difference])).values()]
+    .map((difference): FileDifference => {
+      const { severity, path } = difference;
+      return severity === "difference" && isAccepted(path) ? { ...difference, severity: "accepted" } : difference;
+    })
+    .sort((first, second) => compareText(first.path, second.path));
+}
+
+/** Those that both nodes have. */
+function changedFiles(active: FileList, standby: FileList): (FileDifference & Pick<SurveyedFile, "kind">)[] {
+  const others = byPath(standby);
+  const differ = (first?: string, second?: string) => first !== undefined && second !== undefined && first !== second;
+
+  return active.entries.flatMap((file): ReturnType<typeof changedFiles> => {
+    const other = others.get(file.path);
+    if (other === undefined || !isUsable(file) || !isUsable(other)) return [];
+
+    const common = { path: file.path, kind: file.kind, severity: "difference", node: standby.node } as const;
+    if (file.isDirectory !== other.isDirectory || (active.keyId === standby.keyId && differ(file.digest, other.digest)))
+      return [{ ...common, code: "content", text: `differs between ${active.node} and ${standby.node}` }];
+
+    const text = `has ${file.access} on ${active.node}, but ${other.access} on ${standby.node}`;
+    return differ(file.access, other.access) ? [{ ...common, code: "access", text }] : [];
+  });
+}
+
+/** Those of `source` about which `target` says nothing, not even through a directory above them. */
+function unlistedFiles(source: FileList, target: FileList): SurveyedFile[] {
+  const others = byPath(target);
+  const opaque = target.entries.filter((file) => !isUsable(file) || file.summary !== undefined || file.isShared);
+  const unlisted = source.entries.filter((file) => isUsable(file) && !others.has(file.path));
+  const above = [...opaque, ...unlisted.filter(({ isDirectory }) => isDirectory)];
+  return unlisted.filter(({ path }) => !above.some((directory) => isBelow(path, directory.path)));
+}
+
+/** What `source` has and `target` lacks. `isNeeded`: the service works with the files of `source`. */
+function absentFiles(
+  source: FileList,
+  target: FileList,
+  { isNeeded, mayUseOthers }: { readonly isNeeded: boolean; readonly mayUseOthers: boolean },
+): FileDifference[] {
+  const { node } = target;
+  const others = byPath(target);
+  const absence = (path: string, code: FileDifference["code"], isFault: boolean, text = `is ${code} on ${node}`) =>
+    ({ path, code, severity: isFault ? "fault" : "difference", node, text }) as const;
+
+  const listed = source.entries.filter(isUsable).flatMap((file) => {
+    const other = others.get(file.path);
+    if (other === undefined || other.state === "unknown") return [];
+
+    // The node's own configuration names it, so even the active node would lack it at its next start.
+    if (other.state === "missing" || other.state === "unreadable") return absence(file.path, other.state, true);
+    if (file.state === "present" && other.state === "empty" && (!file.isDirectory || file.isShared))
+      return absence(file.path, "empty", isNeeded);
+
+    const isCounted = (file.summary ?? other.summary) !== undefined && !file.isShared && !other.isShared;
+    const lacking = isCounted && target.incomplete === undefined ? countIn(source, file) - countIn(target, other) : 0;
+    return lacking > 0 ? absence(file.path, "missing", isNeeded, `lacks ${counted(lacking, "file")} on ${node}`) : [];
+  });
+
+  // What a lost configuration file refers to is unlisted too, although it may be there.
+  const isCutOff = listed.some(({ path, severity }) => severity === "fault" && others.get(path)?.kind === "configuration");
+  if (isCutOff || target.incomplete !== undefined) return listed;
+
+  const directories = target.entries.filter(({ isDirectory }) => isDirectory);
+  const unlisted = unlistedFiles(source, target).map(({ path }) =>
+    !mayUseOthers || directories.some((directory) => isBelow(path, directory.path))
+      ? absence(path, "missing", isNeeded)
+      : absence(path, "unused", false, `is not used on ${node}`),
+  );
+  return [...listed, ...unlisted];
+}
+
+/** How many files below the directory are present. */
+function countIn({ entries }: FileList, { path, summary }: SurveyedFile): number {
+  if (summary !== undefined) return summary.present;
+
+  const below = entries.filter((file) => file.state === "present" && isBelow(file.path, path));
+  return below.reduce((sum, file) => sum + (file.isDirectory ? (file.summary?.present ?? 0) : 1), 0);
+}

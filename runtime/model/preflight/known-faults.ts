@@ -1,0 +1,30 @@
+// What is known to be wrong with one resource on one node, for commands that are about to rely on that node.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../cib/configuration.ts";
+import type { Moment } from "../cib/moment.ts";
+import { baseId } from "../cib/resources.ts";
+import { allNodes } from "../edits/plan.ts";
+import { preflightOf, primitivesById } from "../records/preflight.ts";
+import type { Fault } from "../status/readiness-schema.ts";
+import { Comparisons, fileFaults } from "./comparisons.ts";
+import { LocalData } from "./local-data.ts";
+
+/** Of a primitive, with the codes `preflight`, `local-data`, `mount-not-tied` and `missing-file`. A doubt is none. */
+export function knownFaults(cib: Element, moment: Moment, id: string, node: string): Pick<Fault, "code" | "text">[] {
+  const resource = primitivesById(configurationAt(cib, moment)).get(baseId(id));
+  if (resource === undefined) return [];
+
+  const nodes = allNodes(cib).map(({ name }) => name);
+  const comparisons = new Comparisons(cib, moment, nodes);
+  const data = new LocalData(cib, moment);
+  const risks = comparisons.activeNodes(resource).flatMap((source) => data.risk(id, source, node) ?? []);
+  const result = preflightOf(cib, id, node, moment);
+  const reasons = result.state === "not-ready" ? [result.reason] : [];
+
+  return [
+    ...reasons.map((reason) => ({ code: "preflight", text: `${id} would fail to start on ${node}: ${reason}` })),
+    ...risks.filter(({ code }) => code !== "data-unknown"),
+    ...fileFaults(comparisons.of(id)).filter((fault) => fault.node === node),
+  ];
+}
