@@ -1,0 +1,41 @@
+// The record of `systole patch`: which node has the turn, and which wait for it (docs/internals/patching.md). It is
+// safety state, and never contains the command.
+
+import Type, { type Static } from "typebox";
+import { Check } from "typebox/value";
+import type { Element } from "../../kernel/cib/element.ts";
+import { tryParseJson } from "../values/text.ts";
+import { recordNamed } from "./safety-state.ts";
+
+export const PATCH_PROPERTY = "systole-patch";
+
+const PatchTurn = Type.Object({
+  /** Tells two runs on one node apart. */
+  id: Type.String(),
+  node: Type.String(),
+  phase: Type.Enum(["draining", "running", "rebooting", "returning"]),
+  /** From then on the phase is overdue. That alerts, but the turn stays. */
+  dueEpochMs: Type.Integer(),
+  /** The boot of the machine on which the turn was taken. */
+  bootId: Type.String(),
+  wasStandby: Type.Boolean(),
+  /** Why patching has halted. */
+  halt: Type.Optional(Type.String()),
+});
+export type PatchTurn = Static<typeof PatchTurn>;
+
+const PatchRecord = Type.Object({ turn: Type.Optional(PatchTurn), waiting: Type.Array(Type.String()) });
+export type PatchRecord = Static<typeof PatchRecord>;
+
+/** Undefined if the record is damaged. */
+export function patchRecordOf(cib: Element): PatchRecord | undefined {
+  const text = recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"];
+  const record = text === undefined ? { waiting: [] } : tryParseJson(text);
+  return Check(PatchRecord, record) ? record : undefined;
+}
+
+/** The node whose absence is planned: it has the turn, which is neither halted nor overdue. */
+export function nodeBeingPatched(cib: Element, epochMs: number): string | undefined {
+  const turn = patchRecordOf(cib)?.turn;
+  return turn !== undefined && turn.halt === undefined && epochMs < turn.dueEpochMs ? turn.node : undefined;
+}
