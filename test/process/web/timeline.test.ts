@@ -23,6 +23,13 @@ test("events are searched and follow the cluster; an operator's fence is an inci
   await show(page, "timeline?resource=web");
   await allRowsMatch(/\bweb\b/);
   await events.getByLabel("Resource", { exact: true }).selectOption("");
+
+  const transitions = rows.filter({ hasText: /transition \d+/i });
+  await events.getByLabel("Transitions").selectOption("shown");
+  await transitions.first().waitFor();
+  await show(page, "timeline");
+  await eventually(async () => (await rows.count()) > 0 && (await transitions.count()) === 0, "transitions are hidden");
+
   await events.getByRole("searchbox").fill("being FENCED");
   await events.getByText("No events match").waitFor();
 

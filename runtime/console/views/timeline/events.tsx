@@ -15,14 +15,14 @@ import { Card } from "../../ui/layout.tsx";
 import { Badge, Empty, Loaded } from "../../ui/status.tsx";
 import { useHistoryVersion } from "./refresh.ts";
 
-const FIELDS = ["text", "node", "resource", "severity", "until"] as const;
+const FIELDS = ["text", "node", "resource", "severity", "transitions", "until"] as const;
 type Filter = Partial<Record<(typeof FIELDS)[number], string>>;
 
 /** Typing causes no search until it pauses. */
 const TYPING_MS = 250;
 
 function paramsOf(
-  { severity, until, text: _typed, ...names }: Filter,
+  { severity, until, text: _typed, transitions: _shown, ...names }: Filter,
   text: string | undefined,
 ): QueryParams<"events"> {
   return {
@@ -31,6 +31,11 @@ function paramsOf(
     ...(severity === "warning" || severity === "error" ? { severity } : {}),
     ...(/^\d{1,15}$/.test(until ?? "") ? { untilEpochMs: Number(until) } : {}),
   };
+}
+
+/** A transition and its decisions tell what was planned. The other events tell what has happened. */
+function isPlan({ kind, code }: HistoryEvent): boolean {
+  return kind === "transition" && (code === "begins" || code === "because");
 }
 
 export function Events({ search, status }: { search: URLSearchParams; status: ClusterStatus }) {
@@ -63,7 +68,11 @@ export function Events({ search, status }: { search: URLSearchParams; status: Cl
       )}
       <Loaded of={page}>
         {(data) => (
-          <EventPage key={JSON.stringify(params)} page={data} onOlder={(until) => setFilters({ until: `${until}` })} />
+          <EventPage
+            key={JSON.stringify(params)}
+            page={filter.transitions ? data : { ...data, events: data.events.filter((event) => !isPlan(event)) }}
+            onOlder={(until) => setFilters({ until: `${until}` })}
+          />
         )}
       </Loaded>
     </Card>
@@ -97,6 +106,7 @@ function Filters({ filter, status }: { filter: Filter; status: ClusterStatus }) 
         ["warning", "Warnings and errors"],
         ["error", "Errors"],
       ])}
+      {select("transitions", "Transitions", "Hide transitions", [["shown", "Show transitions"]])}
     </div>
   );
 }
