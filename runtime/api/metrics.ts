@@ -3,7 +3,9 @@
 
 import { stepsOfReport } from "../client/status-of-report.ts";
 import type { AvailabilityRecord } from "../model/availability/record.ts";
+import { momentAt } from "../model/cib/moment.ts";
 import { remoteNodes } from "../model/cib/remote-nodes.ts";
+import { allProofs } from "../model/preflight/evidence.ts";
 import { countsAsRunning, isDisabledNode, isLeaf, isRemote } from "../model/status/kinds.ts";
 import { problemsOf } from "../model/status/problems/problems.ts";
 import { NOT_ASSESSED } from "../model/status/readiness.ts";
@@ -12,6 +14,7 @@ import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../mod
 import type { Steps } from "../model/steps.ts";
 import { type Counts, FENCE_RESULTS, type Histogram, Statistics } from "../node/statistics.ts";
 import { runInSlices } from "../os/concurrency.ts";
+import { localZone } from "../os/time-zone.ts";
 import { releaseVersion } from "../os/version.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { availabilityMetrics } from "./availability-metrics.ts";
@@ -42,6 +45,7 @@ export function* metricSteps(
     ...nodeMetrics(report),
     ...clusterMetrics(status),
     ...readinessMetrics(status),
+    ...(yield* proofMetrics(report)),
     ...reportMetrics(status),
     ...roleMetrics(status),
     ...availabilityMetrics(record, report),
@@ -164,6 +168,32 @@ function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus): Metric[]
       ...readiness.losses.flatMap(({ node, verdict }) => samples(verdict, { node })),
     ),
     gauge("systole_readiness_faults", "How many faults endanger a failover.", { value: readiness.faults.length }),
+    gauge(
+      "systole_resource_files_differ",
+      "1 if files of the resource differ on the node, and that is not accepted.",
+      ...(readiness.evidence?.differences ?? []).map(({ resource, node }) => ({
+        labels: { resource, node },
+        value: 1,
+      })),
+    ),
+  ];
+}
+
+/** From the CIB, so that they do not vanish with the assessment at each change. */
+function* proofMetrics({ cib, epochMs }: StatusReport): Steps<Metric[]> {
+  const proofs = yield* allProofs(cib, momentAt(epochMs, localZone));
+  const seconds = (member: "epochMs" | "gapMs"): Sample[] =>
+    proofs.flatMap(({ resource, node, [member]: valueMs }) =>
+      valueMs === undefined ? [] : { labels: { resource, node }, value: valueMs / 1_000 },
+    );
+
+  return [
+    gauge(
+      "systole_resource_proven_time_seconds",
+      "When a drill proved the resource on the node.",
+      ...seconds("epochMs"),
+    ),
+    gauge("systole_resource_proven_gap_seconds", "How long it did not answer in that drill.", ...seconds("gapMs")),
   ];
 }
 

@@ -3,6 +3,7 @@
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { Snapshot } from "../../client/what-if/predict.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
@@ -18,6 +19,7 @@ import type { JobRunner } from "../observers/job-runner.ts";
 import { Announcements } from "./announcements.ts";
 import { Assessor, POLL_MS } from "./assessor.ts";
 import { ReadinessBoard } from "./board.ts";
+import type { Confirmations } from "./confirmations.ts";
 
 export interface ReadinessServiceDeps {
   readonly host: NodeHost;
@@ -35,6 +37,9 @@ export class ReadinessService {
   readonly #assessor: Assessor;
   readonly #announcements = new Announcements();
   readonly #scope: ObserverScope;
+  /** Only on the node that assesses. */
+  #confirmations: Confirmations | undefined;
+  #publishedFaults: Readiness["faults"] = [];
 
   constructor(scope: ObserverScope, deps: ReadinessServiceDeps) {
     const { host, config } = deps;
@@ -61,6 +66,7 @@ export class ReadinessService {
     });
     scope.listen({
       changed: () => {
+        if (this.#responsibleNode() !== config.self.id) this.#confirmations = undefined;
         if (this.#board.track()) this.#assessor.outdated();
       },
     });
@@ -94,6 +100,10 @@ export class ReadinessService {
 
   async #snapshot(): Promise<Snapshot | undefined> {
     const { host, config } = this.#deps;
+    const { Confirmations } = await import("./confirmations.ts");
+    this.#confirmations ??= new Confirmations(this.#scope.timers.nowMs, () => host.rpc.callAll("checkup", {}));
+    await this.#confirmations.renewIfDue();
+
     const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
     const { standing, readiness: _, ...report } = await this.#deps.report();
     if (standing === undefined) return undefined;
@@ -114,10 +124,16 @@ export class ReadinessService {
     return withRedactedTexts(readiness, (text) => redact(text).slice(0, MAX_READINESS_CHARACTERS));
   }
 
-  #publish(publication: Publication, { report, observations = [] }: Snapshot): void {
+  #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
     const { members } = report.standing.view;
-    for (const member of members) this.#scope.run(() => host.rpc.call(member.id, "readiness", publication));
+    const readiness = this.#confirmations?.sorted(assessed.readiness, this.#publishedFaults) ?? NOT_ASSESSED;
+    const publication = { ...assessed, readiness };
+    const { evidence: _evidence, unconfirmed: _unconfirmed, ...released } = readiness;
+    for (const { id, featureLevel } of members) {
+      const sent = featureLevel >= FEATURES.surveys ? publication : { ...assessed, readiness: released };
+      this.#scope.run(() => host.rpc.call(id, "readiness", sent));
+    }
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
     const change = this.#announcements.next(publication.readiness, isComplete);
@@ -129,6 +145,7 @@ export class ReadinessService {
     const shown = (): string => JSON.stringify({ ...this.current, ageMs: undefined });
     const before = shown();
     this.#board.receive(publication);
+    if (publication.readiness.isCurrent) this.#publishedFaults = publication.readiness.faults;
     if (shown() !== before) this.#deps.onChange();
     return {};
   }

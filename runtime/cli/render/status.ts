@@ -22,6 +22,7 @@ import {
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
 import { clusterRemarks } from "../../model/status/problems/cluster.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
+import { evidenceLines } from "../../model/status/readiness-evidence.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
@@ -61,7 +62,7 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     ...section("Remote nodes", options, renderRemoteNodes(status.nodes.filter(isRemote), options, isFull)),
     "",
     ...renderResources(isFull ? status : withoutConnections(status), options),
-    ...section("Failover", options, status.readiness ? readinessLines(status.readiness).flatMap(wrapped) : []),
+    ...section("Failover", options, failoverLines(status).flatMap(wrapped)),
     ...section("Node attributes", options, renderAttributes(status, options, isFull)),
     ...section("Failures", options, [
       ...failedOperationTexts(status.failedOperations)
@@ -80,6 +81,18 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
     ...section("Problems", options, status.problems.flatMap(warning)),
     ...section("Advice", options, status.advice === undefined ? [] : wrap(status.advice, "  ", options)),
     ...section("Recent", options, renderEvents(status.events, options)),
+  ];
+}
+
+function failoverLines({ readiness, epochMs }: ClusterStatus): StyledText[] {
+  if (readiness === undefined) return [];
+
+  const verdict = readinessLines(readiness);
+  const unnamed = readiness.unconfirmed?.filter((fault) => !verdict.some(({ text }) => text.includes(fault.text)));
+  return [
+    ...verdict,
+    ...(unnamed ?? []).slice(0, MAX_FAILURES).map(({ text }): StyledText => ({ text, tone: "warn" })),
+    ...evidenceLines(readiness.evidence, epochMs),
   ];
 }
 

@@ -4,7 +4,7 @@
 // not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is what the
 // status reports anyway, such as a node that is offline.
 
-import { groupBy } from "../../kernel/objects.ts";
+import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -59,6 +59,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
     ),
     ...(yield* dataFaults(snapshot)),
+    ...(predicted.missingFiles ?? []),
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
@@ -72,6 +73,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     isCurrent: true,
     losses: losses.slice(0, MAX_LOSSES),
     faults: distinct.slice(0, MAX_FAULTS),
+    ...given({ evidence: predicted.evidence }),
   };
 }
 

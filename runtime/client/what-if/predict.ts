@@ -6,7 +6,11 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { Comparisons, fileFaults, isEqual } from "../../model/preflight/comparisons.ts";
+import { evidenceOf } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
+import { preflightOf } from "../../model/records/preflight.ts";
+import { proofsOf } from "../../model/records/proofs.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { withMembers } from "../../model/status/kinds.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
@@ -56,6 +60,7 @@ export interface Snapshot extends Omit<FenceInput, "moment"> {
 interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
   readonly data: LocalData;
+  readonly files: Comparisons;
   /** What the cluster is about to do anyway, by service. */
   readonly pending: ReadonlyMap<string, ServiceChange>;
   /** Unclean nodes whose fence has failed. Every start waits for them. */
@@ -85,6 +90,11 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
   const { graph } = scheduleCluster(cluster);
   yield;
 
+  const online = [...members, ...connectedRemotes(report.cib)];
+  const names = online.map(({ name }) => name);
+  const files = new Comparisons(report.cib, input.moment, names);
+  const comparisons = yield* files.all();
+
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
   const baseline: Baseline = {
@@ -99,11 +109,12 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     durations: new Durations(report, input.moment, snapshot.events),
     replicated: replicatedServices(report.cib, services.values(), members),
     data: new LocalData(report.cib, input.moment),
+    files,
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
 
   const losses: NodeLoss[] = [];
-  for (const node of only === undefined ? [...members, ...connectedRemotes(report.cib)] : [only]) {
+  for (const node of only === undefined ? online : [only]) {
     if (hasTime()) losses.push(yield* predictLoss(baseline, node));
   }
 
@@ -119,6 +130,8 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
     notes: notesOf(baseline),
+    evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
+    missingFiles: fileFaults(comparisons),
   };
 }
 
@@ -165,7 +178,10 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     const refusal = orphaned.filter(({ service }) => service.id === id).map(refusalOf)[0];
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
-  const effects = changes.map((change) => effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []));
+  const effects = changes.map((change) => ({
+    ...effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []),
+    ...given({ basis: basisOf(baseline, change) }),
+  }));
 
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
   const isSurvived = canRecover && !effects.some(isOutage);
@@ -173,6 +189,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     ? [
         ...(baseline.isBusy ? [BUSY] : []),
         ...dataDoubts(baseline.data, changes),
+        ...changes.flatMap((change) => fileDoubts(baseline.files, change)),
         ...survivors.doubts,
         ...fence.doubts,
         ...startDoubts(failover),
@@ -238,6 +255,28 @@ function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding
       from.flatMap((source) => to.flatMap((target) => data.risk(service.id, source, target) ?? [])),
     )
     .map(({ code, text }) => ({ code, text }));
+}
+
+/** Not an outage either: only a start would tell whether the service needs the file. */
+function fileDoubts(files: Comparisons, { service, kind, from, to, running }: ServiceChange): Finding[] {
+  // The remaining instances of a plain clone take over the work of the lost one.
+  const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
+  const nodes = kind === "restarted" ? from : [...to, ...remaining];
+  return fileFaults(files.of(service.id))
+    .filter(({ node }) => nodes.includes(node))
+    .map(({ code, text }) => ({ code, text }));
+}
+
+function basisOf({ report: { cib }, moment, files }: Baseline, change: ServiceChange): Effect["basis"] {
+  const { service, to } = change;
+  if (to.length === 0 || fileDoubts(files, change).length > 0) return undefined;
+
+  const proven = proofsOf(cib, service.id, moment).map(({ node }) => node);
+  if (to.every((node) => proven.includes(node))) return "proven";
+
+  const equal = files.of(service.id).filter(isEqual);
+  if (to.every((node) => equal.some(({ standby }) => standby === node))) return "compared";
+  return to.every((node) => preflightOf(cib, service.id, node, moment).state === "ready") ? "checked" : undefined;
 }
 
 function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {

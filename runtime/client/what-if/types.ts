@@ -1,6 +1,6 @@
 // The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
 
-import type { Verdict } from "../../model/status/readiness-schema.ts";
+import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
 
 /** `text` is for people, and may be reworded. */
 export interface Finding<Code extends string = string> {
@@ -61,6 +61,11 @@ export interface Effect {
   readonly reasons: readonly Finding[];
   /** Absent for an outage, and if the service is not interrupted. */
   readonly downtime?: Estimate;
+  /**
+   * The best evidence that it works where it arrives: a preflight check, matching files, or a drill. Absent without
+   * any, and if it lacks a file there.
+   */
+  readonly basis?: "checked" | "compared" | "proven";
 }
 
 export interface Step {
@@ -91,7 +96,7 @@ export interface NodeLoss {
   /**
    * What the recovery depends on, but could not be verified: `device-unread`, `arbiter-unasked`, `busy`,
    * `candidates-unknown`, `replica-unready`, `preflight-unknown`, `data-unknown`, `preflight` for a start that would
-   * fail, or `local-data` and `mount-not-tied` for a service that would lack its data.
+   * fail, `missing-file`, or `local-data` and `mount-not-tied` for a service that would lack its data.
    */
   readonly doubts: readonly Finding[];
   /** The outcome in a sentence or two. */
@@ -119,6 +124,10 @@ export interface WhatIfReport {
   readonly alreadyDown: readonly string[];
   /** What limits this prediction. */
   readonly notes: readonly Finding[];
+  /** What the verdict rests on besides the preflight checks. Absent in the reports of earlier releases. */
+  readonly evidence?: Evidence;
+  /** The files that nodes lack, whether or not a single loss would move their service there. */
+  readonly missingFiles?: readonly Fault[];
 }
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {

@@ -109,7 +109,7 @@ export class Comparisons {
 
     const standby = this.#listOf(resource, node);
     if (standby === undefined)
-      return notCompared(`${node} has listed no files: it has yet to look, or runs an earlier release.`);
+      return notCompared(`${node} has listed no files: it has yet to look, has too many, or runs an earlier release.`);
 
     const moving = [active, standby].flatMap((list) => this.#movingFiles(resource, list));
     const ignored = declaredPaths(resource, COMPARE_IGNORE);
@@ -120,13 +120,14 @@ export class Comparisons {
 
     const limits = limitsOf(here, there);
     const hidden = moving.find(({ kind }) => kind === "configuration");
-    if (hidden !== undefined) limits.push(`${node} cannot see what ${hidden.path} refers to: it moves with the service.`);
+    if (hidden !== undefined)
+      limits.push(`${node} cannot see what ${hidden.path} refers to: it moves with the service.`);
 
     const [parameters, otherParameters] = targets.map((target) => JSON.stringify([...(target?.parameters ?? [])]));
     const differences = fileDifferences(here, there, {
       accepted: declaredPaths(resource, COMPARE_ACCEPT),
       isSymmetric: this.activeNodes(resource).includes(node),
-      mayUseOthers: limits.length > 0 || parameters !== otherParameters,
+      mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
     });
     return {
       paths: here.entries.length,
@@ -143,9 +144,9 @@ export class Comparisons {
       .filter((supplier) => !this.activeNodes(supplier).includes(node))
       .map((supplier) => definitionOn(this.#cib, supplier, node, this.#moment));
 
-    return entries.filter(({ path, realPath = path, state, isDirectory, summary }) => {
+    return entries.filter(({ path, realPath = path, state, isDirectory }) => {
       const paths = [path, realPath];
-      if (isAnyWithin(paths, mountPoints) || (summary !== undefined && isAnyWithin(mountPoints, paths))) return true;
+      if (isAnyWithin(paths, mountPoints)) return true;
 
       const isAbsent = state === "missing" || (state === "empty" && isDirectory);
       if (!isAbsent || isAnyWithin([realPath], SYSTEM_DIRECTORIES)) return false;
@@ -162,7 +163,9 @@ function limitsOf(active: FileList, standby: FileList): string[] {
       ...(unknown.length === 0 ? [] : [`${node} could not examine ${abridged(unknown, MAX_PATHS)}.`]),
     ];
   });
-  return active.keyId === standby.keyId ? limits : [...limits, "Contents are not compared: the nodes use different keys."];
+  return active.keyId === standby.keyId
+    ? limits
+    : [...limits, "Contents are not compared: the nodes use different keys."];
 }
 
 /** Whether it is complete, and has found nothing but accepted differences. */

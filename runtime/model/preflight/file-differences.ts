@@ -3,7 +3,7 @@
 import { compareText } from "../values/text.ts";
 import { counted } from "../values/wording.ts";
 import { isAnyWithin } from "./suppliers.ts";
-import type { SurveyedFile, SurveyedFiles } from "./survey.ts";
+import { MAX_SURVEYED_FILES, type SurveyedFile, type SurveyedFiles } from "./survey.ts";
 
 export interface FileDifference {
   readonly path: string;
@@ -29,8 +29,9 @@ export interface ComparisonRules {
   readonly mayUseOthers: boolean;
 }
 
-function isUsable({ state }: SurveyedFile): boolean {
-  return state === "present" || state === "empty";
+/** A file that is unreadable by its mode may be readable through an ACL. */
+function exists({ state }: SurveyedFile): boolean {
+  return state !== "missing" && state !== "unknown";
 }
 
 function isBelow(path: string, directory: string): boolean {
@@ -51,10 +52,11 @@ export function fileDifferences(active: FileList, standby: FileList, rules: Comp
   const hasSubstitutes = unlistedFiles(active, standby).length > 0 && unlistedFiles(standby, active).length > 0;
   const mayUseOthers = rules.mayUseOthers || edited.some(({ path }) => hasSubstitutes || !isAccepted(path));
 
+  // The last one for a path counts.
   const found = [
     ...changed.map(({ kind: _, ...difference }) => difference),
-    ...absentFiles(active, standby, { isNeeded: true, mayUseOthers }),
     ...absentFiles(standby, active, { isNeeded: rules.isSymmetric, mayUseOthers }),
+    ...absentFiles(active, standby, { isNeeded: true, mayUseOthers }),
   ];
   return [...new Map(found.map((difference) => [difference.path, difference])).values()]
     .map((difference): FileDifference => {
@@ -71,7 +73,7 @@ function changedFiles(active: FileList, standby: FileList): (FileDifference & Pi
 
   return active.entries.flatMap((file): ReturnType<typeof changedFiles> => {
     const other = others.get(file.path);
-    if (other === undefined || !isUsable(file) || !isUsable(other)) return [];
+    if (other === undefined || !exists(file) || !exists(other)) return [];
 
     const common = { path: file.path, kind: file.kind, severity: "difference", node: standby.node } as const;
     if (file.isDirectory !== other.isDirectory || (active.keyId === standby.keyId && differ(file.digest, other.digest)))
@@ -82,11 +84,17 @@ function changedFiles(active: FileList, standby: FileList): (FileDifference & Pi
   });
 }
 
+/** False for a directory that the node has not entered. */
+function showsContents({ entries }: FileList, { path, state, isDirectory, summary }: SurveyedFile): boolean {
+  if (!isDirectory) return false;
+  return state === "empty" || summary !== undefined || entries.some((file) => isBelow(file.path, path));
+}
+
 /** Those of `source` about which `target` says nothing, not even through a directory above them. */
 function unlistedFiles(source: FileList, target: FileList): SurveyedFile[] {
   const others = byPath(target);
-  const opaque = target.entries.filter((file) => !isUsable(file) || file.summary !== undefined || file.isShared);
-  const unlisted = source.entries.filter((file) => isUsable(file) && !others.has(file.path));
+  const opaque = target.entries.filter((file) => file.summary !== undefined || !showsContents(target, file));
+  const unlisted = source.entries.filter((file) => exists(file) && !others.has(file.path));
   const above = [...opaque, ...unlisted.filter(({ isDirectory }) => isDirectory)];
   return unlisted.filter(({ path }) => !above.some((directory) => isBelow(path, directory.path)));
 }
@@ -102,30 +110,35 @@ function absentFiles(
   const absence = (path: string, code: FileDifference["code"], isFault: boolean, text = `is ${code} on ${node}`) =>
     ({ path, code, severity: isFault ? "fault" : "difference", node, text }) as const;
 
-  const listed = source.entries.filter(isUsable).flatMap((file) => {
+  const listed = source.entries.filter(exists).flatMap((file) => {
     const other = others.get(file.path);
     if (other === undefined || other.state === "unknown") return [];
 
     // The node's own configuration names it, so even the active node would lack it at its next start.
-    if (other.state === "missing" || other.state === "unreadable") return absence(file.path, other.state, true);
-    if (file.state === "present" && other.state === "empty" && (!file.isDirectory || file.isShared))
+    if (other.state === "missing" || (other.state === "unreadable" && file.state !== "unreadable"))
+      return absence(file.path, other.state, true);
+    if (file.state !== "empty" && other.state === "empty" && !showsContents(source, file))
       return absence(file.path, "empty", isNeeded);
 
-    const isCounted = (file.summary ?? other.summary) !== undefined && !file.isShared && !other.isShared;
-    const lacking = isCounted && target.incomplete === undefined ? countIn(source, file) - countIn(target, other) : 0;
+    const isCounted = (file.summary ?? other.summary) !== undefined && showsContents(target, other);
+    const lacking = isCounted ? countIn(source, file) - countIn(target, other) : 0;
     return lacking > 0 ? absence(file.path, "missing", isNeeded, `lacks ${counted(lacking, "file")} on ${node}`) : [];
   });
 
   // What a lost configuration file refers to is unlisted too, although it may be there.
-  const isCutOff = listed.some(({ path, severity }) => severity === "fault" && others.get(path)?.kind === "configuration");
-  if (isCutOff || target.incomplete !== undefined) return listed;
+  const isCutOff = listed.some(
+    ({ path, severity }) => severity === "fault" && others.get(path)?.kind === "configuration",
+  );
+  // A gap that both lists have explains no difference between them.
+  const hasGap = target.incomplete !== undefined && target.incomplete !== source.incomplete;
+  if (isCutOff || hasGap || target.entries.length >= MAX_SURVEYED_FILES) return listed;
 
   const directories = target.entries.filter(({ isDirectory }) => isDirectory);
-  const unlisted = unlistedFiles(source, target).map(({ path }) =>
-    !mayUseOthers || directories.some((directory) => isBelow(path, directory.path))
-      ? absence(path, "missing", isNeeded)
-      : absence(path, "unused", false, `is not used on ${node}`),
-  );
+  const unlisted = unlistedFiles(source, target).map(({ path }) => {
+    if (directories.some((directory) => isBelow(path, directory.path))) return absence(path, "missing", isNeeded);
+    if (mayUseOthers || !isNeeded) return absence(path, "unused", false, `is not used on ${node}`);
+    return absence(path, "missing", true, `is missing or not used on ${node}`);
+  });
   return [...listed, ...unlisted];
 }
 

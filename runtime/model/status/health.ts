@@ -2,6 +2,7 @@
 
 import { isLeaf } from "./kinds.ts";
 import type { Problem } from "./problems/problem.ts";
+import { evidenceLines } from "./readiness-evidence.ts";
 import type { ClusterStatus, ResourceStatus } from "./schema.ts";
 import type { ResourceWord, States } from "./states.ts";
 
@@ -11,6 +12,8 @@ export interface Health {
   readonly problems: number;
   /** The number of primitives in each state that occurs. */
   readonly resources: readonly { readonly word: ResourceWord; readonly count: number }[];
+  /** The comparisons and proofs behind the failover verdict, in sentences. */
+  readonly evidence: readonly string[];
 }
 
 /** `problems`: most severe first. */
@@ -23,7 +26,8 @@ export function healthOf(status: ClusterStatus, states: States, problems: readon
   };
   status.resources.forEach(count);
   const resources = [...counts].map(([word, count]) => ({ word, count })).sort((a, b) => b.count - a.count);
-  return { ...verdict(status, problems), problems: problems.length, resources };
+  const evidence = evidenceLines(status.readiness?.evidence, status.epochMs).map(({ text }) => text);
+  return { ...verdict(status, problems), problems: problems.length, resources, evidence };
 }
 
 function verdict(status: ClusterStatus, [worst]: readonly Problem[]): Pick<Health, "tone" | "headline"> {

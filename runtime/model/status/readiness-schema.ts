@@ -1,11 +1,12 @@
 // Schema of the readiness assessment, as the nodes exchange it and the status shows it. See docs/readiness.md.
 
-import Type, { type Static } from "typebox";
+import Type, { type Static, type TSchema } from "typebox";
 import { closed } from "../values/schema.ts";
 
 export const MAX_READINESS_CHARACTERS = 2_000;
 export const MAX_FAULTS = 50;
 export const MAX_LOSSES = 1_024;
+export const MAX_EVIDENCE = 1_024;
 /** The code of the faults that the comparison of files finds. */
 export const MISSING_FILE = "missing-file";
 
@@ -22,6 +23,22 @@ const FaultSchema = closed({
 });
 export type Fault = Static<typeof FaultSchema>;
 
+const place = { resource: text, node: text };
+const ProofSchema = closed({ ...place, epochMs: Type.Number(), gapMs: Type.Optional(Type.Number()) });
+const list = <Item extends TSchema>(item: Item, maxItems: number, description: string) =>
+  Type.Immutable(Type.Array(item, { maxItems, description }));
+
+const EvidenceSchema = closed({
+  compared: list(text, MAX_EVIDENCE, "The resources whose files match on all their online nodes."),
+  differences: list(
+    closed({ ...place, text }),
+    MAX_FAULTS,
+    "Differences of files that are neither faults nor accepted.",
+  ),
+  proofs: list(ProofSchema, MAX_EVIDENCE, "The valid proofs of drills. One without `gapMs` had no check."),
+});
+export type Evidence = Static<typeof EvidenceSchema>;
+
 export const ReadinessSchema = closed(
   {
     verdict: VerdictSchema,
@@ -33,18 +50,18 @@ export const ReadinessSchema = closed(
         description: "The age of the oldest check behind the verdict. Absent unless it is current.",
       }),
     ),
-    losses: Type.Immutable(
-      Type.Array(closed({ node: text, verdict: VerdictSchema, text }), {
-        maxItems: MAX_LOSSES,
-        description: "The outcome of the loss of each online node.",
-      }),
+    losses: list(
+      closed({ node: text, verdict: VerdictSchema, text }),
+      MAX_LOSSES,
+      "The outcome of the loss of each online node.",
     ),
-    faults: Type.Immutable(
-      Type.Array(FaultSchema, {
-        maxItems: MAX_FAULTS,
-        description: "Defects that endanger a failover. They are among the problems of the status, too.",
-      }),
+    faults: list(
+      FaultSchema,
+      MAX_FAULTS,
+      "Defects that endanger a failover. They are among the problems of the status, too.",
     ),
+    unconfirmed: Type.Optional(list(FaultSchema, MAX_FAULTS, "Missing files, until they have lasted for a minute.")),
+    evidence: Type.Optional(EvidenceSchema),
   },
   { description: "Whether the cluster survives the loss of any one node." },
 );

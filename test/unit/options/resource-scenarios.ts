@@ -4,7 +4,7 @@ import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { carrierAttribute } from "../../../runtime/model/records/carrier.ts";
 import { unfencedEdits } from "../../../runtime/model/unfenced.ts";
-import { LOCAL, riskOf } from "../model/preflight/fixtures.ts";
+import { LOCAL, riskOf, severityOfEdit } from "../model/preflight/fixtures.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
 import { GUEST_SCENARIOS } from "./guest-scenarios.ts";
 import { Machines } from "./machines.ts";
@@ -243,6 +243,16 @@ const PLACEMENT: Scenarios = {
     },
     unset: "n2",
     values: { 100: "n1" },
+  },
+  "compare-accept": {
+    run: (meta) => severityOfEdit(service("db", meta)),
+    unset: "difference",
+    values: { "/opt, /etc/db": "accepted" },
+  },
+  "compare-ignore": {
+    run: (meta) => severityOfEdit(service("db", meta)),
+    unset: "difference",
+    values: { "/etc/": "none" },
   },
   "local-paths": {
     run: (meta) => riskOf(service("db", { ...meta, stateless: "false" }), "", [LOCAL], [LOCAL])?.code ?? "none",

@@ -9,6 +9,7 @@ import {
 } from "../../../client/what-if/types.ts";
 import { whatIf } from "../../../client/what-if/what-if.ts";
 import { someNames } from "../../../client/what-if/wording.ts";
+import { evidenceLines } from "../../../model/status/readiness-evidence.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";
@@ -34,8 +35,9 @@ export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | u
 }
 
 function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOptions): string[] {
-  const { losses, offlineNodes, alreadyDown } = report;
+  const { losses, offlineNodes, alreadyDown, missingFiles = [] } = report;
   const remarks = [
+    ...missingFiles.map(({ text }) => `Fault: ${text}`),
     ...new Set(losses.flatMap(({ warnings }) => warnings.map(({ text }) => `Warning: ${text}`))),
     ...(offlineNodes.length === 0 ? [] : [`Offline already: ${offlineNodes.join(", ")}.`]),
     ...(alreadyDown.length === 0 ? [] : [`Down already, and not counted: ${someNames(alreadyDown)}.`]),
@@ -45,6 +47,7 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
   const sections = [
     wrap(report.summary, "", screen, VERDICTS[report.verdict].tone),
     ...(isDetailed ? losses.flatMap((loss) => detailSections(loss, screen)) : [overviewLines(losses, screen)]),
+    evidenceLines(report.evidence, report.epochMs).flatMap(({ text, tone }) => wrap(text, "", screen, tone)),
     remarks.flatMap((text) => wrap(text, "", screen)),
   ];
   return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
@@ -78,6 +81,7 @@ function effectLines(effects: readonly Effect[], screen: RenderOptions): string[
     span(`  ${effect.resource}`),
     span(effect.text, isOutage(effect) ? "bad" : "plain"),
     span(effect.downtime === undefined ? "" : `downtime: ${effect.downtime.text}`),
+    span(effect.basis ?? "", "dim"),
   ]);
   const heads = columns(rows, "  ", screen);
   return effects.flatMap(({ reasons }, at) => [

@@ -66,6 +66,11 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
               Checked <Time epochMs={status.epochMs - status.readiness.ageMs} />
             </span>
           )}
+          {health.evidence.map((text) => (
+            <p key={text} class="muted">
+              {text}
+            </p>
+          ))}
         </a>
       )}
     </section>

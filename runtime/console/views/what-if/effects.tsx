@@ -47,7 +47,7 @@ export function Effects({ title, rows }: { title: string; rows: readonly EffectR
   );
 }
 
-function Row({ effect: { resource, kind, text, reasons, downtime }, node }: EffectRow) {
+function Row({ effect: { resource, kind, text, reasons, downtime, basis }, node }: EffectRow) {
   const { word, tone, icon } = KINDS[kind];
   return (
     <li>
@@ -62,6 +62,7 @@ function Row({ effect: { resource, kind, text, reasons, downtime }, node }: Effe
         <p>
           {node !== undefined && <a href={href("what-if", node)}>If {node} fails</a>}
           {node === undefined ? "It" : ", it"} {text}
+          {basis !== undefined && ` (${basis})`}
           {reasons.length === 0 ? "." : ","}
         </p>
         {reasons.map((reason, at) => (

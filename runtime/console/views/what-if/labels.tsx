@@ -100,7 +100,7 @@ export function Sentence({ text }: { text: string }) {
   return <>{parts.map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>;
 }
 
-export function Findings({ tone, title, of }: { tone: Tone; title: string; of: readonly Finding[] }) {
+export function Findings({ tone, title, of }: { tone: Tone; title: string; of: readonly Pick<Finding, "text">[] }) {
   const texts = [...new Set(of.map(({ text }) => text))];
   if (texts.length === 0) return null;
   return (

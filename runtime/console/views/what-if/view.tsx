@@ -43,6 +43,12 @@ export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
       {report !== undefined && (
         <div class={isOutdated ? "page whatif-outdated" : "page"}>
           <Content report={report} node={node} />
+          <Findings tone="warn" title="Missing files" of={report.missingFiles ?? []} />
+          <Findings
+            tone="neutral"
+            title="Comparisons and drills"
+            of={snapshot.health.evidence.map((text) => ({ text }))}
+          />
           <Findings tone="neutral" title="Limits of this prediction" of={report.notes} />
         </div>
       )}

@@ -1,0 +1,73 @@
+// Output of `systole compare`: the differences of each service between two nodes.
+
+import {
+  acceptDifferences,
+  type ComparisonReport,
+  compareFiles,
+  type IntendedDifferences,
+} from "../../../client/diagnostics/compare.ts";
+import { commandLine } from "../../../model/command-line.ts";
+import type { Comparison } from "../../../model/preflight/comparisons.ts";
+import { abridged, counted } from "../../../model/values/wording.ts";
+import { refused } from "../../../os/errors.ts";
+import { type CliIo, renderOptions } from "../../io.ts";
+import { printable, type RenderOptions, wrap } from "../../render/text.ts";
+import { runChange } from "../../run-change.ts";
+import { type ChangeOptions, withClient } from "../../session.ts";
+
+const MAX_NAMES = 8;
+const TONES = { fault: "bad", difference: "warn", accepted: "dim" } as const;
+const REMEDIES = [
+  ["fault", "Repair each fault. If a node does not need the file", "--ignore"],
+  ["difference", "If a difference is intended", "--accept"],
+] as const;
+
+export async function runCompare(
+  io: CliIo,
+  flags: ChangeOptions & IntendedDifferences,
+  id: string | undefined,
+): Promise<void> {
+  if ((flags.accept ?? flags.ignore) !== undefined) {
+    if (id === undefined) throw refused("usage", "Name the resource before --accept or --ignore.");
+    return runChange(io, flags, (session) => acceptDifferences(session, id, flags));
+  }
+
+  const report = await withClient(io, flags, (session) => compareFiles(session, id));
+  const ok = !report.comparisons.some(({ differences }) => differences.some(({ severity }) => severity === "fault"));
+  io.out(`${flags.json ? JSON.stringify({ ok, ...report }) : reportLines(report, renderOptions(io)).join("\n")}\n`);
+  if (!ok) throw refused("findings", "");
+}
+
+function reportLines({ comparisons, notCompared }: ComparisonReport, screen: RenderOptions): string[] {
+  if (comparisons.length + notCompared.length === 0) return ["No services are configured."];
+
+  const all = comparisons.flatMap(({ resource, differences }) => differences.map((found) => ({ resource, ...found })));
+  const remedies = REMEDIES.flatMap(([severity, condition, flag]) => {
+    const first = all.find((found) => found.severity === severity);
+    return first ? printable(`${condition}: ${commandLine("compare", first.resource, flag, first.path)}`) : [];
+  });
+  const skipped = `Not compared (no files, not running, or no standby online): ${abridged(notCompared, MAX_NAMES)}.`;
+
+  return [
+    ...comparisons.flatMap((comparison) => comparisonLines(comparison, screen)),
+    ...(notCompared.length === 0 ? [] : wrap(skipped, "", screen, "dim")),
+    ...(remedies.length === 0 ? [] : ["", ...remedies]),
+  ];
+}
+
+function comparisonLines(comparison: Comparison, screen: RenderOptions): string[] {
+  const { resource, active, standby, paths, differences, limits } = comparison;
+  const outcome = paths > 0 && differences.length === 0 ? ", no difference" : "";
+  return [
+    ...wrap(
+      `${resource}, ${active} (active) and ${standby}: ${counted(paths, "path")} compared${outcome}`,
+      "",
+      screen,
+      "bold",
+    ),
+    ...differences.flatMap(({ severity, path, text }) =>
+      wrap(`${severity}: ${path} ${text}`, "  ", screen, TONES[severity]),
+    ),
+    ...limits.flatMap((text) => wrap(text, "  ", screen, "warn")),
+  ];
+}

@@ -1,0 +1,123 @@
+// Compares the files of services between their nodes, and declares differences as intended. See docs/compare.md.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import type { ConfiguredResource } from "../../model/cib/resources.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { metaEdits } from "../../model/edits/meta.ts";
+import { allNodes, type EditResult, findResource, joinPlans, plan, planInTurn } from "../../model/edits/plan.ts";
+import { COMPARE_ACCEPT, COMPARE_IGNORE, type Comparison, Comparisons } from "../../model/preflight/comparisons.ts";
+import { declaredPaths } from "../../model/preflight/local-data.ts";
+import { isAnyWithin } from "../../model/preflight/suppliers.ts";
+import { primitivesById } from "../../model/records/preflight.ts";
+import { orThrow } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { Binder } from "../binding/binder.ts";
+import { Change } from "../change/change.ts";
+import { requireWholeCib } from "../cib/whole.ts";
+import type { Connection } from "../connection.ts";
+import type { Session } from "../session.ts";
+import { connectedRemotes } from "../what-if/remote-nodes.ts";
+import { membersOf } from "../what-if/survivors.ts";
+import { joinedReport, renewChecks } from "../what-if/what-if.ts";
+
+export interface ComparisonReport {
+  /** One for each primitive and online standby. */
+  readonly comparisons: readonly Comparison[];
+  /** The primitives that do not run, list no files, or have no online standby. */
+  readonly notCompared: readonly string[];
+}
+
+export interface IntendedDifferences {
+  /** These paths may differ, but must not be missing. */
+  readonly accept?: readonly string[];
+  /** These are left out. */
+  readonly ignore?: readonly string[];
+}
+
+/** The services in a resource, or else all. */
+function primitivesIn(cib: Element, id: string | undefined): ConfiguredResource[] {
+  const wanted = id === undefined ? undefined : idOf(orThrow(findResource(cib, id)).element);
+  const isInside = (resource: ConfiguredResource | undefined): boolean =>
+    resource !== undefined && (resource.id === wanted || isInside(resource.parent));
+
+  return [...primitivesById(configurationAt(cib, momentNow())).values()].filter((resource) =>
+    wanted === undefined ? resource.config.attributes["class"] !== "stonith" : isInside(resource),
+  );
+}
+
+/** Makes all nodes list their files again first. */
+export async function compareFiles(connection: Connection, id?: string): Promise<ComparisonReport> {
+  await renewChecks(connection);
+  const report = await joinedReport(connection);
+  requireWholeCib(report.cib);
+
+  const nodes = [...membersOf(report), ...connectedRemotes(report.cib)].map(({ name }) => name);
+  const comparisons = new Comparisons(report.cib, momentNow(), nodes);
+  const ids = primitivesIn(report.cib, id).map((resource) => resource.id);
+  return {
+    comparisons: ids.flatMap((primitive) => comparisons.of(primitive)),
+    notCompared: ids.filter((primitive) => comparisons.of(primitive).length === 0),
+  };
+}
+
+/** Refuses a path without a difference, which is probably a typo. */
+export async function acceptDifferences(session: Session, id: string, options: IntendedDifferences): Promise<Change> {
+  const { accept = [], ignore = [] } = options;
+  const wanted = [
+    ...accept.map((path) => ({ name: COMPARE_ACCEPT, path })),
+    ...ignore.map((path) => ({ name: COMPARE_IGNORE, path })),
+  ];
+  await renewChecks(session);
+
+  return new Change(session, {
+    edit: (cib) => inTurn(cib, wanted, (current, { name, path }) => declarationEdits(current, id, name, path)),
+  });
+}
+
+function inTurn<Item>(...args: Parameters<typeof planInTurn<Item>>): EditResult {
+  const parts = planInTurn(...args);
+  return "refused" in parts ? parts : joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
+}
+
+/** Adds the path to the meta attribute `name` of those primitives in the resource that differ there. */
+function declarationEdits(cib: Element, id: string, name: string, path: string): EditResult {
+  if (!/^\/[^,]*$/.test(path))
+    return { refused: `"${path}" must be an absolute path without a comma. A directory above the file will do.` };
+
+  const nodes = allNodes(cib).map((node) => node.name);
+  const comparisons = new Comparisons(cib, momentNow(), nodes);
+  const differencesOf = (resource: ConfiguredResource) =>
+    comparisons
+      .of(resource.id)
+      .flatMap((pair) => pair.differences.filter((found) => isAnyWithin([found.path], [path])));
+  const isDeclared = (resource: ConfiguredResource) => isAnyWithin([path], declaredPaths(resource, name));
+  const primitives = primitivesIn(cib, id);
+
+  const fault = primitives.flatMap(differencesOf).find(({ severity }) => severity === "fault");
+  if (name === COMPARE_ACCEPT && fault !== undefined) {
+    const command = commandLine("compare", id, "--ignore", fault.path);
+    return {
+      refused: `${fault.path} ${fault.text}, which is a fault. Repair it. If it is not needed, run: ${command}`,
+    };
+  }
+
+  const differing = primitives.filter((resource) => !isDeclared(resource) && differencesOf(resource).length > 0);
+  if (differing.length > 0)
+    return inTurn(cib, differing, (current, resource) =>
+      metaEdits(current, resource.id, [[name, [...declaredPaths(resource, name), path].join(",")]]),
+    );
+  if (primitives.some(isDeclared)) return plan([], `${path} is in ${name} already.`);
+  return { refused: `"${id}" has no difference at ${path}. "${commandLine("compare", id)}" lists the differences.` };
+}
+
+export const compareOperations = ({ checked, optional, options, text, someTexts }: Binder) => ({
+  compare: checked(compareFiles, "compare(id)", optional(text)),
+  acceptDifferences: checked(
+    acceptDifferences,
+    "acceptDifferences(id, options)",
+    text,
+    options({ accept: someTexts, ignore: someTexts }),
+  ),
+});
