@@ -115,8 +115,20 @@ export interface ResourceTraits {
 
 /** The result of `paths`: at most 256 absolute paths of each kind. They need not exist. */
 export interface ResourcePaths {
-  /** The files that configure the service, with those that they include, within `permissions.read`. Not directories. */
+  /** The programs that the service runs. A bare name is searched in PATH. */
+  readonly programs?: readonly string[];
+  /** The files and directories that configure the service, with those that they include. */
   readonly configuration?: readonly string[];
+  /** Configuration that is listed only where it exists. */
+  readonly optional?: readonly string[];
+  /** Configuration whose content differs between nodes, such as a host's certificate. */
+  readonly individual?: readonly string[];
+  /** The files and directories that it reads as it serves, such as documents and extensions. */
+  readonly content?: readonly string[];
+  /** The user who must be able to use all of these. By default root. */
+  readonly user?: string;
+  /** The user who reads `content`, if that is another. */
+  readonly contentUser?: string;
   /**
    * The directories, files and devices that hold its state, and that it needs after a failover. They need no
    * permission. The cluster warns of those that are local to a node.

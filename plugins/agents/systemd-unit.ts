@@ -76,14 +76,7 @@ const permissions = {
     "journalctl --quiet --no-pager --output=cat --lines=5 _SYSTEMD_INVOCATION_ID=*",
     "mkdir -p /run/systemd/system/{unit}.d",
   ],
-  read: [
-    "/etc/**",
-    "/lib/systemd/**",
-    "/usr/lib/systemd/**",
-    "/proc/*/stat",
-    "/sys/fs/cgroup/**",
-    "/run/systemd/system/{unit}.d/50-systole.conf",
-  ],
+  read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/{unit}.d/50-systole.conf"],
   write: ["/run/systemd/system/{unit}.d/50-systole.conf"],
 } as const;
 
@@ -115,21 +108,14 @@ async function hasProcesses(ctx: Ctx): Promise<boolean> {
   return await unitOf(ctx).hasProcesses((await readState(ctx)).shown);
 }
 
+/** The node lists the unit's files itself, by the trait `unitParameter`. */
 async function paths({ params: { unit }, run }: Ctx): Promise<ResourcePaths> {
-  const properties = "--property=LoadState,FragmentPath,DropInPaths,EnvironmentFiles,StateDirectory";
-  const shown = await systemctl(run, ["show", properties, unit]);
+  const shown = await systemctl(run, ["show", "--property=LoadState,StateDirectory", unit]);
   if (unitProperty(shown, "LoadState") !== "loaded") return { incomplete: `systemd cannot load ${unit}.` };
 
   // systemctl quotes the items of a list as a shell would.
-  const list = (name: string) =>
-    (unitProperty(shown, name).match(/"(\\.|[^"\\])*"|\S+/g) ?? []).map((word) => word.replace(/"|\\(.)/g, "$1"));
-  const environment = shown.stdout.match(/(?<=^EnvironmentFiles=).*(?= \(ignore_errors)/gm) ?? [];
-  const files = [unitProperty(shown, "FragmentPath"), ...list("DropInPaths"), ...environment];
-  return {
-    // Files in /run are generated, such as the cluster's own drop-in.
-    configuration: files.filter((file) => /^\/(?!run\/)/.test(file)),
-    data: list("StateDirectory").map((name) => `/var/lib/${name}`),
-  };
+  const words = unitProperty(shown, "StateDirectory").match(/"(\\.|[^"\\])*"|\S+/g) ?? [];
+  return { data: words.map((word) => `/var/lib/${word.replace(/"|\\(.)/g, "$1")}`) };
 }
 
 /** Waits for the processes that have outlived the unit. They may still be saving data. */

@@ -1,5 +1,5 @@
 // Runs the preflight of the resources that could be placed on this node and do not run here, surveys their data
-// paths whether they run or not, and publishes the results.
+// paths and files whether they run or not, and publishes the results.
 //
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
 // is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
@@ -15,7 +15,6 @@ import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
-import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
 import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
 import type { Survey } from "../model/preflight/survey.ts";
 import {
@@ -25,7 +24,6 @@ import {
   type Presence,
   presencesIn,
   startMeta,
-  surveyCall,
   type Target,
   targetsOn,
 } from "../model/preflight/targets.ts";
@@ -43,6 +41,7 @@ import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientAttribute } from "../services/attributes/edits.ts";
 import type { NodeKey } from "../services/operation.ts";
+import { digestKey, isInDoubt, planSurvey, type SurveyPlan, withoutSecrets } from "./survey-plans.ts";
 
 /**
  * Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps.
@@ -66,7 +65,6 @@ const PUBLISH_INTERVAL_MS = 5_000;
 const REFRESH_TIMEOUT_MS = 8_000;
 
 const READY: Preflight = { state: "ready" };
-const WITHHELD: Survey = { data: [], failure: "The result contains a secret." };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
 
 export interface PreflightDeps {
@@ -83,6 +81,7 @@ export interface PreflightDeps {
   /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
   readonly machine: { readonly pendingResources: readonly string[] };
   readonly secrets: { redact(text: string): string };
+  readonly clusterKey: () => Uint8Array | undefined;
   readonly timers: Pick<Timers, "after" | "nowMs">;
   readonly moment: () => Moment;
   readonly onError: (error: unknown) => void;
@@ -98,6 +97,7 @@ interface Entry {
   checkedMs?: number;
   /** The shared record of its agent, which a preflight may read. */
   record?: string | undefined;
+  plan?: SurveyPlan | undefined;
   survey?: Survey | undefined;
   /** The next check needs no survey. */
   isSurveyed?: boolean;
@@ -125,9 +125,19 @@ function isRunning(presence: Presence | undefined): boolean {
   return presence === "running" || presence === "promoted";
 }
 
+function needsSurvey({ plan, isSurveyed }: Entry): boolean {
+  return plan !== undefined && !isSurveyed;
+}
+
+function needsCheck(entry: Entry): boolean {
+  return isRunning(entry.presence) ? needsSurvey(entry) : entry.presence !== "unsettled";
+}
+
 export class Preflights {
   readonly #deps: PreflightDeps;
   #entries = new Map<string, Entry>();
+  /** Those of file system resources. */
+  #mounts: readonly Entry[] = [];
   #presences: ReadonlyMap<string, Presence> = new Map();
   readonly #due = new Set<string>();
   readonly #checking = new Set<string>();
@@ -210,8 +220,11 @@ export class Preflights {
     this.#targetSources = [];
     this.#readCib();
 
-    const due = [...this.#entries].filter(([, entry]) => isFull || !this.#mayWait(entry));
-    for (const [, entry] of due) if (isFull || entry.survey?.failure !== undefined) entry.isSurveyed = false;
+    const { host, moment } = this.#deps;
+    for (const entry of this.#entries.values())
+      if (isFull || isInDoubt(entry.survey, entry.target, host.cib, moment())) entry.isSurveyed = false;
+
+    const due = [...this.#entries].filter(([, entry]) => isFull || needsSurvey(entry) || !this.#mayWait(entry));
     for (const [id] of [...due.filter(([, entry]) => isUnready(entry)), ...due]) this.#due.add(id);
     this.#step();
   }
@@ -256,6 +269,7 @@ export class Preflights {
     this.#entries = new Map(
       [...targets].map(([id, target]) => [id, this.#updated(entries.get(id), target, records.get(recordProperty(id)))]),
     );
+    this.#mounts = [...this.#entries.values()].filter(({ plan }) => plan?.call.mount !== undefined);
     if (entries.size !== targets.size) this.#published.isOutdated = true;
 
     if (configuration === this.#configuration) return;
@@ -300,15 +314,15 @@ export class Preflights {
 
   #updated(known: Entry | undefined, target: Target, record: string | undefined): Entry {
     const { id } = target.resource;
-    const { isCloned } = surveyCall(target, this.#deps.host.cib) ?? {};
-    const key = JSON.stringify([agentOf(target.resource), [...target.parameters], isCloned]);
+    const plan = planSurvey(target, this.#deps.host.cib);
+    const key = JSON.stringify([agentOf(target.resource), [...target.parameters], plan?.call.isCloned, plan?.files]);
     const entry = known?.key === key ? known : { key, target, presence: undefined, result: undefined };
     if (entry !== known) this.#published.isOutdated = true;
     this.#updatePresence(id, entry);
 
     const hasResumed = entry.target.isPaused && !target.isPaused;
     if ((hasResumed || record !== entry.record) && entry.presence !== undefined) this.#due.add(id);
-    return Object.assign(entry, { target, record });
+    return Object.assign(entry, { target, record, plan });
   }
 
   #updatePresence(id: string, entry: Entry): void {
@@ -330,24 +344,18 @@ export class Preflights {
     this.#published.isOutdated = true;
   }
 
-  /** The target of a link, or the message of a program, may contain any secret. */
-  #recordSurvey(entry: Entry, found: Survey | undefined): void {
-    const texts = [
-      found?.failure,
-      ...(found?.data.map(({ path, realPath }) => `${path} ${realPath ?? ""}`) ?? []),
-    ].join(" ");
-    const survey = redactPasswordsInValue(this.#deps.secrets.redact(texts)) === texts ? found : WITHHELD;
+  async #survey(entry: Entry, { call, files }: SurveyPlan): Promise<void> {
+    const { plugins, secrets, clusterKey } = this.#deps;
+    const key = clusterKey();
+    const mountPoints = this.#mounts.flatMap(
+      ({ plan, survey }) => survey?.mountPoint ?? plan?.call.mount?.directory ?? [],
+    );
+    const request = key && { ...files, mountPoints, key: digestKey(key, call.resource.id) };
+
+    const found = request === undefined && files.skipsData ? undefined : await plugins.survey(call, request);
+    const survey = found && withoutSecrets(found, (text) => secrets.redact(text));
     if (JSON.stringify(survey) !== JSON.stringify(entry.survey)) this.#published.isOutdated = true;
     entry.survey = survey;
-  }
-
-  /** Undefined if none is due. */
-  #surveyCall({ isSurveyed, target }: Entry) {
-    return isSurveyed ? undefined : surveyCall(target, this.#deps.host.cib);
-  }
-
-  #needsCheck(entry: Entry): boolean {
-    return isRunning(entry.presence) ? this.#surveyCall(entry) !== undefined : entry.presence !== "unsettled";
   }
 
   #pending(): ReadonlySet<string> {
@@ -363,7 +371,7 @@ export class Preflights {
 
     for (const id of this.#due) {
       const entry = this.#entries.get(id);
-      if (entry === undefined || entry.target.isPaused || !this.#needsCheck(entry)) {
+      if (entry === undefined || entry.target.isPaused || !needsCheck(entry)) {
         this.#due.delete(id);
         continue;
       }
@@ -387,10 +395,10 @@ export class Preflights {
 
     this.#checking.add(id);
     const finding = isRunning(entry.presence) ? undefined : await plugins.preflight({ ...call, meta });
-    const request = this.#surveyCall(entry);
+    const plan = entry.isSurveyed ? undefined : entry.plan;
     // An operation may be about to change the mounts.
     entry.isSurveyed ||= this.#pending().size === 0;
-    if (request !== undefined) this.#recordSurvey(entry, await plugins.survey(request));
+    if (plan !== undefined) await this.#survey(entry, plan);
     this.#checking.delete(id);
     if (this.#isClosed) return;
 

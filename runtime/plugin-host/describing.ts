@@ -9,5 +9,5 @@ export { type AgentSources, redactArbiter, secretNames } from "./catalogue/secre
 export { checkUse } from "./catalogue/use-check.ts";
 export { InstalledFenceAgents } from "./classes/installed-fence-agents.ts";
 export { OcfAgents } from "./classes/installed-ocf-agents.ts";
-export { SYSTEM_PATHS } from "./classes/system-services.ts";
+export { SYSTEM_PATHS } from "./classes/service-common.ts";
 export { openCorosync } from "./corosync/client.ts";

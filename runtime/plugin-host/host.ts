@@ -325,7 +325,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     },
     preflight: (call) => preflights.check(call, closing.signal),
     paths: (call) => preflights.paths(call, closing.signal),
-    survey: (call) => preflights.survey(call, closing.signal),
+    survey: (call, files) => preflights.survey(call, files, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,

@@ -3,4 +3,4 @@
 export { callDirectly } from "./classes/direct-call.ts";
 export { fenceMetadataText, mayBeFenceAgent } from "./classes/installed-fence-agents.ts";
 export { OcfAgents, ocfMetadataText } from "./classes/installed-ocf-agents.ts";
-export { SYSTEM_PATHS } from "./classes/system-services.ts";
+export { SYSTEM_PATHS } from "./classes/service-common.ts";

@@ -15,7 +15,7 @@ import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PluginDescription } from "../model/plugins/schema.ts";
 import type { PreflightFinding } from "../model/preflight/suppliers.ts";
-import type { Survey } from "../model/preflight/survey.ts";
+import type { FilesRequest, Survey } from "../model/preflight/survey.ts";
 import type { SurveyCall } from "../model/preflight/targets.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
@@ -199,16 +199,20 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
 }
 
 export interface CheckedPath {
-  readonly kind: "configuration" | "data" | "replicated";
+  readonly kind: "programs" | "individual" | "configuration" | "content" | "optional" | "data" | "replicated";
   /** As declared, and so comparable between nodes. */
   readonly path: string;
   /** With its links resolved at the time of the check. A reader must follow no link in it. */
   readonly realPath: string;
+  /** It is outside the agent's read permission. */
+  readonly isRestricted?: true;
 }
 
 export interface PathsFinding {
   /** Sorted by kind and path. */
   readonly paths: readonly CheckedPath[];
+  readonly user?: string;
+  readonly contentUser?: string;
   /** Why paths may be missing. Only without any is the list complete. */
   readonly problems: readonly string[];
   /** The problem by which the call has failed, or a data path was left out. */
@@ -227,8 +231,8 @@ export interface PluginHost {
   preflight(call: PreflightCall): Promise<PreflightFinding>;
   /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
   paths(call: PreflightCall): Promise<PathsFinding | undefined>;
-  /** Where the resource's data lies; undefined if it has none. Otherwise like `preflight`. */
-  survey(call: SurveyCall): Promise<Survey | undefined>;
+  /** Where the resource's data lies, and on request its files; undefined without any. Otherwise like `preflight`. */
+  survey(call: SurveyCall, files?: FilesRequest): Promise<Survey | undefined>;
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /**

@@ -70,8 +70,8 @@ export class DaemonHost {
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
       preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
-      survey: async (call) => {
-        const survey = await plugins.survey(call).finally(() => this.#forgetSecrets(call.resource.id));
+      survey: async ({ files, ...call }) => {
+        const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
         return survey === undefined ? {} : { survey };
       },
       output: async ({ query }) => {

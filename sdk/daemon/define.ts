@@ -4,7 +4,8 @@ import type { TObject } from "typebox";
 import type { Permissions } from "../permissions.ts";
 import { brand, type Plugin } from "../plugin.ts";
 import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
-import { definitionProblem, fill, permissionsOf, reloadableOf } from "./declarations.ts";
+import { definitionProblem, permissionsOf, reloadableOf } from "./declarations.ts";
+import { daemonPaths } from "./paths.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
 import { reloadBySignal, standardVerbs, withCommandWarning } from "./verbs.ts";
 
@@ -46,20 +47,18 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   if (problem !== undefined)
     throw Object.assign(new Error(`The daemon ${spec.name} is invalid: ${problem}`), { code: "plugin-manifest" });
 
-  const { reload, configuration, data } = spec;
+  const { reload } = spec;
   const starting = new Set<string>();
   const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
   const verb = (name: "preflight" | "start" | "stop") => (ctx: DaemonContext) =>
     spec[name] === undefined ? standard(ctx)[name]() : spec[name](ctx, standard(ctx));
-  const kind = spec.promotion === undefined ? "data" : "replicated";
-  const paths = (ctx: DaemonContext) => ({ configuration: fill(ctx, configuration), [kind]: fill(ctx, data) });
 
   return brand("resource-agent", {
     // The conformance kit derives a fake world from it.
     [Symbol.for("systole.daemon")]: spec,
     strict: true,
-    ...((configuration ?? data) !== undefined && { paths }),
     ...withoutDeclarations(spec),
+    paths: (ctx: DaemonContext) => daemonPaths(spec, ctx),
     permissions: permissionsOf(spec),
     timeouts: { monitor: "10s", start: "30s", stop: "30s", ...spec.timeouts },
     monitor: async (ctx: DaemonContext) =>

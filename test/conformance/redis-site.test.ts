@@ -30,7 +30,10 @@ test("paths follow includes and changes of the directory, and the running server
   const commands = { grep, stat: () => ({}) };
   const { world, redis } = redisWorld({ files: { [PARAMS.configuration]: main }, commands });
   assert.deepEqual(await spec.paths?.(world.context(PARAMS)), {
-    configuration: [PARAMS.configuration, "/site.conf", "/crt", "/srv/kv/users.acl", "/b.so", "/a.so"],
+    user: "redis",
+    programs: ["redis-server"],
+    individual: ["/crt"],
+    configuration: [PARAMS.configuration, "/site.conf", "/srv/kv/users.acl", "/b.so", "/a.so"],
     replicated: ["/srv/kv", "/srv/kv/appendonlydir"],
   });
 

@@ -1,5 +1,5 @@
 // Lists the files that a configuration of nginx or HAProxy names. The servers are not asked: their checks fail without
-// the virtual IP, and `nginx -T` creates files. Documents, caches and logs are neither configuration nor data.
+// the virtual IP, and `nginx -T` creates files. Caches and logs are neither configuration nor data.
 
 import type { FileReader, ResourcePaths } from "systole/sdk";
 import { nginxStatements } from "./binds.ts";
@@ -11,7 +11,11 @@ export const ANY_FILE = "/**";
 /** More than the node accepts. It also ends a loop of includes. */
 const MAX_READS = 2_000;
 const NGINX_FILE =
-  /^((\w+_)?ssl_(certificate(_key)?|(client|trusted)_certificate|crl|dhparam|password_file|session_ticket_key|stapling_file)|auth_basic_user_file|auth_jwt_key_file|js_import|modsecurity_rules_file|geoip(2|_country|_city|_org))$/;
+  /^((\w+_)?ssl_(certificate(_key)?|(client|trusted)_certificate|crl|dhparam|password_file|session_ticket_key|stapling_file)|js_import|modsecurity_rules_file|geoip(2|_country|_city|_org))$/;
+/** The workers read these, at each request. */
+const NGINX_WORKER_FILE = /^(auth_basic_user_file|auth_jwt_key_file)$/;
+/** The base of a module's path in Debian's and RHEL's builds. In those of nginx.org, it is that of the configuration. */
+const NGINX_PREFIX = "/usr/share/nginx";
 const NGINX_TABLE = /^(map|geo|types|split_clients)$/;
 const HAPROXY_AUTHORITY = /^(ca-file|ca-verify-file|ca-sign-file|crl-file)$/;
 const HAPROXY_FILE = /^(-f|file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
@@ -136,17 +140,37 @@ function errorPages(http: readonly Directive[]): string[] {
     });
 }
 
+/** The directories and files that a block serves. `location`: its arguments, if it is one. */
+function documentRoots(block: readonly Directive[], location: readonly string[] = []): string[] {
+  const [first = "", uri = first] = location;
+  if (uri.includes("acme-challenge")) return [];
+
+  const isConfined = !first.startsWith("~") && uri.startsWith("/") && argumentOf(block, "try_files") === undefined;
+  return block.flatMap(({ name, args, block: inner }) => {
+    if (name === "alias") return args;
+    if (name === "root") return args.map((root) => (isConfined ? root + uri : root));
+    return NGINX_TABLE.test(name) ? [] : documentRoots(inner, name === "location" ? args : []);
+  });
+}
+
 export async function nginxPaths(fs: FileReader, configuration: string): Promise<ResourcePaths> {
   const listing = new Listing(fs);
   const base = parentOf(configuration);
+  const directives = await readNginx(listing, configuration, base);
+  const served = documentRoots(directives);
+  const optional: string[] = [];
 
-  for (const { name, args, block } of withNested(await readNginx(listing, configuration, base))) {
+  for (const { name, args, block } of withNested(directives)) {
     const file = args.at(name === "js_import" ? -1 : 0) ?? "";
     if (NGINX_FILE.test(name) && !/^(off$|data:|engine:|store:|$)/.test(file)) listing.add(resolvePath(base, file));
     if (name.endsWith("_by_lua_file")) listing.add(file);
-    if (name === "http") for (const page of errorPages(block)) listing.add(page);
+    if (name === "load_module") optional.push(resolvePath(NGINX_PREFIX, file), resolvePath(base, file));
+    if (NGINX_WORKER_FILE.test(name)) served.push(resolvePath(base, file));
+    if (name === "http") served.push(...errorPages(block));
   }
-  return listing.result();
+
+  const content = served.filter((path) => /^\/[^$]+$/.test(path)).map((path) => resolvePath(path));
+  return { ...listing.result(), optional, content, contentUser: argumentOf(directives, "user") ?? "nobody" };
 }
 
 function haproxyLines(text: string): string[][] {

@@ -2,11 +2,13 @@
 
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
+import { readKeyFile } from "../../node/config/key.ts";
 import type { NodeHost } from "../../node/node-host.ts";
 import type { ObserverScope } from "../../node/observers.ts";
 import { type PreflightDeps, Preflights } from "../../node/preflights.ts";
 import { watchPrimaryReports } from "../../node/primary-reports.ts";
 import { type CheckedNode, openPreflights } from "../../node/remote/preflights.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
@@ -25,7 +27,16 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
     for (const node of attachedNodes()) node.setAttribute(PREFLIGHT_ATTRIBUTE, null);
   });
 
-  const scoped = { ...deps, self: config.self, moment: momentNow, timers: scope.timers, onError: scope.fail };
+  // Read each time, because it can be rotated.
+  const clusterKey = () => tryOrUndefined(() => readKeyFile(config.keyFile));
+  const scoped = {
+    ...deps,
+    clusterKey,
+    self: config.self,
+    moment: momentNow,
+    timers: scope.timers,
+    onError: scope.fail,
+  };
   const local = new Preflights(scoped);
   const remote = new Map<CheckedNode, Preflights | undefined>();
   const all = (): Preflights[] => [local, ...remote.values()].filter((preflights) => preflights !== undefined);

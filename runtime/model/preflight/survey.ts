@@ -56,6 +56,21 @@ const filesSchema = closed({
 });
 export type SurveyedFiles = Type.Static<typeof filesSchema>;
 
+const paths = Type.Immutable(Type.Array(Type.String()));
+
+/** Only a node makes one, for itself or for its remote nodes: whoever chooses the key can guess at contents. */
+export const filesRequestSchema = closed({
+  key: line,
+  added: paths,
+  ignored: paths,
+  /** Of the file system resources. Nothing below them is opened. */
+  mountPoints: paths,
+  service: Type.Optional(closed({ manager: Type.Enum(["systemd", "service", "lsb"]), name: Type.String() })),
+  /** No data of the resource has to move. */
+  skipsData: Type.Boolean(),
+});
+export type FilesRequest = Type.Static<typeof filesRequestSchema>;
+
 export const surveySchema = closed({
   data: Type.Immutable(Type.Array(locationSchema, { maxItems: 512 })),
   /** Of a file system resource: its mount point, if links lead elsewhere. */

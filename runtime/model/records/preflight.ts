@@ -1,5 +1,5 @@
-// The results of a node's preflight checks ("could this resource start here?") and its surveys of data paths, as one
-// transient node attribute. Nodes of 0.2.0 ignore the surveys.
+// The results of a node's preflight checks ("could this resource start here?") and its surveys of data and files, as
+// one transient node attribute. Nodes of 0.2.0 ignore the surveys.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
 // was checked, without any write.
@@ -137,15 +137,31 @@ export function preflightText(
   }));
   const record = { omitted: [...secretNames].sort(compareText), results: groups };
 
-  const surveys: Record<string, Survey> = {};
-  let size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
-  for (const { fingerprint, survey } of entries) {
-    if (survey === undefined) continue;
-    size += JSON.stringify([fingerprint, survey]).length;
-    if (size <= CIB_LIMITS.attributeCharacters) surveys[fingerprint] = survey;
-    else surveys[OTHERS] = OMITTED_SURVEY;
-  }
+  const size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
+  const surveys = fittedSurveys(entries, CIB_LIMITS.attributeCharacters - size);
   return JSON.stringify({ ...record, ...(Object.keys(surveys).length > 0 && { surveys }) });
+}
+
+/** Data goes first. A resource whose files do not fit is not compared. */
+function fittedSurveys(entries: readonly { fingerprint: string; survey: Survey | undefined }[], characters: number) {
+  const surveys: Record<string, Survey> = {};
+  let room = characters;
+  const add = (fingerprint: string, survey: Survey): boolean => {
+    const size = JSON.stringify([fingerprint, survey]).length;
+    if (size > room) return false;
+
+    room -= size;
+    surveys[fingerprint] = survey;
+    return true;
+  };
+
+  for (const { fingerprint, survey = { data: [] } } of entries) {
+    const { files: _files, ...rest } = survey;
+    const hasData = (rest.data[0] ?? rest.failure ?? rest.mountPoint) !== undefined;
+    if (hasData && !add(fingerprint, rest)) surveys[OTHERS] = OMITTED_SURVEY;
+  }
+  for (const { fingerprint, survey } of entries) if (survey?.files !== undefined) add(fingerprint, survey);
+  return surveys;
 }
 
 /** Anyone can set an attribute, so malformed members are dropped. */

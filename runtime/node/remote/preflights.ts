@@ -13,7 +13,7 @@ import { resourcesAllowedOn } from "./placement.ts";
 /** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
 const CHECK_TIMEOUT_MS = 300_000;
 
-export interface RemotePreflightDeps extends Pick<PreflightDeps, "secrets" | "timers" | "onError"> {
+export interface RemotePreflightDeps extends Pick<PreflightDeps, "secrets" | "clusterKey" | "timers" | "onError"> {
   readonly host: Pick<PreflightDeps["host"], "cib" | "standing" | "stopping">;
   readonly plugins: Pick<PreflightDeps["plugins"], "secretNames">;
   readonly machine: PreflightDeps["machine"] & {
@@ -42,9 +42,10 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   };
 
   // A daemon of 0.2.0 refuses the request.
-  const survey: PreflightDeps["plugins"]["survey"] = async (call) => {
+  const survey: PreflightDeps["plugins"]["survey"] = async (call, files) => {
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return undefined;
-    return (await link.request("survey", call, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
+    const params = { ...call, ...(files && { files }) };
+    return (await link.request("survey", params, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
   };
 
   return new Preflights({

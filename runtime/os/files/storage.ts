@@ -59,6 +59,12 @@ async function deviceNumber(path: string): Promise<string | undefined> {
   return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
 }
 
+/** A root file system from the network is still the machine's own. The path has no links. */
+export function isOnSharedStorage(path: string, mounts: readonly Mount[]): boolean {
+  const mount = innermost(mounts, path).at(-1);
+  return SHARED_TYPES.test(mount?.type ?? "") && mount?.device !== innermost(mounts, "/").at(-1)?.device;
+}
+
 /** The path has no links, and need not exist. */
 export async function storageOf(path: string, mounts: readonly Mount[]): Promise<Omit<DataLocation, "path">> {
   const mount = innermost(mounts, path).at(-1);
@@ -73,7 +79,7 @@ export async function storageOf(path: string, mounts: readonly Mount[]): Promise
   if (mount === undefined || mount.point === "/dev") return { mountPoint: path, storage: "unknown" };
 
   const isLocal = mount.device === rootDevice || LOCAL_TYPES.test(mount.type);
-  if (!isLocal && SHARED_TYPES.test(mount.type)) return { mountPoint: mount.point, storage: "shared" };
+  if (isOnSharedStorage(path, mounts)) return { mountPoint: mount.point, storage: "shared" };
 
   const identity = await identityOf(mount.device, mount.root, mount.point);
   return { mountPoint: mount.point, storage: isLocal ? "local" : "unknown", ...identity };

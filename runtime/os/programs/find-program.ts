@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path";
 import { fileCall, firstFile, isForeign, ownFacts, readOwnFile, visibleFacts } from "../files/resource-files.ts";
+import { environmentFor } from "./environment.ts";
 
 export interface ProgramSearch {
   readonly program: string;
@@ -24,6 +25,11 @@ export function placesOf({ program, directory, path = "" }: ProgramSearch): stri
 /** The first place that has a file for the program, executable or not. */
 export function findProgram(search: ProgramSearch): Promise<string | undefined> {
   return firstFile(placesOf(search));
+}
+
+/** A path stays as it is, and a bare name is searched in the PATH of services. */
+export async function findInstalled(program: string): Promise<string | undefined> {
+  return program.includes("/") ? program : findProgram({ program, directory: "/", path: environmentFor({})["PATH"] });
 }
 
 /** Rejects with the error that the system would report for the start. */

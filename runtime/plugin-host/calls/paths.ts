@@ -1,6 +1,5 @@
-// Checks the configuration files and data paths that an agent declares. The node may read a configuration file, so it
-// must be within the agent's read permission, also after its links are resolved. Of data, only the location is used,
-// and the agent does not learn it.
+// Checks the paths that an agent declares, and marks the files that are outside its read permission, also after their
+// links are resolved. Of data, only the location is used, and the agent does not learn it.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
@@ -9,6 +8,8 @@ import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { closed } from "../../model/values/schema.ts";
 import { errorText } from "../../os/errors.ts";
+import { visibleFacts } from "../../os/files/resource-files.ts";
+import { findInstalled } from "../../os/programs/find-program.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { grantedSpelling, intendedPath } from "../capabilities/files/paths.ts";
 import type { CheckedPath, PathsFinding } from "../types.ts";
@@ -20,10 +21,27 @@ const MAX_PATHS = 256;
 const MAX_PATH_LENGTH = 4_096;
 const MAX_PROBLEMS = 16;
 
+/** If a path is declared twice, the earlier kind counts. */
+const KINDS = ["programs", "individual", "configuration", "content", "optional", "data", "replicated"] as const;
+
+const userName = Type.Optional(Type.String({ maxLength: 256, pattern: "^[^-]" }));
 const pathList = Type.Optional(Type.Array(Type.String({ maxLength: MAX_PATH_LENGTH })));
 const declaration = Compile(
-  closed({ configuration: pathList, data: pathList, replicated: pathList, incomplete: Type.Optional(Type.String()) }),
+  closed({
+    programs: pathList,
+    individual: pathList,
+    configuration: pathList,
+    content: pathList,
+    optional: pathList,
+    user: userName,
+    contentUser: userName,
+    data: pathList,
+    replicated: pathList,
+    incomplete: Type.Optional(Type.String()),
+  }),
 );
+
+const isData = (kind: CheckedPath["kind"]): boolean => kind === "data" || kind === "replicated";
 
 /** The path need not exist: its file system may be mounted on another node. */
 async function checkedPath(
@@ -34,14 +52,29 @@ async function checkedPath(
   if (redact(written) !== written || /\p{Cc}/u.test(written))
     throw new Error(`The path ${written} contains a secret or a control character.`);
 
-  const path = absolutePath(written);
-  const request: PathRequest = { kind: "read", path };
-  if (kind === "configuration") grants.check(request);
+  const located = kind === "programs" ? await findInstalled(written) : written;
+  if (located === undefined) throw new Error(`The program ${written} is not installed.`);
 
+  const path = absolutePath(located);
   const realPath = await followTrustedLinks(path, () => true);
-  if (kind === "configuration" && realPath !== (await intendedPath(grants, request, true)))
-    grants.check({ kind: "read", path: await grantedSpelling(grants, request, realPath) });
-  return { kind, path, realPath };
+  return {
+    kind,
+    path,
+    realPath,
+    ...(!isData(kind) && !(await mayRead(grants, path, realPath)) && { isRestricted: true }),
+  };
+}
+
+/** A directory needs the permission for everything below it. */
+async function mayRead(grants: Instance["grants"], path: string, realPath: string): Promise<boolean> {
+  const below = (await visibleFacts(realPath))?.type === "directory" ? "/any/file" : "";
+  const allows = (name: string) => grants.allows({ kind: "read", path: name + below });
+  const request: PathRequest = { kind: "read", path };
+  if (!allows(path)) return false;
+
+  return (
+    realPath === (await intendedPath(grants, request, true)) || allows(await grantedSpelling(grants, request, realPath))
+  );
 }
 
 export async function checkPaths(answer: unknown, instance: Instance, signal: AbortSignal): Promise<PathsFinding> {
@@ -51,8 +84,8 @@ export async function checkPaths(answer: unknown, instance: Instance, signal: Ab
   const paths: CheckedPath[] = [];
   const gaps = answer.incomplete === undefined ? [] : [answer.incomplete];
   const failures: string[] = [];
-  for (const kind of ["configuration", "data", "replicated"] as const) {
-    const problems = kind === "configuration" ? gaps : failures;
+  for (const kind of KINDS) {
+    const problems = isData(kind) ? failures : gaps;
     const declared = [...new Set(answer[kind])].sort();
     if (declared.length > MAX_PATHS) problems.push(`The agent declares more than ${MAX_PATHS} ${kind} paths.`);
 
@@ -67,5 +100,6 @@ export async function checkPaths(answer: unknown, instance: Instance, signal: Ab
   }
 
   const problems = [...failures, ...gaps].slice(0, MAX_PROBLEMS).map((text) => oneLine(instance.redact(text)));
-  return { paths, problems, ...given({ failure: failures.length > 0 ? problems[0] : undefined }) };
+  const { user, contentUser } = answer;
+  return { paths, problems, ...given({ user, contentUser, failure: failures.length > 0 ? problems[0] : undefined }) };
 }

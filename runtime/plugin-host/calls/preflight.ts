@@ -7,7 +7,9 @@ import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import type { PreflightResult } from "../../../sdk/mod.ts";
 import { parsePreflightResult } from "../../../sdk/preflight-result.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
+import type { FilesRequest } from "../../model/preflight/survey.ts";
 import type { SurveyCall } from "../../model/preflight/targets.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { capitalized } from "../../model/values/wording.ts";
@@ -139,8 +141,9 @@ export class PreflightCalls {
     }
   }
 
-  async survey(call: SurveyCall, closing: AbortSignal) {
-    return await (await import("./survey.ts")).survey(call, (asked) => this.paths(asked, closing), closing);
+  async survey(call: SurveyCall, files: FilesRequest | undefined, closing: AbortSignal) {
+    const { survey } = await import("../survey/survey.ts");
+    return await survey(call, files, (asked) => this.paths(asked, closing), closing);
   }
 
   #isHung({ manifest }: LoadedAgent): boolean {
@@ -222,6 +225,11 @@ export class PreflightCalls {
       (value) => parsePreflightResult(value) ?? invalid,
       (error) => resultOfError(error, wasDenied),
     );
-    return withText(result, instance.redact);
+    const unit = call.parameters[BUNDLED_TRAITS[agentName(call.resource)]?.unitParameter ?? ""];
+    if (result !== "ready" || unit === undefined) return withText(result, instance.redact);
+
+    // The programs of a unit can be anywhere, so the agent has no permission to look for them.
+    const { checkUnitFiles, showUnit } = await import("../survey/units.ts");
+    return await checkUnitFiles(await showUnit(unit, signal));
   }
 }

@@ -8,7 +8,8 @@ import { FenceAgents } from "./fence-agents.ts";
 import { OcfAgents } from "./installed-ocf-agents.ts";
 import { ocfScripts } from "./ocf-scripts.ts";
 import type { AgentClass } from "./script-agents.ts";
-import { SYSTEM_PATHS, systemServices } from "./system-services.ts";
+import { SYSTEM_PATHS } from "./service-common.ts";
+import { systemServices } from "./system-services.ts";
 
 function translating(scripts: AgentClass, { ocfParameters }: PluginHostOptions): AgentClass {
   if (ocfParameters === undefined) return scripts;

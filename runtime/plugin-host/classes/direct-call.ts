@@ -11,7 +11,8 @@ import { agentEnvironment } from "./agent-environment.ts";
 import { OcfAgents } from "./installed-ocf-agents.ts";
 import { ocfScripts } from "./ocf-scripts.ts";
 import type { AgentClass, ScriptResult } from "./script-agents.ts";
-import { SYSTEM_PATHS, systemServices } from "./system-services.ts";
+import { SYSTEM_PATHS } from "./service-common.ts";
+import { systemServices } from "./system-services.ts";
 
 export interface DirectOptions {
   /** Those of OCF agents. */

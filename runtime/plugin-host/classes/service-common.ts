@@ -21,3 +21,13 @@ export function lastLine({ stderr, stdout }: RunResult): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n");
   return lines.at(-1)?.trim() ?? "";
 }
+
+export const SYSTEM_PATHS = {
+  initScripts: "/etc/init.d",
+  systemctl: "/usr/bin/systemctl",
+  runtimeDirectory: "/run/systemd/system",
+};
+
+export function unitOf(type: string): string {
+  return /\.(service|socket|timer|target|mount|path)$/.test(type) ? type : `${type}.service`;
+}

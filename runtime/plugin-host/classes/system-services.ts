@@ -8,18 +8,12 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
 import type { AgentClass, ScriptCommand } from "./script-agents.ts";
-import { lastLine, verbFor } from "./service-common.ts";
+import { lastLine, SYSTEM_PATHS, verbFor } from "./service-common.ts";
 import type { SystemdPaths } from "./systemd-units.ts";
 
 export interface SystemPaths extends SystemdPaths {
   readonly initScripts: string;
 }
-
-export const SYSTEM_PATHS: SystemPaths = {
-  initScripts: "/etc/init.d",
-  systemctl: "/usr/bin/systemctl",
-  runtimeDirectory: "/run/systemd/system",
-};
 
 /** Exit codes of `status` for a dead service, with or without a pid file or lock. */
 const DEAD = new Set([1, 2, 3]);

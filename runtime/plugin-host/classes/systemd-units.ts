@@ -11,8 +11,9 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { procText } from "../../os/processes/proc.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
+import { checkUnitFiles, showArguments } from "../survey/units.ts";
 import type { AgentClass, RunProgram, ScriptResult } from "./script-agents.ts";
-import { verbFor } from "./service-common.ts";
+import { unitOf, verbFor } from "./service-common.ts";
 
 export interface SystemdPaths {
   readonly systemctl: string;
@@ -20,7 +21,6 @@ export interface SystemdPaths {
   readonly runtimeDirectory: string;
 }
 
-const UNIT = /\.(service|socket|timer|target|mount|path)$/;
 /** Exit code of systemctl for an unknown unit. */
 const NO_UNIT = 5;
 /** Exit code of systemctl for an unsupported reload. In OCF, 3 would mean that the agent lacks the verb. */
@@ -85,7 +85,10 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       verbFor({ resource, verb: "start" }, { start: "start" });
       if (!existsSync(runtimeDirectory)) return { notReady: "This machine does not run systemd.", cause: "local" };
 
-      return checkUnit(unitOf(resource.type), await open(resource.type, run).show());
+      const unit = unitOf(resource.type);
+      const shown = await run(path, showArguments(unit));
+      const loaded = checkUnit(unit, shown);
+      return loaded === "ready" ? await checkUnitFiles(shown) : loaded;
     },
     release: (type, run) => open(type, run).release(),
     watchesOf: (type) => [{ unit: ids.get(type) ?? unitOf(type) }],
@@ -102,10 +105,6 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       return hasFailed(shown) ? await unit.describeFailure(shown) : undefined;
     },
   };
-}
-
-function unitOf(type: string): string {
-  return UNIT.test(type) ? type : `${type}.service`;
 }
 
 /** systemd gives up on a process that hangs. Those that `KillMode` spares, such as the sessions of sshd, do not count. */

@@ -5,7 +5,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
-import { surveySchema } from "../../model/preflight/survey.ts";
+import { filesRequestSchema, surveySchema } from "../../model/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, parameters, text, value } from "../../services/wire/fields.ts";
 import { resourceSchema } from "../../services/wire/operations.ts";
@@ -116,7 +116,10 @@ const METHODS = {
       paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
     },
   },
-  survey: { params: surveyCallSchema.properties, result: { survey: Type.Optional(surveySchema) } },
+  survey: {
+    params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
+    result: { survey: Type.Optional(surveySchema) },
+  },
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 

@@ -71,7 +71,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
       return new Set(["key"]);
     },
     isIdle: ({ type }) => node.idleAgents.includes(type),
-    survey: async ({ resource: { id } }) => cluster.survey?.(id),
+    survey: async ({ resource: { id } }, request) => cluster.survey?.(id, request),
     async preflight({ resource: { id } }) {
       node.checked.push(id);
       atOnce += 1;
@@ -86,6 +86,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
     host,
     plugins,
     machine: node,
+    clusterKey: () => new Uint8Array(32),
     onError: assert.ifError,
     secrets: { redact: (text) => text.replace("hunter22", "") },
     timers: { after, nowMs: () => nowMs },
@@ -327,7 +328,8 @@ test("a burst of changes of a large configuration is read a few times, and its l
 test("data paths are surveyed after a start, in each full round and on request, and published without secrets", async () => {
   const surveyed = [];
   let realPath = "/srv/first";
-  const survey = (id) => {
+  const survey = (id, { skipsData }) => {
+    if (skipsData) return undefined;
     surveyed.push(id);
     return { data: [{ path: "/data", realPath, mountPoint: "/", storage: "local" }] };
   };
@@ -348,6 +350,37 @@ test("data paths are surveyed after a start, in each full round and on request, 
   node.change({ properties: '<nvpair id="m" name="maintenance-mode" value="true"/>' });
   await node.pass(IDLE_ROUNDS * ROUND_MS);
   assert.equal(surveyed.length, 4);
+});
+
+const withFiles = (...paths) => ({
+  data: [],
+  files: { keyId: "k", entries: paths.map((path) => ({ path, kind: "content", state: "present" })) },
+});
+
+test("files are surveyed with a key for each resource, and in each round while a peer lists others", async () => {
+  const keys = [];
+  const survey = (_id, { key }) => keys.push(key) && withFiles("/srv/page", "/srv/hunter22");
+  const node = start({ resources: primitive("web") + primitive("app"), survey });
+  node.idleAgents.push("process");
+  await node.pass(ROUND_MS + 2_000);
+  assert.deepEqual([keys.length, new Set(keys).size], [2, 2]);
+  assert.doesNotMatch(node.writes.at(-1), /hunter22/);
+
+  const [configuration, status] = node.host.cib.children;
+  const peer = nodeState(cibOf({ resources: "" }, node.writes.at(-1).replace("present", "missing")), "1");
+  const states = [...status.children, { ...peer, attributes: { id: "2", uname: "n2" } }];
+  node.host.cib = { ...node.host.cib, children: [configuration, { ...status, children: states }] };
+  await node.pass(2 * ROUND_MS);
+  assert.equal(keys.length, 4);
+});
+
+test("files that do not fit into the attribute displace no data", async () => {
+  const data = [{ path: "/data", mountPoint: "/", storage: "local" }];
+  const large = withFiles(...Array.from({ length: 200 }, (_, index) => `/${index}`.padEnd(800, "/x")));
+  const node = start({ resources: primitive("a") + primitive("b"), survey: () => ({ ...large, data }) });
+  await node.pass();
+
+  assert.deepEqual(Object.values(JSON.parse(node.writes.at(-1)).surveys), [{ ...large, data }, { data }]);
 });
 
 test("a resource is checked again when its shared record changes", async () => {

@@ -65,6 +65,9 @@ test("the declarations give the command, the permissions, the paths and the relo
     read: ["/etc/shop", "/srv/{resource}", "/etc/hosts"],
   });
   assert.deepEqual(await agent.paths?.(world.context(params)), {
+    programs: ["shop"],
+    optional: [],
+    user: "www",
     configuration: ["/etc/shop"],
     data: ["/srv/resource1"],
   });

@@ -29,15 +29,19 @@ function directoriesOf(found: Configuration): string[] {
 }
 
 export async function paths(ctx: Ctx): Promise<ResourcePaths> {
-  const { configuration, tlsCa } = ctx.params;
+  const { configuration, tlsCa, program, user } = ctx.params;
   const ask = () => withServerBriefly(ctx, (redis) => liveConfiguration(ctx, redis)).catch(() => undefined);
   const found = ((await isAlive(ctx)) && (await ask())) || (await readConfiguration(ctx, configuration));
 
   const { directory, files, modules, settings, unreadable } = found;
-  const named = [...settings].flatMap(([name, value]) => (/^(aclfile|tls-.*-file)$/.test(name) && value) || []);
+  const named = (pattern: RegExp) => [...settings].flatMap(([name, value]) => (pattern.test(name) && value) || []);
+  const resolved = (names: readonly string[]) => names.map((path) => resolvePath(directory, path));
   const isComplete = unreadable.length === 0;
   return {
-    configuration: [files, named, modules, tlsCa ?? []].flat().map((path) => resolvePath(directory, path)),
+    user,
+    programs: [program],
+    configuration: resolved([files, named(/^(aclfile|tls-(ca-cert|dh-params)-file)$/), modules, tlsCa ?? []].flat()),
+    individual: resolved(named(/^tls-(client-)?(cert|key)-file$/)),
     replicated: isComplete || directory !== "/" ? directoriesOf(found) : [],
     ...(!isComplete && { incomplete: `${unreadable[0]} cannot be read.` }),
   };

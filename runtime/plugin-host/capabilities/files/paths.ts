@@ -61,7 +61,7 @@ export function checkChangeable(status: FileFacts, path: string): void {
 }
 
 /** Opens a directory for path lookups, without read permission. */
-const O_PATH = IS_LINUX ? 0o10000000 : 0;
+export const O_PATH = IS_LINUX ? 0o10000000 : 0;
 
 /** A checked path whose directory is held open. */
 export interface HeldPath {

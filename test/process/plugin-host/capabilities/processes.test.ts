@@ -390,25 +390,30 @@ test("a process lives until its last thread has exited", { skip: requires({ pyth
   assert.equal(await act("terminate", [process.pid]), "generic");
 });
 
-test("declared configuration files stay within the read permission", async () => {
+test("declared configuration files outside the read permission are restricted", async () => {
   const etc = join(directory, "etc");
   mkdirSync(etc);
   symlinkSync("main.conf", `${etc}/inside`);
   symlinkSync(agentFile, `${etc}/outside`);
-  const refused = [agentFile, `${etc}/outside`, `${etc}/../probe.ts`, "relative", `${etc}/hush-hush`];
+  const restricted = [agentFile, `${etc}/outside`, `${etc}/../probe.ts`];
+  const refused = ["relative", `${etc}/hush-hush`];
 
   const found = await host.paths(
     callWith({
-      configuration: [`${etc}/inside`, ...refused],
+      configuration: [`${etc}/inside`, ...restricted, ...refused],
       data: ["/srv/absent", "relative"],
       replicated: ["/opt/x"],
     }),
   );
-  assert.deepEqual(found?.paths, [
-    { kind: "configuration", path: `${etc}/inside`, realPath: `${etc}/main.conf` },
-    { kind: "data", path: "/srv/absent", realPath: "/srv/absent" },
-    { kind: "replicated", path: "/opt/x", realPath: "/opt/x" },
-  ]);
+  assert.equal(found?.paths.filter(({ isRestricted }) => isRestricted).length, restricted.length);
+  assert.deepEqual(
+    found.paths.filter(({ isRestricted }) => !isRestricted),
+    [
+      { kind: "configuration", path: `${etc}/inside`, realPath: `${etc}/main.conf` },
+      { kind: "data", path: "/srv/absent", realPath: "/srv/absent" },
+      { kind: "replicated", path: "/opt/x", realPath: "/opt/x" },
+    ],
+  );
   assert.equal(found.problems.length, refused.length + 1);
   assert.doesNotMatch(found.problems.join(), /hush-hush/);
 

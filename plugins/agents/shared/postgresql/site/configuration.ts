@@ -19,6 +19,12 @@ interface Configuration {
   readonly optionalFiles: Set<string>;
 }
 
+interface Credentials {
+  readonly credentials: string[];
+  /** Those of them that identify this host. */
+  readonly hostCredentials: string[];
+}
+
 /** As the server's user, since the files may be anywhere. Empty for one that it cannot read. */
 export async function outputOf({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<string> {
   return (await run(program, args, { user: params.user, allowFailure: true })).stdout;
@@ -60,7 +66,7 @@ export async function readSettings(ctx: Ctx): Promise<Configuration> {
 }
 
 /** Adds the files of authentication and TLS. */
-export async function readConfiguration(ctx: Ctx): Promise<Configuration & { readonly credentials: string[] }> {
+export async function readConfiguration(ctx: Ctx): Promise<Configuration & Credentials> {
   const { dataDirectory, sslrootcert } = ctx.params;
   const found = await readSettings(ctx);
   const pathsOf = (setting: string, preset = ""): string[] => {
@@ -72,13 +78,17 @@ export async function readConfiguration(ctx: Ctx): Promise<Configuration & { rea
     await include(ctx, file, { ...found, settings: new Map() }, true);
 
   const hasTls = /^(on|t|y|1)/i.test(found.settings.get("ssl") ?? "");
-  const credentials = [
+  const hostCredentials = [
     ...pathsOf("ssl_cert_file", hasTls ? "server.crt" : ""),
     ...pathsOf("ssl_key_file", hasTls ? "server.key" : ""),
-    ...["ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file", "krb_server_keyfile"].flatMap((name) => pathsOf(name)),
+    ...pathsOf("krb_server_keyfile"),
+  ];
+  const credentials = [
+    ...hostCredentials,
+    ...["ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file"].flatMap((name) => pathsOf(name)),
     ...(sslrootcert === undefined ? [] : [sslrootcert]),
   ];
   for (const file of credentials) found.files.add(file);
   for (const directory of pathsOf("ssl_crl_dir")) found.directories.add(directory);
-  return { ...found, credentials: [...credentials, ...pathsOf("ssl_crl_dir")] };
+  return { ...found, hostCredentials, credentials: [...credentials, ...pathsOf("ssl_crl_dir")] };
 }

@@ -9,20 +9,25 @@ function fsWith(files: Record<string, string>) {
   return createFakeWorld({ files }).context({}).fs;
 }
 
-test("nginx has includes, keys, password files and error pages, but no documents", async () => {
+test("nginx has includes, modules, keys, password files, error pages and documents", async () => {
   const fs = fsWith({
-    "/n/main": "http { root /www; error_page 404 /404.html; include sites/*.conf; map $a $b { include /map; } }",
+    "/n/main":
+      "user www; load_module m.so; http { root /www; error_page 404 /404.html; include sites/*.conf; map $a $b { include /map; } }",
     "/map": "ssl_crl value;",
     "/n/sites/a.conf": 'server { include tls; location /x { auth_basic_user_file "/my users"; } } # include old;',
     "/n/sites/b.conf": `server { error_page 500 /e/50x.html; error_page 403 /app; error_page 401 @login;
-      location / { proxy_pass http://app; } location /e/ { alias /pages/; } }`,
+      location / { proxy_pass http://app; } location /e/ { alias /pages/; }
+      location /img/ { root /srv; } location /home/ { root /srv/$host; } }`,
     "/n/sites/b.conf.old": "",
     "/n/tls": "ssl_certificate site.pem; proxy_ssl_certificate_key /key;",
   });
   const includes = ["/n/main", "/n/sites/a.conf", "/n/tls", "/n/sites/b.conf", "/map"];
 
   assert.deepEqual(await nginxPaths(fs, "/n/main"), {
-    configuration: [...includes, "/www/404.html", "/pages/50x.html", "/n/site.pem", "/key", "/my users"],
+    configuration: [...includes, "/n/site.pem", "/key"],
+    optional: ["/usr/share/nginx/m.so", "/n/m.so"],
+    content: ["/www", "/pages", "/srv/img", "/www/404.html", "/pages/50x.html", "/my users"],
+    contentUser: "www",
   });
 });
 

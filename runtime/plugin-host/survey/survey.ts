@@ -1,20 +1,22 @@
-// Surveys a resource on this node: finds the storage of each of its data paths.
+// Surveys a resource on this node: finds the storage of each of its data paths, and lists its files.
 
 import { Check } from "typebox/schema";
 import { given } from "../../kernel/objects.ts";
 import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { type DataLocation, type Survey, surveySchema } from "../../model/preflight/survey.ts";
+import { type DataLocation, type FilesRequest, type Survey, surveySchema } from "../../model/preflight/survey.ts";
 import type { SurveyCall } from "../../model/preflight/targets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { mountPoints, mountTable } from "../../os/files/mounts.ts";
 import { storageOf } from "../../os/files/storage.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
-import type { CheckedPath, PluginHost } from "../types.ts";
+import type { CheckedPath, PathsFinding, PluginHost } from "../types.ts";
+import { surveyFiles } from "./files.ts";
 
-/** For links on a file system that hangs. As long as an agent has for its paths. */
-const LINKS_TIMEOUT_MS = 20_000;
+/** For a file system that hangs. As long as an agent has for its paths. */
+const TIMEOUT_MS = 20_000;
+const INVALID_PATH = "A path is too long, or has a control character.";
 const MAX_FAILURE_CHARACTERS = 200;
 
 async function locate(paths: readonly Omit<CheckedPath, "kind">[]): Promise<DataLocation[]> {
@@ -36,8 +38,7 @@ async function surveyMount({ directory, device = "" }: NonNullable<SurveyCall["m
   return { data, ...(mountPoint !== directory && { mountPoint }) };
 }
 
-async function surveyService(call: SurveyCall, pathsOf: PluginHost["paths"]): Promise<Survey> {
-  const { paths = [], failure } = (await pathsOf({ ...call, meta: {} })) ?? {};
+async function surveyService(call: SurveyCall, { paths, failure }: PathsFinding): Promise<Survey> {
   const data = await locate(paths.filter(({ kind }) => kind === "data" || (kind === "replicated" && !call.isCloned)));
   return { data, ...given({ failure: failure && failureText(failure) }) };
 }
@@ -46,16 +47,30 @@ function failureText(text: string): string {
   return oneLine(redactPasswordsInValue(text), MAX_FAILURE_CHARACTERS);
 }
 
-export async function survey(call: SurveyCall, pathsOf: PluginHost["paths"], closing: AbortSignal) {
-  const { mount } = call;
-  const surveying =
-    mount === undefined
-      ? surveyService(call, pathsOf)
-      : withDeadline(LINKS_TIMEOUT_MS, (signal) => unlessAborted(surveyMount(mount), signal), closing);
-  const found = await surveying.catch(
-    (error: unknown): Survey => ({ data: [], failure: failureText(errorText(error)) }),
-  );
+async function surveyData(call: SurveyCall, finding: PathsFinding, signal: AbortSignal): Promise<Survey> {
+  try {
+    const found = await unlessAborted(call.mount ? surveyMount(call.mount) : surveyService(call, finding), signal);
+    return Check(surveySchema, found) ? found : { data: [], failure: INVALID_PATH };
+  } catch (error) {
+    return { data: [], failure: failureText(errorText(error)) };
+  }
+}
 
-  if (found.data.length === 0 && (found.failure ?? found.mountPoint) === undefined) return undefined;
-  return Check(surveySchema, found) ? found : { data: [], failure: "A path is too long, or has a control character." };
+export async function survey(
+  call: SurveyCall,
+  request: FilesRequest | undefined,
+  pathsOf: PluginHost["paths"],
+  closing: AbortSignal,
+): Promise<Survey | undefined> {
+  const finding = (!call.mount && (await pathsOf({ ...call, meta: {} }))) || { paths: [], problems: [] };
+  const found: Survey = request?.skipsData
+    ? { data: [] }
+    : await withDeadline(TIMEOUT_MS, (signal) => surveyData(call, finding, signal), closing);
+
+  const files = request && (await withDeadline(TIMEOUT_MS, (signal) => surveyFiles(request, finding, signal), closing));
+  if (files === undefined) return found.data.length > 0 || (found.failure ?? found.mountPoint) ? found : undefined;
+
+  const { keyId, incomplete } = files;
+  const whole = { ...found, files: { ...files, ...(incomplete && { incomplete: failureText(incomplete) }) } };
+  return Check(surveySchema, whole) ? whole : { ...found, files: { keyId, entries: [], incomplete: INVALID_PATH } };
 }

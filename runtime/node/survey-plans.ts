@@ -1,0 +1,87 @@
+// What a node asks of the survey of a resource, when it repeats one early, and what it may publish of the result.
+
+import { hkdfSync } from "node:crypto";
+import { resolve } from "node:path";
+import { Compile } from "typebox/compile";
+import type { Element } from "../kernel/cib/element.ts";
+import { given } from "../kernel/objects.ts";
+import type { Moment } from "../model/cib/moment.ts";
+import { agentOf } from "../model/cib/resources.ts";
+import { nodeStates } from "../model/cib/status-section.ts";
+import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
+import { traitValues } from "../model/plugins/traits.ts";
+import { type FilesRequest, type Survey, type SurveyedFiles, surveySchema } from "../model/preflight/survey.ts";
+import { identityOf, type SurveyCall, surveyCall } from "../model/preflight/targets.ts";
+import { type Definition, recordedSurvey } from "../model/records/preflight.ts";
+
+const KEY_BYTES = 32;
+const HAS_SECRET = "The result contains a secret.";
+const surveyValidator = Compile(surveySchema);
+
+export interface SurveyPlan {
+  readonly call: SurveyCall;
+  readonly files: Omit<FilesRequest, "key" | "mountPoints">;
+}
+
+function pathsIn({ resource }: Definition, name: string): string[] {
+  const paths = (resource.meta.get(name) ?? "").split(",").map((path) => path.trim());
+  return paths.filter((path) => path.startsWith("/")).map((path) => resolve(path));
+}
+
+function serviceOf(definition: Definition): FilesRequest["service"] {
+  const { class: manager, type } = identityOf(definition);
+  if (manager === "systemd" || manager === "service" || manager === "lsb") return { manager, name: type };
+
+  const [name] = traitValues(definition.traits, "unitParameter", definition.parameters);
+  return name === undefined ? undefined : { manager: "systemd", name };
+}
+
+/** Undefined if the resource can have neither data nor files. */
+export function planSurvey(definition: Definition, cib: Element): SurveyPlan | undefined {
+  const dataCall = surveyCall(definition, cib);
+  const service = serviceOf(definition);
+  const added = pathsIn(definition, "compare-paths");
+  const isPlugin = agentOf(definition.resource).startsWith("ocf:systole:");
+  if (!isPlugin && (dataCall ?? service ?? added[0]) === undefined) return undefined;
+
+  const parameters = Object.fromEntries(definition.parameters);
+  return {
+    call: dataCall ?? { resource: identityOf(definition), parameters, isCloned: false },
+    files: { added, ignored: pathsIn(definition, "compare-ignore"), skipsData: !dataCall, ...given({ service }) },
+  };
+}
+
+/** One for each resource, because a remote node gets the keys of those that it may run. */
+export function digestKey(clusterKey: Uint8Array, resource: string): string {
+  return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole file digests", KEY_BYTES)).toString("hex");
+}
+
+function outline({ keyId, entries }: SurveyedFiles): string {
+  return JSON.stringify([keyId, entries.map(({ path, state, summary }) => [path, state, summary])]);
+}
+
+/** Whether the survey has failed, or may be taken for a fault because another node lists other files. */
+export function isInDoubt(survey: Survey | undefined, { resource }: Definition, cib: Element, moment: Moment): boolean {
+  if (survey?.failure !== undefined) return true;
+  if (survey?.files === undefined) return false;
+
+  const local = outline(survey.files);
+  return nodeStates(cib).some(({ attributes }) => {
+    const peer = recordedSurvey(cib, resource, attributes["uname"] ?? "", moment);
+    return surveyValidator.Check(peer) && peer.files !== undefined && outline(peer.files) !== local;
+  });
+}
+
+/** The target of a link, or the message of a program, may contain any secret. */
+export function withoutSecrets({ files, ...rest }: Survey, redact: (text: string) => string): Survey {
+  const isPublic = (text = "") => redactPasswordsInValue(redact(text)) === text;
+  const hasPublicPath = ({ path, realPath }: { path: string; realPath?: string }) =>
+    isPublic(path) && isPublic(realPath);
+
+  const survey = isPublic(rest.failure) && rest.data.every(hasPublicPath) ? rest : { data: [], failure: HAS_SECRET };
+  if (files === undefined) return survey;
+
+  const entries = files.entries.filter(hasPublicPath);
+  const isWhole = entries.length === files.entries.length && isPublic(files.incomplete);
+  return { ...survey, files: isWhole ? files : { ...files, entries, incomplete: HAS_SECRET } };
+}

@@ -1,0 +1,55 @@
+// Hashes the content of files, and remembers the result until a file changes. These hashes have no key, so they must
+// not leave the node.
+
+import { createHash } from "node:crypto";
+import { constants } from "node:fs";
+import { epochMs } from "../../os/clock.ts";
+import type { Results } from "../../os/files/calls.ts";
+import { fileCall, openFile } from "../../os/files/resource-files.ts";
+import { setBounded } from "../bounded-map.ts";
+import { O_PATH } from "../capabilities/files/paths.ts";
+
+/** Hashing one takes about a millisecond of the main thread. */
+const CHUNK_BYTES = 512 * 1024;
+/** Of a larger file, only the size and the first and last chunks count. */
+const WHOLE_FILE_BYTES = 16 * 1024 * 1024;
+const MAX_REMEMBERED = 20_000;
+/** File times are coarse, so a second write this soon may leave them as they are. */
+const SETTLED_MS = 2_000;
+
+const remembered = new Map<string, string>();
+
+function chunkPositions(size: number): number[] {
+  if (size > WHOLE_FILE_BYTES) return [0, size - CHUNK_BYTES];
+  return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, index) => index * CHUNK_BYTES);
+}
+
+/** `facts` are those of a regular file. What it reads is taken from `budget`, and it rejects when that is spent. */
+export async function contentHash(path: string, facts: Results["describe"], budget: { bytes: number }) {
+  const { identity, size, details } = facts;
+  const version = `${identity} ${size} ${details.ctimeNs}`;
+  const known = remembered.get(version);
+  if (known !== undefined) return known;
+  if (budget.bytes <= 0) throw new Error("There is too much to read at once; the next survey continues.");
+
+  const isSettled = epochMs() - Number(details.ctimeNs) / 1e6 > SETTLED_MS;
+  const hash = createHash("sha256").update(`${size} `);
+  // The owner of the directory could put a link to a device there, and opening a watchdog arms it.
+  const file = await openFile(path, O_PATH | constants.O_NOFOLLOW);
+  try {
+    const opened = await fileCall("stat", file.path);
+    if (opened.type !== "file" || opened.identity !== identity) throw new Error("It was replaced meanwhile.");
+
+    for (const position of chunkPositions(size)) {
+      const chunk = await fileCall("readRange", file.path, position, Math.min(CHUNK_BYTES, size - position));
+      budget.bytes -= chunk.length;
+      hash.update(chunk);
+    }
+  } finally {
+    await file.close();
+  }
+
+  const result = hash.digest("base64");
+  if (isSettled) setBounded(remembered, version, result, MAX_REMEMBERED);
+  return result;
+}
