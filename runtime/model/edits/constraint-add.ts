@@ -64,13 +64,18 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   return verb === "only-on" ? syntaxError(tokens) : locationWhere(id, subject.promoted, verb, textAfter(verbEnd + 2));
 }
 
+/** The constraint whose place a new one takes. */
+export function replacedBy(cib: Element, created: Element): Element | undefined {
+  const key = keyOf(cib, created);
+  return key === undefined ? undefined : constraintsOf(cib).find((constraint) => keyOf(cib, constraint) === key);
+}
+
 export function addConstraint(cib: Element, tokens: readonly string[], ownId?: string): EditResult {
   const created = constraintOf(cib, tokens.join(" "));
   if ("refused" in created) return created;
   if (ownId !== undefined && !ID.accepts(ownId)) return { refused: `"${ownId}" is not ${ID.wanted}.`, code: "id" };
 
-  const key = keyOf(cib, created);
-  const old = key === undefined ? undefined : constraintsOf(cib).find((one) => keyOf(cib, one) === key);
+  const old = replacedBy(cib, created);
   const text = constraintText(created);
   if (old !== undefined && constraintText(old) === text) {
     return plan([], `The constraint already exists: ${text} (${old.attributes["id"]}).`);
