@@ -115,6 +115,9 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
     gauge("systole_votes", "Votes of this partition.", { value: quorum.votes }),
     gauge("systole_expected_votes", "Votes of the whole cluster.", { value: quorum.expectedVotes }),
     gauge("systole_maintenance", "1 while the whole cluster is in maintenance.", { value: maintenance }),
+    gauge("systole_planned_work", "1 while planned work is under way, and nothing has failed.", {
+      value: status.plannedWork !== undefined,
+    }),
     gauge("systole_node_online", "1 when the member is in the cluster.", ...each("online", members)),
     ...remoteMetrics(nodes.filter(isRemote)),
     gauge("systole_node_unclean", "1 when the node is lost and not fenced yet.", ...each("unclean")),

@@ -120,7 +120,7 @@ export class ReadinessService {
     for (const member of members) this.#scope.run(() => host.rpc.call(member.id, "readiness", publication));
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
-    const change = this.#announcements.next(publication.readiness, isComplete);
+    const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);
     if (change !== undefined) host.announce({ type: "risk", change });
   }
 

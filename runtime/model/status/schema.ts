@@ -323,6 +323,12 @@ const StatusBaseSchema = Type.Object({
   plugins: Type.Optional(PluginsSchema),
   leftBehind: Type.Array(LeftBehindSchema),
   readiness: Type.Optional(ReadinessSchema),
+  plannedWork: Type.Optional(
+    Type.Object(
+      { interrupted: Type.Array(Type.String(), { description: "The primitives that may be down because of it." }) },
+      { description: "Present while planned work is under way, and nothing has failed." },
+    ),
+  ),
   advice: Type.Optional(Type.String({ description: "A recommendation that is not a problem." })),
   problems: Type.Array(Type.String(), {
     description: "Problems that keep parts of the configuration from taking effect.",

@@ -4,7 +4,7 @@ import { groupBy } from "../../../kernel/objects.ts";
 import { baseId } from "../../cib/resources.ts";
 import { isUncallable } from "../../history/stop-rules.ts";
 import { INFINITY } from "../../values/score.ts";
-import { isConnection, isLeaf, promotablePrimitives } from "../kinds.ts";
+import { isConnection, isLeaf, promotablePrimitives, withMembers } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
 import { degradations } from "../reports.ts";
 import type { ClusterStatus, Failure, ResourceStatus } from "../schema.ts";
@@ -48,14 +48,22 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
   for (const id of failures.keys()) found.push(problem("resource-failures", history(id)));
 
   const unpromoted = status.maintenance ? [] : status.resources.filter(lacksPromotedInstance);
+  const planned = new Set(commonObstacle(status) ? [] : status.plannedWork?.interrupted);
+  const isPlanned = (resource: ResourceStatus) => withMembers(resource).some(({ id }) => planned.has(id));
+  const interrupted = [...stopped.map(({ resource }) => resource), ...unpromoted].filter(isPlanned).map(({ id }) => id);
+  const unplanned = stopped.filter(({ resource }) => !isPlanned(resource));
+
   return [
     ...found,
-    ...stoppedProblems(status, stopped),
-    ...unpromoted.map(({ id }) => problem("no-primary", id)),
+    ...stoppedProblems(status, unplanned),
+    ...unpromoted.filter((resource) => !isPlanned(resource)).map(({ id }) => problem("no-primary", id)),
+    ...(interrupted.length === 0 ? [] : [problem("planned-interruption", interrupted)]),
     ...roleChanges(status),
-    ...degradations(status.resources).map((facts) =>
-      problem(isUncallable(facts.reason) ? "agent-uncallable" : "resource-degraded", baseId(facts.resource), facts),
-    ),
+    ...degradations(status.resources).map((facts) => {
+      const id = baseId(facts.resource);
+      if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
+      return problem("resource-degraded", id, planned.has(id) ? { ...facts, isOutage: false } : facts);
+    }),
   ];
 }
 

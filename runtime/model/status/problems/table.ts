@@ -289,6 +289,7 @@ const PROBLEMS = {
     ...critical(`${phrases.subject(ids, "is", "are")} not probed on ${named(nodes)} yet`),
     cause: "A resource is started only when every node has checked whether it runs there already.",
   }),
+  "planned-interruption": (ids: Names) => benign(`${phrases.subject(ids, "is", "are")} interrupted by planned work`),
   "no-primary": (resource: string) => ({
     ...critical(`${resource} has no primary`),
     cause: "Its instances run, but none is promoted.",
