@@ -44,6 +44,8 @@ export const FEATURES = {
   traits: 7,
   /** A node surveys data paths on request. */
   surveys: 7,
+  /** A node checks a service on request, and guards the proofs. */
+  drills: 7,
   /** Members report and record their eras, and follow the verdict of their coordinator. */
   eras: 7,
   /** The coordinator counts the silence of a remote node, and all members search for it. */

@@ -3,14 +3,16 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { activeHosts, clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
+import { clusterStatus } from "../../model/status.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
+import type { Drill, DrillOptions } from "../drill/types.ts";
 import type { Session } from "../session.ts";
-import type { MoveGoal } from "../wait/goal.ts";
+import type { Goal } from "../wait/goal.ts";
 
 /** Without `to` and `from`, the resource moves away from where it runs. */
 export interface MoveOptions {
@@ -49,16 +51,35 @@ export function clearResource(session: Session, id: string, node?: string): Chan
 }
 
 /** Undefined when the node is unknown or ambiguous; the move is then refused. */
-function moveGoal(cib: Element, resource: string, { to, from, promoted = false }: MoveOptions): MoveGoal | undefined {
+function moveGoal(cib: Element, resource: string, { to, from, promoted = false }: MoveOptions): Goal | undefined {
   const named = to ?? from;
   const node = named === undefined ? onlyNodeOf(cib, resource, promoted) : findAnyNode(cib, named);
   if ("refused" in node) return undefined;
+
+  // With an instance on the node already, only the promoted role is left to move.
+  if (to !== undefined && !promoted && hasReplicaOn(cib, resource, node.name)) {
+    const otherwise = `The move stays in force until "systole resource clear ${resource}". To move the primary, add --promoted.`;
+    return { kind: "moved", resource, node: node.name, place: "promoted", promoted: true, otherwise };
+  }
+
   const place = to === undefined ? "absent" : promoted ? "promoted" : "runs";
   return { kind: "moved", resource, node: node.name, place, promoted };
 }
 
+function hasReplicaOn(cib: Element, resource: string, node: string): boolean {
+  const status = clusterStatus(cib);
+  const primaries = activeHosts(status, resource, true);
+  return primaries.length > 0 && !primaries.includes(node) && activeHosts(status, resource, false).includes(node);
+}
+
+/** Plans the moves of a service to each standby and back. Nothing changes before `run`. */
+async function drill(session: Session, id: string, options?: DrillOptions): Promise<Drill> {
+  // The scheduler is large.
+  return (await import("../drill/drill.ts")).planDrill(session, id, options);
+}
+
 /** The expiry, as ISO 8601 in UTC without fractions. */
-function endOf(lifetime: string): string {
+export function endOf(lifetime: string): string {
   const known = lifetime.startsWith("P")
     ? parseIsoDuration(lifetime) !== undefined
     : parseMilliseconds(lifetime) !== undefined;
@@ -72,12 +93,18 @@ function endOf(lifetime: string): string {
   return new Date(Date.now() + milliseconds).toISOString().replace(/\.\d+Z$/, "Z");
 }
 
-export const moveOperations = ({ checked, optional, text, flag, strict }: Binder) => ({
+export const moveOperations = ({ checked, optional, text, texts, integer, flag, strict }: Binder) => ({
   move: checked(
     moveResource,
     "move(id, options)",
     text,
     optional(strict({ to: text, from: text, promoted: flag, lifetime: text })),
+  ),
+  drill: checked(
+    drill,
+    "drill(id, options)",
+    text,
+    optional(strict({ to: text, checks: texts, checkTimeoutMs: integer() })),
   ),
   clear: checked(clearResource, "clear(id, node)", text, optional(text)),
 });

@@ -86,7 +86,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     if (needsMember(cib, place.element) && remoteNodes(cib).has(node.name))
       return { refused: `"${resource}" runs only on members, and ${node.name} is a remote node. Name a member.` };
 
-    const created = constraint(resource, node.name, "INFINITY", options);
+    const created = moveConstraint(resource, node.name, "INFINITY", options);
     const obsolete = own.filter((location) => idOf(location) !== idOf(created) && nodeOf(location) === node.name);
 
     const status = clusterStatus(cib);
@@ -111,7 +111,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
     options.from === undefined ? onlyNodeOf(cib, resource, options.promoted === true) : findAnyNode(cib, options.from);
   if ("refused" in from) return from;
 
-  const created = constraint(resource, from.name, "-INFINITY", options);
+  const created = moveConstraint(resource, from.name, "-INFINITY", options);
   const preferred = own.filter(
     (location) => idOf(location) === `cli-prefer-${resource}` && nodeOf(location) === from.name,
   );
@@ -166,7 +166,7 @@ function stayNote(resource: string, options: MoveOptions): string {
     : `"systole resource clear ${resource}" ends it sooner.`;
 }
 
-function constraint(resource: string, node: string, score: string, options: MoveOptions): Element {
+export function moveConstraint(resource: string, node: string, score: string, options: MoveOptions): Element {
   const kind = score === "INFINITY" ? "cli-prefer" : "cli-ban";
   const role = options.promoted === true ? "Promoted" : "Started";
   const id = score === "INFINITY" ? `${kind}-${resource}` : `${kind}-${resource}-on-${node}`;

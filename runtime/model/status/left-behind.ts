@@ -95,7 +95,7 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Overr
 }
 
 /** Constraints from `resource move`, Systole's or Pacemaker's, and that of a rolling restart. */
-function moveLeftover(location: Element, epochMs: number): Override[] {
+export function moveLeftover(location: Element, epochMs: number): Override[] {
   const { id = "", rsc } = location.attributes;
   const kept = id.startsWith("cli-prefer-") ? "on" : id.startsWith("cli-ban-") ? "off" : undefined;
   if (rsc === undefined || (kept === undefined && id !== handoverId(rsc))) return [];

@@ -90,6 +90,19 @@ export async function findListeners(addresses: readonly ListenAddress[]): Promis
   return found;
 }
 
+/** The TCP ports that accept connections to an IP address. */
+export async function portsAt(address: string) {
+  const row = new RegExp(`^ *\\d+: (\\w+):(\\w+) \\S+ ${STATES.tcp}(?: +\\S+){5} +(\\d+)`, "gm");
+  const rows = [...`${await readTable("tcp")}${await readTable("tcp6")}`.matchAll(row)];
+  const wanted = canonical(address);
+
+  return rows.flatMap(([, host = "", port = "", inode]) => {
+    const bound = parseHost(host);
+    const listener = { socket: `socket:[${inode}]`, port: Number.parseInt(port, 16), isExact: bound === wanted };
+    return covers(bound, wanted) ? listener : [];
+  });
+}
+
 /** All sockets of the protocol that listen. */
 export async function listeningSockets(
   protocol: ListenAddress["protocol"] = "tcp",

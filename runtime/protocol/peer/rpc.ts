@@ -30,6 +30,7 @@ import {
   surveyResponse,
 } from "./readiness.ts";
 import { revisionSchema, SECRETS_PER_RESPONSE, secretSchema, storedNameSchema } from "./secrets.ts";
+import { CHECK_TIMEOUT_MS, checkRequest, checkResponse } from "./service-check.ts";
 import { settingsStepSchema } from "./settings.ts";
 
 export const MAX_RPC_TEXT = 4_096;
@@ -156,6 +157,8 @@ const METHODS = {
   },
   /** Feature level 7. Tells where the data of resources would lie. */
   survey: { params: surveyRequest, result: surveyResponse, timeoutMs: SURVEY_TIMEOUT_MS + 500, isDiagnostic: true },
+  /** Feature level 7. Checks a service at its virtual IP, for a drill. */
+  serviceCheck: { params: checkRequest, result: checkResponse, timeoutMs: 2 * CHECK_TIMEOUT_MS, isDiagnostic: true },
   /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. */

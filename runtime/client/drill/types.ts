@@ -1,0 +1,56 @@
+// The options and results of a drill.
+
+import type { ApplyOptions, Impact } from "../change/types.ts";
+
+export interface DrillOptions {
+  /** Only this standby. */
+  readonly to?: string;
+  /** Ports or URLs at the service's virtual IP. Default: the TCP ports on which it listens. */
+  readonly checks?: readonly string[];
+  /** How long the service may take to answer after a move is complete. Default: 10 s. At most 5 minutes. */
+  readonly checkTimeoutMs?: number;
+}
+
+export interface DrillStep {
+  readonly node: string;
+  /** `returned`: it works at home again after a failure, which proves no takeover. */
+  readonly outcome: "proven" | "failed" | "skipped" | "returned";
+  /** Of a proof with a check: the longest time without an answer. */
+  readonly gapMs?: number;
+  /** Why it has failed, or was skipped. */
+  readonly cause?: string;
+}
+
+export interface DrillPlan {
+  /** The resource that is moved. The rest of the service follows it. */
+  readonly resource: string;
+  readonly home: string;
+  /** In order, each with the impact of a move from `home`. The return follows. */
+  readonly standbys: readonly (Impact & { readonly node: string })[];
+  readonly skipped: readonly DrillStep[];
+  /** Each with the answer that it must get after every move. */
+  readonly checks: readonly { readonly url: string; readonly answer: string }[];
+  readonly notes: readonly string[];
+}
+
+export interface DrillResult {
+  /** A standby was proven, and nothing has failed. */
+  readonly isProven: boolean;
+  /** With the return, if the service has left. */
+  readonly steps: readonly DrillStep[];
+  /** What went wrong besides the steps. */
+  readonly problems: readonly string[];
+  readonly summary: string;
+}
+
+/** After `signal`, the present move completes, and the service returns. */
+export type DrillRunOptions = Pick<ApplyOptions, "reason" | "signal" | "onProgress">;
+
+export interface Drill {
+  readonly plan: DrillPlan;
+  /**
+   * A service that fails is a result.
+   * @throws SystoleError if the first move is refused, or the node is lost
+   */
+  run(options?: DrillRunOptions): Promise<DrillResult>;
+}
