@@ -31,6 +31,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["quorum", async () => (await import("./commands/quorum/command.ts")).quorumCommand],
     ["explain", async () => (await import("./explain/command.ts")).explainCommand],
     ["what-if", async () => (await import("./commands/what-if/command.ts")).whatIfCommand],
+    ["drill", async () => (await import("./commands/drill/command.ts")).drillCommand],
     ["simulate", async () => new Definition(lazySimulateCommand).harmless()],
     ["report", async () => (await import("./report/command.ts")).reportCommand],
   ],

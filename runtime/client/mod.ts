@@ -63,6 +63,7 @@ export type { ModeChange, ModeOptions, ModeOutlook } from "./cluster/quorum-mode
 export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
+export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export type { ParameterChange } from "./plugins/parameter-changes.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";

@@ -174,6 +174,8 @@ export const ERROR_CODES = {
   "migration-step": ["failed", "A step of a migration has failed. The command resumes when it is run again."],
   "migration-held": ["failed", "The services are handed over, but the cluster stays in maintenance."],
   "not-survived": ["failed", "The cluster would not survive the loss of some node."],
+  "check-failed": ["failed", "The service fails the check of a drill before it is moved."],
+  "not-proven": ["failed", "A drill has failed, or has proven no standby."],
   "not-told": ["failed", "A test alert was not delivered."],
   findings: ["failed", "The health check found problems."],
   "docs-stale": ["failed", "The generated pages are out of date."],

@@ -33,6 +33,7 @@ import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { observationSchema, surveyRequest, surveyResponse } from "../peer/readiness.ts";
+import { checkRequest, checkResponse } from "../peer/service-check.ts";
 import { BACKUP_METHODS } from "./backup.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
 import { MEMBER_METHODS } from "./members.ts";
@@ -204,6 +205,12 @@ export const API = {
     params: closed(surveyRequest),
     result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...surveyResponse })) }),
     access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
+  },
+  /** Feature level 7. Has a member check a service at a virtual IP of the configuration, for a drill. */
+  "service-check": {
+    params: closed({ nodeId: Type.Integer(), ...checkRequest }),
+    result: closed(checkResponse),
+    access: { role: "change", acl: "writes-all", reveals: "how services answer a node" },
   },
   /**
    * Runs one of Pacemaker's tools. All texts are hexadecimal bytes, so that the client needs no JSON library and starts
