@@ -136,7 +136,7 @@ export class ReadinessService {
     }
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
-    const change = this.#announcements.next(publication.readiness, isComplete);
+    const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);
     if (change !== undefined) host.announce({ type: "risk", change });
   }
 
