@@ -32,6 +32,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["explain", async () => (await import("./explain/command.ts")).explainCommand],
     ["what-if", async () => (await import("./commands/what-if/command.ts")).whatIfCommand],
     ["drill", async () => (await import("./commands/drill/command.ts")).drillCommand],
+    ["compare", async () => (await import("./commands/compare/command.ts")).compareCommand],
     ["simulate", async () => new Definition(lazySimulateCommand).harmless()],
     ["report", async () => (await import("./report/command.ts")).reportCommand],
   ],

@@ -20,6 +20,7 @@ import { type Connection, connectApi } from "./connection.ts";
 import { constraintOperations } from "./constraints.ts";
 import { readAvailability } from "./diagnostics/availability.ts";
 import { checkStatus } from "./diagnostics/check.ts";
+import { compareOperations } from "./diagnostics/compare.ts";
 import { checkHealth } from "./diagnostics/doctor.ts";
 import { queryEvents } from "./diagnostics/events.ts";
 import { listIncidents, readIncident } from "./diagnostics/incidents.ts";
@@ -64,6 +65,7 @@ export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
 export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
+export type { ComparisonReport, IntendedDifferences } from "./diagnostics/compare.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export type { ParameterChange } from "./plugins/parameter-changes.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";
@@ -131,6 +133,7 @@ function bindOperations(session: Session) {
       delete: checked(deleteResources, "delete(selector, options)", selector, deletion),
       ...controlOperations(binder),
       ...moveOperations(binder),
+      ...compareOperations(binder),
       listActions: bind(listActions),
       runAction: checked(runAction, "runAction(id, name, options)", text, text, action),
     },

@@ -7,7 +7,7 @@ import { findingsOf } from "../../model/status/check.ts";
 import { isKnownToRun } from "../../model/status/problems/cluster.ts";
 import type { Problem } from "../../model/status/problems/problem.ts";
 import { problemsOf } from "../../model/status/problems/problems.ts";
-import type { ProblemCode } from "../../model/status/problems/table.ts";
+import { type ProblemCode, problem as problemOf } from "../../model/status/problems/table.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { settingsWithoutEffect } from "../../model/status/unused.ts";
 import { loadConfig } from "../../node/config/config.ts";
@@ -100,7 +100,8 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     reported.some((finding) => finding.text === message || (finding.node === node && finding.topic === topic));
   // Before the assessment is current, the cluster has not settled, and a service may be about to start.
   const isSettled = status.readiness?.isCurrent === true;
-  const faults = problemsOf(derived)
+  const unconfirmed = status.readiness?.unconfirmed?.map((fault) => problemOf("failover-at-risk", fault)) ?? [];
+  const faults = [...problemsOf(derived), ...unconfirmed]
     .filter((problem) => !problem.isBenign && !isCovered(problem) && (isSettled || !OUTAGES.has(problem.code)))
     .map((problem) => findingOf(problem, status.node.name));
 

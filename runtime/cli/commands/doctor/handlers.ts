@@ -2,6 +2,7 @@
 
 import { type Checkup, checkHealthOffline, checkup, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
 import { readinessLines } from "../../../model/status/readiness.ts";
+import { differenceTexts } from "../../../model/status/readiness-evidence.ts";
 import { hasCode, refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";
@@ -31,6 +32,7 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
   const notes = warnings.map((text) => `Note: ${text}`);
   const lines = [
     ...(findings.length === 0 ? [allClear, ...notes] : findings.flatMap(findingLines)),
+    ...differenceTexts(readiness?.evidence).map((text) => `Note: ${text}`),
     ...advice.map((text) => `Warning: ${text}`),
     ...caveats.map(({ text }) => text),
   ];
