@@ -1,8 +1,8 @@
-// Builders for commands with the common flags: --json, --socket, --reason, --plan, --yes and --wait.
+// Builders for commands with the common flags: --json, --socket, --reason, --plan, --yes, --wait and --if-missing.
 
 import { Command, Option } from "commander";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
-import { type AnyDefinition, Definition } from "./definition.ts";
+import { type AnyDefinition, Definition, harmlessCommands } from "./definition.ts";
 
 /** A group of subcommands. */
 export function commandGroup(name: string, description: string, members: readonly AnyDefinition[]): Definition {
@@ -79,7 +79,25 @@ export function waitVerb(name: string, description: string, examples: readonly s
   return planVerb(name, description, examples).option("--wait", WAIT_HELP);
 }
 
-/** Commands that wait by default also accept --wait, so users need not remember which ones do. */
+/** The --wait of a request that is no `Change`, and so has no goal to wait for. */
+export function withIdleWait(command: Command): void {
+  command.addOption(
+    new Option("--wait", "wait until the cluster has nothing left to do").implies({ awaitsIdle: true }),
+  );
+}
+
+/** For every command that creates something. */
+export function withIfMissing(command: Command): void {
+  command.option("--if-missing", "if it exists as given, succeed without a change");
+}
+
+/** Every command that changes something takes both --wait and --no-wait. Its help shows the one that has an effect. */
 export function acceptWait(command: Command): void {
-  if (command.options.some(({ long }) => long === "--no-wait")) command.addOption(new Option("--wait").hideHelp());
+  const has = (flag: string) => command.options.some(({ long }) => long === flag);
+  // Harmless commands only read, unless they create or start something. Groups have no --json.
+  const isChanging = harmlessCommands.has(command) ? has("--if-missing") || has("--reason") : has("--json");
+  if (!isChanging) return;
+
+  // In this order: a --no-wait that comes first makes waiting the default.
+  for (const flag of ["--wait", "--no-wait"]) if (!has(flag)) command.addOption(new Option(flag).hideHelp());
 }

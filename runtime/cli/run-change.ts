@@ -31,7 +31,8 @@ export function runChange(
   create: (session: Session) => Change | Promise<Change>,
   view?: ChangeView,
 ): Promise<void> {
-  return withClient(io, flags, async (session) => {
+  // A change waits for its own goal, also below a parent command that has `withIdleWait`.
+  return withClient(io, { ...flags, awaitsIdle: false }, async (session) => {
     const change = await create(session);
     if (flags.plan) await printPreview(io, flags, change);
     else await printApplied(io, flags, await applyChange(io, flags, change), view);

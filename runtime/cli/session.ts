@@ -1,6 +1,6 @@
 // Connects a command to its node, and prints its result as text or JSON.
 
-import { connectApi } from "../client/connection.ts";
+import { type Connection, connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
 import { readExitReason } from "../os/exit-reason.ts";
@@ -12,6 +12,8 @@ import type { CliIo } from "./io.ts";
 export interface SessionOptions {
   readonly socket?: string;
   readonly json?: true;
+  /** Set by the --wait of `withIdleWait`. */
+  readonly awaitsIdle?: boolean | undefined;
 }
 
 /** The flags of the commands that change the configuration. */
@@ -44,12 +46,31 @@ export async function withClient<T>(
     throw new SystoleError("not-running", `No node is running here. The last one ended with: ${reason}`);
   });
   try {
-    return await work(createSession(connection, callerOf(io)));
+    const result = await work(createSession(connection, callerOf(io)));
+    if (options.awaitsIdle) await requireIdle(io, connection);
+    return result;
   } catch (error) {
     throw withFlagHint(error);
   } finally {
     connection.close();
   }
+}
+
+async function requireIdle(io: CliIo, connection: Connection): Promise<void> {
+  const { awaitIdle } = await import("../client/wait/idle.ts");
+  const { WAIT_TIMEOUT_MS } = await import("../client/wait/await-goal.ts");
+  const details = await awaitIdle(connection, WAIT_TIMEOUT_MS, io.interrupted());
+  if (details.length > 0)
+    throw new SystoleError("still-working", "The change is made, but the cluster is still working on:", { details });
+}
+
+/** The result of --if-missing for an object that exists. */
+export function printUnchanged<Found extends { readonly summary: string }>(
+  io: CliIo,
+  options: SessionOptions,
+  found: Found,
+): void {
+  printResult(io, options, { changed: false, ...found }, found.summary);
 }
 
 /** Prints `lines` and then `text`; with --json, `data` instead. */

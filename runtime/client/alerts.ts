@@ -1,19 +1,23 @@
 // Lists, creates, deletes and tests alerts.
 
+import { isDeepStrictEqual } from "node:util";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
-import { addAlert, alertsOf, isFailuresOnly, removeAlert } from "../model/edits/alert.ts";
+import { addAlert, alertsOf, findAlert, isFailuresOnly, type NewAlert, removeAlert } from "../model/edits/alert.ts";
 import type { AlertKind } from "../model/edits/alert-kinds.ts";
+import { type EditPlan, plan } from "../model/edits/plan.ts";
 import { type Pairs, toPairs } from "./arguments.ts";
 import type { Binder } from "./binding/binder.ts";
 import { checkAgents } from "./change/agent-check.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
+import { type IfMissing, requireSame } from "./existing/compare.ts";
+import { pairMatches } from "./existing/elements.ts";
 import { queryCib, type Session } from "./session.ts";
 
 /** A recipient has 30 seconds, unless the configuration says otherwise. */
 const TEST_TIMEOUT_MS = 120_000;
 
-export interface AlertOptions {
+export interface AlertOptions extends IfMissing {
   readonly id: string;
   /** The name of a plugin, or the path of a program. */
   readonly agent: string;
@@ -41,7 +45,26 @@ export function createAlert(session: Session, options: AlertOptions): Change {
   const { id, agent, recipients = [], kinds = [], failuresOnly = false, force = false } = options;
   const path = /[/:]/.test(agent) ? agent : `systole:${agent}`;
   const alert = { id, path, recipients, params: toPairs(options.parameters), kinds, failuresOnly };
-  return new Change(session, { edit: (cib) => addAlert(cib, alert), check: checkAgents(session, force), force });
+  return new Change(session, {
+    edit: (cib) => (options.ifMissing && existingAlert(cib, alert)) || addAlert(cib, alert),
+    check: checkAgents(session, force),
+    force,
+  });
+}
+
+function existingAlert(cib: Element, request: NewAlert): EditPlan | undefined {
+  const alert = findAlert(cib, request.id);
+  if ("refused" in alert) return undefined;
+
+  // No command adds to an alert, so an omitted recipient or filter is a difference too.
+  const { id, path, about, to } = describeAlert(alert);
+  const matches = {
+    agent: path === request.path,
+    recipients: isDeepStrictEqual(new Set(to), new Set(request.recipients)),
+    events: isDeepStrictEqual(new Set(about), new Set(request.kinds)) && isFailuresOnly(alert) === request.failuresOnly,
+    ...pairMatches("parameter", request.params, [alert]),
+  };
+  return plan([], requireSame(`The alert "${id}"`, matches, `To replace it, run "systole alert remove ${id}" first.`));
 }
 
 export function deleteAlert(session: Session, id: string): Change {

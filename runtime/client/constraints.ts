@@ -1,16 +1,19 @@
 // Lists, adds and removes constraints, written as sentences such as "web with ip".
 
-import { childNamed } from "../kernel/cib/element.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { idOf } from "../model/cib/elements.ts";
+import { configSection } from "../model/cib/sections.ts";
 import { FORMS } from "../model/constraint-forms.ts";
 import { constraintText, isConstraint } from "../model/constraint-text.ts";
 import { removeConstraint } from "../model/edits/constraint.ts";
-import { addConstraint } from "../model/edits/constraint-add.ts";
-import { findResource } from "../model/edits/plan.ts";
+import { addConstraint, constraintOf, replacedBy } from "../model/edits/constraint-add.ts";
+import { type EditPlan, findResource, plan } from "../model/edits/plan.ts";
 import { constraintsOn } from "../model/edits/references.ts";
 import { orThrow, SystoleError } from "../os/errors.ts";
 import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
 import type { Connection } from "./connection.ts";
+import { type IfMissing, isAsStated, requireSame } from "./existing/compare.ts";
 import { queryCib, type Session } from "./session.ts";
 
 /** With `resource`, only those that name it. */
@@ -24,10 +27,15 @@ export async function listConstraints(connection: Connection, resource?: string)
     .filter(({ id }) => named === undefined || named.includes(id));
 }
 
-export function createConstraint(session: Session, sentence: string, id?: string): Change {
+export function createConstraint(
+  session: Session,
+  sentence: string,
+  id?: string,
+  { ifMissing }: IfMissing = {},
+): Change {
   return new Change(session, {
     edit: (cib) => {
-      const result = addConstraint(cib, [sentence], id);
+      const result = (ifMissing && existingConstraint(cib, sentence, id)) || addConstraint(cib, [sentence], id);
       if ("refused" in result && result.code === "rule") throw new SystoleError("usage", result.refused);
       if (!("refused" in result) || result.code !== "usage") return result;
       const width = Math.max(...FORMS.map(([form]) => form.length));
@@ -37,13 +45,27 @@ export function createConstraint(session: Session, sentence: string, id?: string
   });
 }
 
+function existingConstraint(cib: Element, sentence: string, id: string | undefined): EditPlan | undefined {
+  const wanted = constraintOf(cib, sentence);
+  if ("refused" in wanted) return undefined;
+
+  const constraints = (configSection(cib, "constraints")?.children ?? []).filter(isConstraint);
+  const isSame = (constraint: Element) => constraintText(constraint) === constraintText(wanted);
+  const present =
+    constraints.find((other) => idOf(other) === id) ?? constraints.find(isSame) ?? replacedBy(cib, wanted);
+  if (present === undefined) return undefined;
+
+  const matches = { id: isAsStated(id, idOf(present)), sentence: isSame(present) };
+  return plan([], requireSame(`The constraint "${idOf(present)}"`, matches, '"systole constraint list" shows it.'));
+}
+
 /** Takes the constraint's id or its sentence. */
 export function deleteConstraint(session: Session, idOrSentence: string): Change {
   return new Change(session, { edit: (cib) => removeConstraint(cib, idOrSentence) });
 }
 
-export const constraintOperations = ({ bind, checked, optional, text }: Binder) => ({
+export const constraintOperations = ({ bind, checked, optional, text, ifMissing }: Binder) => ({
   list: bind(listConstraints),
-  create: checked(createConstraint, "create(sentence, id)", text, optional(text)),
+  create: checked(createConstraint, "create(sentence, id, options)", text, optional(text), ifMissing),
   delete: checked(deleteConstraint, "delete(idOrSentence)", text),
 });

@@ -5,6 +5,7 @@ import type { ApiParams, ApiResult } from "../protocol/control/schema.ts";
 import type { Binder } from "./binding/binder.ts";
 import { acceptLoss } from "./cib/document.ts";
 import type { Connection } from "./connection.ts";
+import { hasLinks, isAsStated, requireSame } from "./existing/compare.ts";
 import { queryReport, type Session } from "./session.ts";
 
 /** Every node rewrites its configuration file, and may be busy. */
@@ -17,6 +18,15 @@ export async function listMembers(connection: Connection): Promise<ApiResult<"me
 /** `absent` lists the offline members, which update their files when they return. */
 export function addMember(session: Session, node: ApiParams<"member-add">["node"]): Promise<ApiResult<"member-add">> {
   return session.call("member-add", { who: session.who, node }, { timeoutMs: CHANGE_TIMEOUT_MS });
+}
+
+/** Undefined if it is missing. @throws SystoleError `exists` */
+export async function existingMember(connection: Connection, node: ApiParams<"member-add">["node"]) {
+  const member = (await listMembers(connection)).find(({ name }) => name === node.name);
+  if (member === undefined) return undefined;
+
+  const matches = { addresses: hasLinks(node.links, member.links), votes: isAsStated(node.votes, member.votes) };
+  return { id: member.id, summary: requireSame(`Node ${node.name}`, matches, '"systole member list" shows it.') };
 }
 
 /** The node must be stopped. */

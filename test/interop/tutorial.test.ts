@@ -6,14 +6,15 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readPage } from "../docs/pages.ts";
+import { ROOT, readPage } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { eventually } from "../eventually.ts";
 import type { Cluster } from "../lab/cluster.ts";
+import { POWER_MARKER } from "../lab/machine.ts";
 import { recipeMachines } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { LAB } from "./fence-harness.ts";
@@ -25,6 +26,8 @@ const skip = requires("namespaces", "overlays", "../shared/lab", {
   curl: "curl",
   arping: "iputils-arping",
 });
+
+const PATIENT = "--detection-timeout 5s --set persistTimeoutMs=20000";
 
 /** The IPMI command Chassis Control with the argument "power down". */
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
@@ -60,7 +63,7 @@ function adapt(script: string, token: string): string {
   return script
     .replace("TOKEN", token)
     .replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1")
-    .replace("cluster init shop", "$& --detection-timeout 5s --set persistTimeoutMs=20000");
+    .replace("cluster init shop", `$& ${PATIENT}`);
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
@@ -101,4 +104,48 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
     ["n1", "n2", "n3"].filter((node) => POWER_OFF.test(bmcLog(node))),
     ["n2"],
   );
+});
+
+/** The manual's inventory. In place of SSH, each host has an interpreter that enters its machine. */
+function writeInventory(cluster: Cluster): string {
+  let inventory = adapt(
+    readPage("docs/automation.md").blocks.find(({ language }) => language === "ini")?.text ?? "",
+    "",
+  );
+  for (const node of cluster.nodes) {
+    const python = `python-${node.name}`;
+    const enter = cluster.enter(node).join(" ");
+    cluster.addProgram(python, `${POWER_MARKER}=${node.directory} exec ${enter} /usr/bin/python3 "$@"`);
+    inventory += `\n${node.name} ansible_python_interpreter=${join(cluster.directory, "bin", python)}`;
+  }
+
+  const file = join(cluster.directory, "hosts.ini");
+  writeFileSync(file, inventory);
+  return file;
+}
+
+test("the playbook builds the tutorial's cluster, and its second run changes nothing", {
+  skip: skip || requires({ "ansible-playbook": "ansible-core" }),
+}, async (t) => {
+  const machines = await recipeMachines(t);
+  await startBmcs(t, machines);
+  const variables = {
+    bmc_password: "my-password",
+    init_flags: PATIENT,
+    ansible_remote_tmp: join(machines.directory, "ansible"),
+  };
+  const flags = `-i ${writeInventory(machines)} -c local --skip-tags packages -e '${JSON.stringify(variables)}'`;
+  const play = async () => {
+    const output = await machines.sh("client", `LC_ALL=C.UTF-8 ansible-playbook ${flags} ${ROOT}docs/tutorial.yml`);
+    return output.match(/(?<= changed=)\d+/g)?.map(Number);
+  };
+  const state = () =>
+    runOn(machines, "n1", "systole cib history --json; sha256sum /etc/systole/{node.json,cluster.key}");
+
+  assert.deepEqual(await play(), [6, 2, 2]);
+  const before = await state();
+
+  assert.deepEqual(await play(), [0, 0, 0]);
+  assert.equal(await state(), before);
+  assert.match(await machines.sh("client", "curl -s http://192.0.2.10/"), /^Served by /);
 });

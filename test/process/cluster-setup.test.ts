@@ -141,3 +141,31 @@ test("a two-node cluster shrinks to one while its service keeps running, and the
   rmSync(directory(2), { recursive: true });
   assert.match(await does(2, ...join), /which has 2 nodes here/);
 });
+
+test("a set-up is resumed and repeated with --if-missing, but a stopped node stays stopped", { skip }, async (t) => {
+  const { run, does, addresses, place, folder: directory } = machines(t, 2);
+  const outcome = async (...words: string[]) => {
+    const { changed, error } = JSON.parse((await run(1, ...words, "--if-missing", "--wait", "--json")).out);
+    return changed ?? error.code;
+  };
+  const init = ["cluster", "init", "shop", ...place(1), ...addresses(1)];
+  const key = join(directory(1), "spare.key");
+  const secret = ["secret", "set", "password", "--file"];
+  const member = ["member", "add", "n2", ...addresses(2)];
+  await does(1, ...init, "--no-start");
+
+  for (const command of [init, ["key", "new", key], [...secret, key], member])
+    assert.deepEqual([await outcome(...command), await outcome(...command)], [true, false], command.join(" "));
+
+  for (const command of [
+    init.with(2, "other"),
+    [...init, "--two-node"],
+    [...init, "--unfenced"],
+    [...secret, join(directory(1), "node.json")],
+    [...member, "--votes", "2"],
+  ])
+    assert.equal(await outcome(...command), "exists", command.join(" "));
+
+  await does(1, "stop");
+  assert.equal(await outcome(...init), "not-running");
+});

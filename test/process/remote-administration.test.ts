@@ -93,6 +93,10 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
 
     assert.equal((await joinWith(token)).state, "online");
     assert.equal((await joinWith(token)).ok, false);
+    assert.equal((await joinWith(token, "--if-missing")).changed, false);
+    assert.equal((await joinWith(token, "--if-missing --set listen.port=1")).error.code, "exists");
+    const repeated = await json(one, `remote add r1 --address ${ADDRESS}:${port} --if-missing`);
+    assert.deepEqual([repeated.changed, repeated.joined], [false, true]);
     assert.notEqual(key(), readFileSync(join(cluster.directory, "cluster.key"), "utf8"));
     await cluster.sh(one, "systole resource move app r1");
     await cluster.runs(one, "app", (on) => on === "r1");

@@ -1,6 +1,6 @@
 // Defines `systole node`, `backup`, `restore` and `key`.
 
-import { commandGroup, nodeVerb, readVerb, verb } from "../options.ts";
+import { commandGroup, nodeVerb, readVerb, verb, withIfMissing } from "../options.ts";
 
 const handlers = () => import("./backup/handlers.ts");
 
@@ -55,15 +55,8 @@ export const keyCommand = commandGroup("key", "create and rotate the key that en
   ])
     .harmless()
     .argument("<file>", "where to write it; must not exist yet")
-    .action(async (io, options: { json?: true }, file) => {
-      const { createKeyFile } = await import("../../node/config/key.ts");
-      const { fingerprint } = createKeyFile(file);
-      if (options.json) io.out(`${JSON.stringify({ ok: true, file, fingerprint })}\n`);
-      else
-        io.out(
-          `${file} has a new key, fingerprint ${fingerprint}. Copy it to every node of the cluster, readable by its owner only.\n`,
-        );
-    }),
+    .configure(withIfMissing)
+    .runs(() => import("./member/handlers.ts"), "createKey"),
   nodeVerb("change", "rotate the key on all nodes of the running cluster, without downtime", [
     "systole key change",
     "systole key change --fingerprint 1f0c0ffee123",

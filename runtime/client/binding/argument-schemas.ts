@@ -51,12 +51,16 @@ export const group = closed({ id: text, before: text, after: text }, ["id"]);
 const monitor = Type.Union([Type.String({ minLength: 1 }), Type.Literal(false)]);
 const definition = { parameters: pairs, meta: pairs, monitor, force: flag };
 const placement = { group, clone: Type.Enum(["clone", "promotable"]), disabled: flag, on: someTexts };
-export const creation = closed({ id: text, agent: text, operations, ...definition, ...placement }, ["id", "agent"]);
+export const creation = closed({ id: text, agent: text, ifMissing: flag, operations, ...definition, ...placement }, [
+  "id",
+  "agent",
+]);
 export const update = closed({
   ...definition,
   operations: closed({ remove: operations, set: operations, add: operations }),
 });
 export const deletion = options({ force: flag, stopFirst: flag });
+export const ifMissing = options({ ifMissing: flag });
 export const force = options({ force: flag });
 export const quorumMode = quorumModeSchema;
 const arbiter = closed({ plugin: text, parameters: record }, ["plugin", "parameters"]);

@@ -88,7 +88,7 @@ function awaitSocket({ socket }: NodeConfig, timeoutMs: number, signal?: AbortSi
 }
 
 /** Resolves with the number of members. */
-async function awaitQuorum(session: Session): Promise<number> {
+export async function awaitQuorum(session: Session): Promise<number> {
   for await (const _ of watch(session, { timeoutMs: QUORUM_TIMEOUT_MS, throttleMs: POLL_INTERVAL_MS })) {
     const { standing } = await session.call("status", {});
     if (standing?.established === true && standing.primary) return standing.view.members.length;

@@ -1,12 +1,18 @@
 // Sets, reads, lists and deletes the cluster's secrets.
 
-import { isValidSecretName, MAX_SECRET_BYTES } from "../../model/records/cluster-secrets.ts";
+import {
+  isValidSecretName,
+  MAX_SECRET_BYTES,
+  secretRecords,
+  secretReference,
+} from "../../model/records/cluster-secrets.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { Binder } from "../binding/binder.ts";
 import type { Connection } from "../connection.ts";
 import { usage } from "../errors.ts";
-import type { Session } from "../session.ts";
+import { requireSame } from "../existing/compare.ts";
+import { queryCib, type Session } from "../session.ts";
 
 /** Every member syncs a file, and may be busy. */
 const SECRET_TIMEOUT_MS = 60_000;
@@ -42,6 +48,15 @@ export async function getSecret(session: Session, name: string): Promise<string>
   checkSecretName(name);
   const { value } = await session.call("secret-get", { who: session.who, name }, { timeoutMs: SECRET_TIMEOUT_MS });
   return value;
+}
+
+/** Undefined if it is missing. @throws SystoleError `exists` */
+export async function existingSecret(session: Session, name: string, value: string) {
+  if (!secretRecords((await queryCib(session)).cib).has(name)) return undefined;
+
+  const matches = { value: (await getSecret(session, name)) === value };
+  const summary = requireSame(`The secret ${name}`, matches, `To replace it: systole secret set ${name}`);
+  return { name, reference: secretReference(name), summary };
 }
 
 /**

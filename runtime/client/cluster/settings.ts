@@ -33,6 +33,10 @@ function withValue(object: unknown, [key, ...rest]: readonly string[], value: un
   return { ...members, [key]: withValue(members[key], rest, value) };
 }
 
+export function valueAt(content: unknown, path: readonly string[]): unknown {
+  return path.reduce((inner, key) => (isRecord(inner) ? inner[key] : undefined), content);
+}
+
 /** Later settings win. */
 export function withSettings(content: object, settings: readonly Setting[]): object {
   const result = settings.reduce<unknown>((sum, { path, value }) => withValue(sum, path, value), content);

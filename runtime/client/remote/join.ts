@@ -67,8 +67,7 @@ export async function joinAsRemote(tokenText: string, options: RemoteJoinOptions
   if (token === undefined)
     throw new SystoleError("usage", `This is not a token. Copy the whole token that "systole remote add" printed.`);
 
-  const call = { identity: remoteJoinIdentity(token.secret), request: { step: "describe" }, invite: INVITE };
-  const description = await callInviter(token, call, isDescription);
+  const description = await describeInvitation(token);
   if ("refused" in description) throw refused("refused", `${description.refused} Nothing was changed.`);
 
   const config = writeFiles(description, options);
@@ -79,6 +78,11 @@ export async function joinAsRemote(tokenText: string, options: RemoteJoinOptions
   const logFile = isRunning ? undefined : await startDaemon(config, options.command ?? ["systole"]);
   const state = (await replaceKey(token, config)) ? "online" : "joined";
   return { ...result, state, ...(logFile !== undefined && { logFile }) };
+}
+
+export function describeInvitation(token: Token) {
+  const call = { identity: remoteJoinIdentity(token.secret), request: { step: "describe" }, invite: INVITE };
+  return callInviter(token, call, isDescription);
 }
 
 /** Keeps the files that this node has already. */

@@ -7,6 +7,7 @@ import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isMemberEntry, keptAddress, memberEntries, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
+import { ownParameter } from "../../model/edits/options.ts";
 import { type EditResult, plan } from "../../model/edits/plan.ts";
 import { deleteEdits } from "../../model/edits/remove.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -26,6 +27,7 @@ import { formatHeld, heldOnRemoteNodes } from "../change/remote-nodes.ts";
 import type { Applied, ApplyOptions } from "../change/types.ts";
 import { checkedName } from "../cluster/setup.ts";
 import type { Connection } from "../connection.ts";
+import { isAsStated, requireSame } from "../existing/compare.ts";
 import { stopResources } from "../resources/control.ts";
 import { createResource } from "../resources/create.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -100,6 +102,22 @@ function fenceGap(cib: Element, name: string): string | undefined {
 
   const members = memberEntries(cib).flatMap(({ attributes }) => attributes["uname"] ?? []);
   return usableLevels(cib, moment, name, members).gap?.text;
+}
+
+/** Undefined if it is missing. @throws SystoleError `exists` */
+export async function existingRemoteNode(connection: Connection, node: string, options: AddRemoteOptions) {
+  const { cib } = await queryCib(connection);
+  const present = remoteNodes(cib).get(node);
+  if (present === undefined) return undefined;
+
+  const matches = {
+    kind: present.kind === "remote",
+    address: isAsStated(options.server, present.server) && isAsStated(options.port, present.port),
+    "reconnect interval": isAsStated(options.reconnectInterval, ownParameter(cib, node, "reconnect_interval")),
+  };
+  const summary = requireSame(`Node ${node}`, matches, `"systole resource show ${node}" shows its configuration.`);
+  const joined = remoteKeyRecords(cib).has(node);
+  return { node, joined, summary: joined ? summary : `${summary} For a new token: systole remote invite ${node}` };
 }
 
 /** Creates the connection, which stays disabled until the machine has joined with the token. */

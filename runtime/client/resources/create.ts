@@ -3,14 +3,18 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
+import { findStatus } from "../../model/edits/move.ts";
 import { pairSet } from "../../model/edits/new-elements.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
-import type { EditResult } from "../../model/edits/plan.ts";
+import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
+import { clusterStatus } from "../../model/status.ts";
 import { type Agent, findAgent, findDevice, refuseMissing } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
 import { checkAgents } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import { usage } from "../errors.ts";
+import type { IfMissing } from "../existing/compare.ts";
+import { existingResource } from "../existing/elements.ts";
 import type { Session } from "../session.ts";
 import { siteDefaultsFor } from "./site-defaults.ts";
 
@@ -18,7 +22,7 @@ const SERVICE_MONITOR = "10s";
 /** Each monitor logs in to the device, and many devices tolerate few logins. */
 const DEVICE_MONITOR = "5min";
 
-export interface CreateOptions {
+export interface CreateOptions extends IfMissing {
   readonly id: string;
   /** `nginx`, `ocf:heartbeat:IPaddr2`, `systemd:postfix`; for a fence device `pdu` or `fence_ipmilan`. */
   readonly agent: string;
@@ -54,6 +58,11 @@ function createWithSiteDefaults(cib: Element, resource: NewResource): EditResult
   return { ...planned, cautions: [...(planned.cautions ?? []), ...warnings] };
 }
 
+/** A repeated request does not wait for a resource that an operator has stopped. */
+function isDisabled(cib: Element, id: string): boolean {
+  return resourcePlaces(cib).has(id) && findStatus(clusterStatus(cib).resources, id)?.disabled === true;
+}
+
 function create(session: Session, options: CreateOptions, agent: Agent, defaultMonitor: string): Change {
   const {
     id,
@@ -86,9 +95,10 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
 
   const otherwise = `"${id}" stays in the configuration.`;
   return new Change(session, {
-    edit: (cib) => createWithSiteDefaults(cib, resource),
+    edit: (cib) =>
+      (options.ifMissing && existingResource(cib, resource, options.monitor)) || createWithSiteDefaults(cib, resource),
     check: checkAgents(session, force),
-    goal: () => (disabled ? undefined : { kind: "running", resources: [id], otherwise }),
+    goal: (cib) => (disabled || isDisabled(cib, id) ? undefined : { kind: "running", resources: [id], otherwise }),
     force,
   });
 }

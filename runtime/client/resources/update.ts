@@ -16,6 +16,8 @@ import { checkAgents, checkClones } from "../change/agent-check.ts";
 import { Change } from "../change/change.ts";
 import { agentsBelow, knownAgents } from "../config/known-agents.ts";
 import type { Connection } from "../connection.ts";
+import type { IfMissing } from "../existing/compare.ts";
+import { existingGroup } from "../existing/elements.ts";
 import { queryCib, type Session } from "../session.ts";
 import { isActive } from "./state.ts";
 
@@ -54,8 +56,16 @@ async function currentAgent(connection: Connection, id: string): Promise<Agent |
 }
 
 /** Creates the group if there is none. */
-export function groupResources(session: Session, group: GroupPlace, ids: readonly string[]): Change {
-  return new Change(session, { edit: (cib) => groupEdits(cib, group, ids), check: checkClones(session) });
+export function groupResources(
+  session: Session,
+  group: GroupPlace,
+  ids: readonly string[],
+  { ifMissing }: IfMissing = {},
+): Change {
+  return new Change(session, {
+    edit: (cib) => (ifMissing && existingGroup(cib, group, ids)) || groupEdits(cib, group, ids),
+    check: checkClones(session),
+  });
 }
 
 /** Takes a member out of its group, or dissolves a group. */
@@ -97,9 +107,9 @@ export function uncloneResource(session: Session, id: string): Change {
   });
 }
 
-export const updateOperations = ({ checked, text, texts, flag, options, group, update }: Binder) => ({
+export const updateOperations = ({ checked, text, texts, flag, options, group, update, ifMissing }: Binder) => ({
   update: checked(updateResource, "update(id, options)", text, update),
-  group: checked(groupResources, "group(group, ids)", group, texts),
+  group: checked(groupResources, "group(group, ids, options)", group, texts, ifMissing),
   ungroup: checked(ungroupResource, "ungroup(id)", text),
   clone: checked(cloneResource, "clone(id, options)", text, options({ promotable: flag })),
   unclone: checked(uncloneResource, "unclone(id)", text),

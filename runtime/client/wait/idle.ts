@@ -35,12 +35,12 @@ export function pendingWork({ cib, epochMs, standing, pending, fencingHistory }:
 }
 
 /** Resolves to what is still pending at the timeout; to nothing once the cluster is idle. */
-export async function awaitIdle(connection: Connection, timeoutMs: number): Promise<string[]> {
+export async function awaitIdle(connection: Connection, timeoutMs: number, signal?: AbortSignal): Promise<string[]> {
   const params = pendingParams(connection);
   let work: string[] = [];
   let quietMs = CONFIRMATION_MS;
   let dueAtMs: number | undefined;
-  for await (const _ of watch(connection, { timeoutMs, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
+  for await (const _ of watch(connection, { timeoutMs, signal, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
     const askedMs = performance.now();
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
     work = pendingWork(report);

@@ -1,6 +1,6 @@
 // The role that lets a user operate the resources of a tag, and the edits of the `acl` commands.
 
-import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element, sameElement } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { lastWritten } from "../cib/moment.ts";
@@ -79,7 +79,14 @@ export function grantEdits(cib: Element, user: string, tag: string): EditResult 
     const command = commandLine("property", "set", "enable-acl", "true");
     notes.push(`ACLs are not enforced yet. After "${command}", users without a role have no access, except root.`);
   }
-  return plan(edits, `${user} may operate the resources with the tag "${tag}": ${found.members.join(", ")}.`, notes);
+
+  const hasRole = configSection(cib, "acls")?.children.some((other) => sameElement(other, role));
+  const isGranted = hasRole && roleIdsOf(target).includes(`${ROLE_PREFIX}${tag}`);
+  return plan(
+    isGranted ? [] : edits,
+    `${user} may operate the resources with the tag "${tag}": ${found.members.join(", ")}.`,
+    notes,
+  );
 }
 
 /** Without a tag, all roles of the user. A role for a tag goes with its last user. */

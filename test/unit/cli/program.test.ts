@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "commander";
-import { commandAt } from "../../../runtime/cli/definition.ts";
+import { commandAt, harmlessCommands, withMembers } from "../../../runtime/cli/definition.ts";
+import { acceptWait } from "../../../runtime/cli/options.ts";
 import { createProgram, outline, runCli } from "../../../runtime/cli/program.ts";
 import { SILENT } from "../../docs/commands-page.ts";
 
@@ -36,4 +37,33 @@ test("a command's exit code does not depend on that of the process, which a fail
 
   process.exitCode = 1;
   assert.equal(await runCli(["completion", "bash"], SILENT), 0);
+});
+
+const hasFlag = (command: Command, flag: string) => command.options.some(({ long }) => long === flag);
+const nameOf = (command: Command) => `${command.parent?.name()} ${command.name()}`;
+
+test("every creating command takes --if-missing", () => {
+  const creating = withMembers(whole).filter((command) => /^(create|add|init|join|grant)$/.test(command.name()));
+  assert.ok(creating.length > 10);
+  assert.deepEqual(creating.filter((command) => !hasFlag(command, "--if-missing")).map(nameOf), []);
+});
+
+test("every changing command takes --wait and --no-wait, and keeps its default", async () => {
+  const changing = withMembers(await createProgram(SILENT)).filter(
+    (command) =>
+      /^(create|start|init|join)$/.test(command.name()) ||
+      (hasFlag(command, "--socket") && !harmlessCommands.has(command)),
+  );
+  assert.ok(changing.length > 60);
+
+  for (const command of changing) {
+    const waitsByDefault = command.getOptionValue("wait");
+    acceptWait(command);
+
+    const values = [[], ["--no-wait"], ["--wait"]].map((flags) => {
+      command.parseOptions(flags);
+      return command.getOptionValue("wait");
+    });
+    assert.deepEqual(values, [waitsByDefault, false, true], nameOf(command));
+  }
 });

@@ -2,7 +2,7 @@
 
 import { Option } from "commander";
 import { ALERT_KINDS } from "../../../model/edits/alert-kinds.ts";
-import { commandGroup, nodeVerb, previewVerb, readVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, previewVerb, readVerb, WAIT_HELP, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
 const handlers = () => import("./handlers.ts");
@@ -23,9 +23,12 @@ export const alertCommand = commandGroup("alert", "manage alerts: notifications 
     .option("--failures-only", "only failed operations, lost nodes, fences, lost quorum and services that are down")
     .option("--param <name=value>", "a parameter; repeatable", collect)
     .option("--force", "create it even if the plugin is missing or rejects a parameter")
+    .configure(withIfMissing)
+    .option("--wait", WAIT_HELP)
     .runs(handlers, "createAlert"),
   previewVerb("remove", "remove an alert", ["systole alert remove ops"])
     .argument("<alert>", "its id")
+    .option("--wait", WAIT_HELP)
     .changes(() => import("../../../client/alerts.ts"), "deleteAlert"),
   nodeVerb("test", "send a test to all recipients of an alert, from this node", ["systole alert test ops"])
     .argument("<alert>", "its id")

@@ -1,6 +1,7 @@
 // Handlers of the alert commands.
 
 import * as library from "../../../client/alerts.ts";
+import type { IfMissing } from "../../../client/existing/compare.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { AlertKind } from "../../../model/edits/alert-kinds.ts";
 import { refused } from "../../../os/errors.ts";
@@ -10,7 +11,7 @@ import { runChange } from "../../run-change.ts";
 import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
 
-export interface AlertFlags extends ChangeOptions {
+export interface AlertFlags extends ChangeOptions, IfMissing {
   readonly to?: readonly string[];
   readonly about?: readonly AlertKind[];
   readonly failuresOnly?: true;
@@ -37,9 +38,9 @@ function aboutText(about: readonly string[], failuresOnly: boolean): string {
 }
 
 export async function createAlert(io: CliIo, options: AlertFlags, id: string, agent: string): Promise<void> {
-  const { to: recipients, about: kinds, force, failuresOnly } = options;
+  const { to: recipients, about: kinds, force, failuresOnly, ifMissing } = options;
   const parameters = readPairs("--param", options.param);
-  const alert = { id, agent, parameters, ...given({ recipients, kinds, force, failuresOnly }) };
+  const alert = { id, agent, parameters, ...given({ recipients, kinds, force, failuresOnly, ifMissing }) };
   await runChange(io, options, (session) => library.createAlert(session, alert));
 }
 

@@ -1,7 +1,7 @@
 // Defines `systole cib`: the configuration as an XML document, and its history.
 
 import { Option } from "commander";
-import { commandGroup, nodeVerb, readVerb, verb, waitVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, readVerb, verb, waitVerb, withIdleWait } from "../../options.ts";
 
 const handlers = () => import("./handlers.ts");
 const history = () => import("./history.ts");
@@ -53,6 +53,7 @@ export const cibCommand = commandGroup("cib", "show, change, compare and verify 
     "systole cib recover --accept-loss",
   ])
     .option("--accept-loss", "accept that acknowledged changes of the missing nodes may be lost")
+    .configure(withIdleWait)
     .runs(handlers, "recover"),
   verb("verify", "check a CIB; needs no running node", ["systole cib verify cib.xml"])
     .harmless()

@@ -3,7 +3,17 @@
 import type { Command } from "commander";
 import type { UnfencedOptions } from "../../../client/cluster/unfenced.ts";
 import { DEFAULT_DIRECTORY } from "../../../os/paths.ts";
-import { commandGroup, nodeVerb, planVerb, previewVerb, verb } from "../../options.ts";
+import {
+  commandGroup,
+  nodeVerb,
+  planVerb,
+  previewVerb,
+  readVerb,
+  verb,
+  WAIT_HELP,
+  withIdleWait,
+  withIfMissing,
+} from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
 const setup = () => import("./setup.ts");
@@ -37,6 +47,7 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop and st
       "the time without a heartbeat after which a node counts as failed; 1s by default",
     )
     .configure(machineOptions)
+    .configure(withIfMissing)
     .runs(setup, "runInit"),
   verb("join", "add this machine to a cluster: it gets the key and the configuration, and starts", [
     "systole cluster join TOKEN",
@@ -45,10 +56,17 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop and st
     .argument("[token]", `the token from "systole cluster init" or "systole cluster invite"; "-" reads it from stdin`)
     .option("--token-file <file>", "read the token from this file, so that it does not appear in the process list")
     .configure(machineOptions)
+    .configure(withIfMissing)
     .runs(setup, "runJoin"),
   nodeVerb("invite", "create a token with which more machines can join", ["systole cluster invite --for 10min"])
     .option("--for <duration>", "how long the token is valid", DEFAULT_TOKEN_LIFETIME)
     .runs(setup, "runInvite"),
+  readVerb("wait", "wait until the node is up, the cluster has quorum and its members, and nothing is pending", [
+    "systole cluster wait --nodes 3 --timeout 10s",
+  ])
+    .option("--nodes <count>", "how many members must be online; by default all that have joined")
+    .option("--timeout <duration>", "how long to wait", "5min")
+    .runs(handlers, "runWait"),
   previewVerb("stop", "stop all services in their order, then all nodes; no service moves", [
     "systole cluster stop",
     "systole cluster stop --keep-nodes",
@@ -75,12 +93,14 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop and st
     .option("--arbiter-token-file <file>", "the file with the arbiter's token")
     .option("--arbiter-fingerprint <sha256>", "the fingerprint of the arbiter's certificate")
     .option("--force", "allow stateful resources in the unfenced mode; a partition can destroy their data")
+    .configure(withIdleWait)
     .runs(() => import("./quorum.ts"), "runQuorum"),
   previewVerb("unfenced", "fail over without fencing, as keepalived does; only for stateless services", [
     "systole cluster unfenced on --plan",
   ])
     .choice("<state>", "", ["on", "off"])
     .option("--force", "allow stateful resources, now and later; a partition can destroy their data")
+    .option("--wait", WAIT_HELP)
     .changes(
       () => import("../../../client/cluster/unfenced.ts"),
       "setUnfenced",

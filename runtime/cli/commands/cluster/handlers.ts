@@ -1,11 +1,14 @@
-// Prompts and output of `systole cluster stop` and `start`.
+// Prompts and output of `systole cluster stop`, `start` and `wait`.
 
+import { awaitReady } from "../../../client/cluster/ready.ts";
 import { servicesToStart, startCluster } from "../../../client/cluster/start.ts";
 import { type StopOptions, stopCluster } from "../../../client/cluster/stop.ts";
+import { usage } from "../../../client/errors.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { applyChange, applyOptions, printApplied, printPreview } from "../../run-change.ts";
-import { type ChangeOptions, printResult, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, socketPath, withClient } from "../../session.ts";
+import { readValidity } from "../member/handlers.ts";
 
 export interface StopFlags extends ChangeOptions, StopOptions {}
 
@@ -37,4 +40,18 @@ export async function runStart(io: CliIo, flags: StartFlags): Promise<void> {
     const view = { lines: () => [applied.summary], settledKey: "runs" };
     await printApplied(io, { ...flags, wait }, { ...applied, warnings: [], deferred: [] }, view);
   });
+}
+
+export interface WaitFlags extends SessionOptions {
+  readonly nodes?: string;
+  readonly timeout: string;
+}
+
+export async function runWait(io: CliIo, flags: WaitFlags): Promise<void> {
+  if (flags.nodes !== undefined && !/^[1-9]\d*$/.test(flags.nodes))
+    throw usage(`--nodes needs a positive number, not "${flags.nodes}".`);
+
+  const nodes = flags.nodes === undefined ? undefined : Number(flags.nodes);
+  await awaitReady(socketPath(io, flags), { nodes, timeoutMs: readValidity(flags.timeout) });
+  printResult(io, flags, {}, "The cluster is ready.");
 }

@@ -3,9 +3,9 @@
 import type { TSchema } from "typebox";
 import * as Type from "typebox";
 import { Compile } from "typebox/schema";
-import { type Setting, withSettings } from "../../../client/cluster/settings.ts";
+import { type Setting, valueAt, withSettings } from "../../../client/cluster/settings.ts";
 import { usage } from "../../../client/errors.ts";
-import { given, isRecord } from "../../../kernel/objects.ts";
+import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import type { ArbiterSetting } from "../../../plugin-host/contracts.ts";
@@ -109,7 +109,7 @@ export function clusterSettings(flags: ClusterFlags, arbiterToken: string | unde
 export function mergeSettings(ofFlags: readonly Setting[], ofSet: readonly Setting[]): Setting[] {
   const content = withSettings({}, ofSet);
   for (const { path, value } of ofFlags) {
-    const other = path.reduce<unknown>((inner, key) => (isRecord(inner) ? inner[key] : undefined), content);
+    const other = valueAt(content, path);
     if (other !== undefined && other !== value)
       throw usage(`--set and another flag give "${path.join(".")}" different values. Give only one of them.`);
   }

@@ -1,6 +1,7 @@
 // Arguments and output of `systole cluster init`, `join` and `invite`.
 
 import {
+  awaitQuorum,
   type Command,
   type LaunchedNode,
   type LaunchOptions,
@@ -10,6 +11,8 @@ import {
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { initCluster, joinCluster, type MachineOptions } from "../../../client/cluster/setup.ts";
 import { setUnfenced } from "../../../client/cluster/unfenced.ts";
+import { type IfMissing, requireSame } from "../../../client/existing/compare.ts";
+import { existingNode } from "../../../client/existing/machine.ts";
 import { invite } from "../../../client/members.ts";
 import { queryCib } from "../../../client/session.ts";
 import { readText } from "../../../formats/text.ts";
@@ -24,14 +27,14 @@ import { readDevices, serves } from "../../../services/fencer/devices.ts";
 import { callerOf } from "../../caller.ts";
 import { failoverChoiceLines } from "../../failover-choices.ts";
 import type { CliIo } from "../../io.ts";
-import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";
 import { type ChoiceFlags, hasChosen, withChoice } from "./failover-choice.ts";
 import { clusterSettings, mergeSettings, readSettings } from "./setup-flags.ts";
 
 const TWO_NODE_SETTING = `For the first two: ${TWO_NODE_REMEDY}`;
 
-interface MachineFlags {
+interface MachineFlags extends IfMissing {
   readonly json?: true;
   readonly node?: string;
   readonly address?: readonly string[];
@@ -52,22 +55,31 @@ export async function runInit(io: CliIo, flags: InitFlags, cluster: string): Pro
   const { arbiterTokenFile } = options;
   const arbiterToken = arbiterTokenFile === undefined ? undefined : await readTokenFile(io, arbiterTokenFile);
   const settings = mergeSettings(clusterSettings(options, arbiterToken?.trim()), given);
-  const config = await initCluster(cluster, machineOptions(options, settings));
+  const machine = machineOptions(options, settings);
+  const found = flags.ifMissing ? existingNode({ name: cluster }, machine) : undefined;
+  if (found && (found.hasRun || !flags.start)) return confirmNode(io, flags, found);
+
+  const config = found?.config ?? (await initCluster(cluster, machine));
   if (!options.start) return printWritten(io, options, config, []);
   const launched = await launchFirstNode(config, launchOptions(io));
   if (options.unfenced) await withClient(io, config, (session) => setUnfenced(session, true).apply());
+
   const { token, untilEpochMs } = launched;
   const node = config.self.name;
   const lines = [`The cluster ${cluster} runs, with ${node} as its first node. ${formatLaunch(config, launched)}`];
   if (options.unfenced) lines.push(UNFENCED_REMARK);
   else if (!hasChosen(options, given)) lines.push(...failoverChoiceLines("running"), TWO_NODE_SETTING);
   const next = `Run this on ${config.quorum.mode === "fence" ? "the second" : "each further"} machine, within an hour:\n  systole cluster join ${token}`;
-  printResult(io, options, { cluster, node, file: config.file, token, untilEpochMs }, next, lines);
+  printResult(io, options, { changed: true, cluster, node, file: config.file, token, untilEpochMs }, next, lines);
 }
 
 export async function runJoin(io: CliIo, options: JoinFlags, argument: string | undefined): Promise<void> {
   const token = await tokenText(io, argument, options.tokenFile);
-  const { config, notes } = await joinCluster(token, machineOptions(options, readSettings(options.set)));
+  const machine = machineOptions(options, readSettings(options.set));
+  const found = options.ifMissing ? existingNode({ token }, machine) : undefined;
+  if (found && (found.hasRun || !options.start)) return confirmNode(io, options, found);
+
+  const { config, notes } = found ? { ...found, notes: [] } : await joinCluster(token, machine);
   if (!options.start) return printWritten(io, options, config, notes);
   const launched = await launchNode(config, launchOptions(io));
   const { cib } = await withClient(io, config, queryCib);
@@ -78,7 +90,20 @@ export async function runJoin(io: CliIo, options: JoinFlags, argument: string | 
     ...notes,
     ...(isUnfenced(cib) ? [UNFENCED_REMARK] : twoNodeNotes(config, cib)),
   ];
-  printResult(io, options, { cluster, node: self.name, file, nodes: launched.members }, text, lines);
+  printResult(io, options, { changed: true, cluster, node: self.name, file, nodes: launched.members }, text, lines);
+}
+
+/** Does not start the node: it may have been stopped for repairs, or removed from its cluster. */
+async function confirmNode(io: CliIo, flags: InitFlags, found: { config: NodeConfig; summary: string }): Promise<void> {
+  const { config, summary } = found;
+  const { cluster, self, file } = config;
+  const nodes = flags.start ? await withClient(io, config, awaitQuorum) : undefined;
+  if (flags.unfenced) {
+    const matches = { "unfenced mode": isUnfenced((await withClient(io, config, queryCib)).cib) };
+    requireSame(`The cluster ${cluster}`, matches, "To preview the switch: systole cluster unfenced on --plan");
+  }
+
+  printUnchanged(io, flags, { cluster, node: self.name, file, nodes, summary });
 }
 
 export async function runInvite(io: CliIo, options: SessionOptions & { readonly for: string }): Promise<void> {
@@ -101,7 +126,7 @@ export function ownCommand(): Command {
 }
 
 function printWritten(io: CliIo, options: MachineFlags, { file }: NodeConfig, notes: readonly string[]): void {
-  printResult(io, options, { file }, `${file} is written. Start the node: systole node ${file}`, notes);
+  printResult(io, options, { changed: true, file }, `${file} is written. Start the node: systole node ${file}`, notes);
 }
 
 function formatLaunch({ file }: NodeConfig, { logFile }: LaunchedNode): string {

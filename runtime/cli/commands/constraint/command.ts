@@ -1,7 +1,7 @@
 // Defines `systole constraint`: location, colocation and order constraints, written as sentences.
 
 import { FORMS } from "../../../model/constraint-forms.ts";
-import { commandGroup, readVerb, waitVerb } from "../../options.ts";
+import { commandGroup, readVerb, waitVerb, withIfMissing } from "../../options.ts";
 
 const handlers = () => import("./handlers.ts");
 
@@ -17,6 +17,7 @@ export const constraintCommand = commandGroup("constraint", "manage location, co
   waitVerb("add", "add a location, colocation or order constraint", forms)
     .argument("<words...>", "a sentence, as in the examples")
     .option("--id <id>", "its id; without it, one is derived from the sentence")
+    .configure(withIfMissing)
     .runs(handlers, "createConstraint"),
   waitVerb("remove", "remove a constraint", [
     "systole constraint remove web-with-database",

@@ -1,6 +1,7 @@
 // Handlers of the constraint commands.
 
 import * as constraints from "../../../client/constraints.ts";
+import type { IfMissing } from "../../../client/existing/compare.ts";
 import { precedesValue, quoted } from "../../../model/values/rule-syntax.ts";
 import type { CliIo } from "../../io.ts";
 import { span } from "../../render/text.ts";
@@ -17,12 +18,14 @@ export async function listConstraints(io: CliIo, options: SessionOptions, resour
   io.out(`${formatTable(io, rows)}\n`);
 }
 
-export interface AddFlags extends ChangeOptions {
+export interface AddFlags extends ChangeOptions, IfMissing {
   readonly id?: string;
 }
 
 export async function createConstraint(io: CliIo, options: AddFlags, words: readonly string[]): Promise<void> {
-  await runChange(io, options, (session) => constraints.createConstraint(session, sentenceOf(words), options.id));
+  await runChange(io, options, (session) =>
+    constraints.createConstraint(session, sentenceOf(words), options.id, options),
+  );
 }
 
 export async function deleteConstraint(io: CliIo, options: ChangeOptions, words: readonly string[]): Promise<void> {

@@ -1,7 +1,7 @@
 // Defines `systole fence-device` and `systole fence level`.
 
 import { withOperationChanges, withOperations } from "../../operation-flags.ts";
-import { commandGroup, planVerb, readVerb } from "../../options.ts";
+import { commandGroup, planVerb, readVerb, waitVerb, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
 const handlers = () => import("./handlers.ts");
@@ -30,8 +30,9 @@ export const deviceCommand = commandGroup("fence-device", "manage fence devices 
     .option("--force", "create it even if the device is missing or rejects a parameter")
     .option("--no-wait", "do not wait until the device responds")
     .configure(withOperations)
+    .configure(withIfMissing)
     .runs(() => import("../resource/edit.ts"), "createDevice"),
-  planVerb("update", "change parameters, operations or settings of a fence device", [
+  waitVerb("update", "change parameters, operations or settings of a fence device", [
     "systole fence-device update pdu1 --param address=192.0.2.21",
   ])
     .argument("<device>", "its id")
@@ -57,15 +58,16 @@ export const levelCommand = commandGroup(
       handlers,
       "listLevels",
     ),
-    planVerb("add", "add a fencing level for a node; level 1 is tried first", [
+    waitVerb("add", "add a fencing level for a node; level 1 is tried first", [
       "systole fence level add n1 1 bmc",
       "systole fence level add n1 2 rack1 rack2",
     ])
       .argument("<node>", "its name")
       .argument("<level>", "a number, starting at 1")
       .argument("<device...>", "the ids of the devices; all of them must succeed")
+      .configure(withIfMissing)
       .changes(fenceDevices, "addLevel"),
-    planVerb("remove", "remove a level of a node", ["systole fence level remove n1 2"])
+    waitVerb("remove", "remove a level of a node", ["systole fence level remove n1 2"])
       .argument("<node>", "its name")
       .argument("<level>", "its number")
       .changes(fenceDevices, "removeLevel"),

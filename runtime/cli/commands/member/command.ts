@@ -1,6 +1,6 @@
 // Defines the `systole member` commands.
 
-import { commandGroup, nodeVerb, readVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, readVerb, withIdleWait, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
 const handlers = () => import("./handlers.ts");
@@ -18,6 +18,8 @@ export const memberCommand = commandGroup("member", "list, add, change, replace 
       collect,
     )
     .option("--votes <number>", "its votes; 1 by default")
+    .configure(withIfMissing)
+    .configure(withIdleWait)
     .runs(handlers, "runAdd"),
   nodeVerb("address", "change the addresses of nodes, once all nodes have reached them there", [
     "systole member address n2 198.51.100.2",
@@ -29,6 +31,7 @@ export const memberCommand = commandGroup("member", "list, add, change, replace 
       "--file <file>",
       "only rewrite this configuration file: for a cluster that cannot form at its old addresses",
     )
+    .configure(withIdleWait)
     .runs(handlers, "runAddress"),
   nodeVerb("replace", "print a token with which a new machine replaces a node that is down", [
     "systole member replace n2",
@@ -44,5 +47,6 @@ export const memberCommand = commandGroup("member", "list, add, change, replace 
     "systole member remove n4",
   ])
     .argument("<node>", "its name")
+    .configure(withIdleWait)
     .runs(handlers, "runRemove"),
 ]);

@@ -1,9 +1,12 @@
-// Arguments and output of `systole member` and `systole key change`.
+// Arguments and output of `systole member` and `systole key`.
 
+import { existsSync } from "node:fs";
 import { isIP } from "node:net";
+import type { IfMissing } from "../../../client/existing/compare.ts";
 import {
   addMember,
   changeAddresses,
+  existingMember,
   listMembers,
   removeMember,
   replaceMember,
@@ -12,12 +15,13 @@ import {
 import { given } from "../../../kernel/objects.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { counted } from "../../../model/values/wording.ts";
+import { createKeyFile, keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
-import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
 
-export interface AddFlags extends SessionOptions {
+export interface AddFlags extends SessionOptions, IfMissing {
   readonly address: readonly string[];
   readonly votes?: string;
 }
@@ -68,9 +72,13 @@ export async function runAdd(io: CliIo, options: AddFlags, name: string): Promis
       `"${options.votes}" is not a number of votes from 0 to 100, so nothing was changed.`,
     );
   const node = { name, links: options.address.map(readAddress), ...given({ votes }) };
+  const lookup = { ...options, awaitsIdle: false };
+  const found = options.ifMissing && (await withClient(io, lookup, (session) => existingMember(session, node)));
+  if (found) return printUnchanged(io, options, found);
+
   const done = await withClient(io, options, (session) => addMember(session, node));
   const next = `${name} belongs to the cluster now, with the id ${done.id}. Start it with the same configuration file, except for "node", and the same key.`;
-  printResult(io, options, done, next, absentLines(done.absent));
+  printResult(io, options, { changed: true, ...done }, next, absentLines(done.absent));
 }
 
 /** A word after an address starts the next node, unless it looks like an address or is the last. */
@@ -146,6 +154,21 @@ export async function runRemove(io: CliIo, options: SessionOptions, node: string
   const done = await withClient(io, options, (session) => removeMember(session, node));
   const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: delete them, or never start it again with them.`;
   printResult(io, options, done, text, absentLines(done.absent));
+}
+
+export async function createKey(io: CliIo, options: SessionOptions & IfMissing, file: string): Promise<void> {
+  if (options.ifMissing && existsSync(file)) {
+    const fingerprint = keyFingerprint(readKeyFile(file));
+    return printUnchanged(io, options, {
+      file,
+      fingerprint,
+      summary: `${file} has a key already, fingerprint ${fingerprint}.`,
+    });
+  }
+
+  const { fingerprint } = createKeyFile(file);
+  const text = `${file} has a new key, fingerprint ${fingerprint}. Copy it to every node of the cluster, readable by its owner only.`;
+  printResult(io, options, { changed: true, file, fingerprint }, text);
 }
 
 export async function changeKey(io: CliIo, options: SessionOptions & { readonly fingerprint?: string }): Promise<void> {

@@ -1,7 +1,7 @@
 // Defines `systole standby`, `online`, `maintenance`, `stop`, `attribute` and `fence`.
 
 import { Option } from "commander";
-import { commandGroup, forceSwitchover, nodeVerb, planVerb, readVerb, waitVerb } from "../../options.ts";
+import { commandGroup, forceSwitchover, nodeVerb, readVerb, waitVerb, withIdleWait } from "../../options.ts";
 import { levelCommand } from "../fence-device/command.ts";
 
 const nodes = () => import("../../../client/nodes/nodes.ts");
@@ -51,7 +51,7 @@ export const attributeCommand = commandGroup("attribute", "manage node attribute
     .argument("[name]", "only this one; its value alone is printed")
     .addOption(utilization)
     .runs(handlers, "runGetAttribute"),
-  planVerb("set", "set an attribute of a node", [
+  waitVerb("set", "set an attribute of a node", [
     "systole attribute set node1 rack r7",
     "systole attribute set node1 memory 64000 --utilization",
   ])
@@ -62,7 +62,7 @@ export const attributeCommand = commandGroup("attribute", "manage node attribute
     .addOption(dampening)
     .addOption(utilization)
     .runs(handlers, "runSetAttribute"),
-  planVerb("delete", "delete an attribute of a node", ["systole attribute delete node1 rack"])
+  waitVerb("delete", "delete an attribute of a node", ["systole attribute delete node1 rack"])
     .argument("<node>", "its name")
     .argument("<name>", "its name")
     .addOption(transient)
@@ -78,6 +78,7 @@ export const fenceCommand = nodeVerb("fence", "fence a node, or confirm that it 
   .argument("<node>", "its name")
   .addOption(new Option("--action <action>", "the fencing action").choices(["off", "reboot", "on"]).default("off"))
   .option("--yes", "do not ask for confirmation")
+  .configure(withIdleWait)
   .runs(fencing, "runFence")
   .subcommands([
     nodeVerb("confirm", "confirm manually that a node is powered off, when no fence device can", [
@@ -85,6 +86,7 @@ export const fenceCommand = nodeVerb("fence", "fence a node, or confirm that it 
     ])
       .argument("<node>", "its name")
       .option("--yes", "do not ask for confirmation")
+      .configure(withIdleWait)
       .runs(fencing, "runConfirm"),
     levelCommand,
   ]);

@@ -105,7 +105,7 @@ export async function runSetAttribute(
   if (dampeningMs === undefined || dampeningMs < 0)
     throw usage(`"${dampening}" is not a duration, so nothing was changed. Give one such as 5s.`);
 
-  const summary = await withClient(io, flags, (session) =>
+  const summary = await withClient(io, { ...flags, awaitsIdle: flags.wait }, (session) =>
     setTransientAttribute(session, node, name, value, { dampeningMs, signal: io.interrupted() }),
   );
   printResult(io, flags, { summary }, summary);

@@ -4,7 +4,16 @@ import { Option } from "commander";
 import { PLUGIN_KINDS } from "../../../model/plugin-kinds.ts";
 import type { Definition } from "../../definition.ts";
 import { renderOptions } from "../../io.ts";
-import { changeVerb, commandGroup, previewVerb, readVerb, verb } from "../../options.ts";
+import {
+  changeVerb,
+  commandGroup,
+  previewVerb,
+  readVerb,
+  verb,
+  WAIT_HELP,
+  withIdleWait,
+  withIfMissing,
+} from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import type { SessionOptions } from "../../session.ts";
 import type { PluginFlags } from "./install.ts";
@@ -60,6 +69,8 @@ export const pluginCommand = commandGroup("plugin", "install, update and check p
     ]),
   )
     .option("--pending", "add it without approval; it runs once an operator has approved it")
+    .configure(withIfMissing)
+    .configure(withIdleWait)
     .runs(install, "runAdd"),
   withPackage(
     changeVerb("update", "update a plugin; no resource is stopped for it", [
@@ -70,15 +81,18 @@ export const pluginCommand = commandGroup("plugin", "install, update and check p
     .option("--force", "update even if the new version fails the test; a node whose stop then fails is fenced")
     .option("--canary", "first run the new version beside the present one on this node, and compare")
     .option("--for <duration>", "the duration of the canary run", "30s")
+    .configure(withIdleWait)
     .runs(install, "runUpdate"),
   changeVerb("rollback", "roll back to the previous version", ["systole plugin rollback my-agent"])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
     .option("--force", "without testing that it accepts the parameters; a node whose stop then fails is fenced")
+    .configure(withIdleWait)
     .runs(install, "runRollback"),
   changeVerb("remove", "remove a plugin from the cluster", ["systole plugin remove my-agent"])
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
+    .configure(withIdleWait)
     .runs(install, "runRemove"),
   previewVerb("rename-parameters", "replace the former names of a plugin's parameters in the configuration", [
     "systole plugin rename-parameters my-agent --plan",
@@ -87,6 +101,7 @@ export const pluginCommand = commandGroup("plugin", "install, update and check p
     .argument("<name>", NAME)
     .option("--kind <kind>", KIND)
     .option("--revert", "restore the names of the previous version, for a rollback")
+    .option("--wait", WAIT_HELP)
     .changes(
       () => import("../../../client/plugins/rename.ts"),
       "renameParameters",
@@ -104,6 +119,7 @@ export const pluginCommand = commandGroup("plugin", "install, update and check p
     .option("--update", "install this node's drop-in, even if the cluster has another version")
     .option("--allow-older-nodes", OLDER_NODES)
     .option("--yes", "do not ask for confirmation")
+    .configure(withIdleWait)
     .runs(install, "runApprove"),
   readVerb("verify", "check content, manifest, approval and signatures of the cluster's plugins", [
     "systole plugin verify",

@@ -1,8 +1,11 @@
 // Arguments and output of `systole remote list`, `add`, `invite`, `join`, `revoke` and `remove`.
 
+import type { IfMissing } from "../../../client/existing/compare.ts";
+import { existingRemoteMachine } from "../../../client/existing/machine.ts";
 import { type JoinedRemoteNode, joinAsRemote } from "../../../client/remote/join.ts";
 import {
   addRemoteNode,
+  existingRemoteNode,
   inviteRemoteNode,
   type ListedRemoteNode,
   listRemoteNodes,
@@ -14,7 +17,7 @@ import { given } from "../../../kernel/objects.ts";
 import { remoteConfigSchema } from "../../../protocol/config-schema.ts";
 import type { CliIo } from "../../io.ts";
 import { applyOptions, printDangers } from "../../run-change.ts";
-import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
 import { ownCommand, tokenText } from "../cluster/setup.ts";
 import { readSettings } from "../cluster/setup-flags.ts";
@@ -24,12 +27,12 @@ export interface InviteFlags extends SessionOptions {
   readonly for: string;
 }
 
-export interface AddFlags extends InviteFlags {
+export interface AddFlags extends InviteFlags, IfMissing {
   readonly address?: string;
   readonly reconnectInterval?: string;
 }
 
-export interface JoinFlags {
+export interface JoinFlags extends IfMissing {
   readonly json?: true;
   readonly tokenFile?: string;
   readonly dir: string;
@@ -75,6 +78,10 @@ export async function runAdd(io: CliIo, options: AddFlags, node: string): Promis
     ...given({ reconnectInterval }),
     validForMs: readValidity(options.for),
   };
+  const found =
+    options.ifMissing && (await withClient(io, options, (session) => existingRemoteNode(session, node, request)));
+  if (found) return printUnchanged(io, options, found);
+
   printInvitation(io, options, node, await withClient(io, options, (session) => addRemoteNode(session, node, request)));
 }
 
@@ -86,18 +93,32 @@ export async function runInvite(io: CliIo, options: InviteFlags, node: string): 
 
 function printInvitation(io: CliIo, options: SessionOptions, node: string, invitation: RemoteInvitation): void {
   if (!options.json) printDangers(io, invitation.warnings);
-  printResult(io, options, { node, ...invitation }, formatToken(node, invitation, "systole remote join"));
+  printResult(
+    io,
+    options,
+    { changed: true, node, ...invitation },
+    formatToken(node, invitation, "systole remote join"),
+  );
 }
 
 export async function runJoin(io: CliIo, options: JoinFlags, argument: string | undefined): Promise<void> {
   const token = await tokenText(io, argument, options.tokenFile, "systole remote invite NAME");
   const { dir: directory, start } = options;
   const settings = readSettings(options.set, remoteConfigSchema);
+  const found = options.ifMissing && (await existingRemoteMachine(token, { directory, settings }));
+  if (found) return printUnchanged(io, options, found);
+
   const joined = await joinAsRemote(token, { directory, start, settings, command: ownCommand() });
 
   const { file, logFile } = joined;
   const background = `The daemon runs in the background and writes to ${logFile}. After a reboot: systole remote run ${file}`;
-  printResult(io, options, joined, formatJoined(joined), logFile === undefined ? [] : [background]);
+  printResult(
+    io,
+    options,
+    { changed: true, ...joined },
+    formatJoined(joined),
+    logFile === undefined ? [] : [background],
+  );
 }
 
 function formatJoined({ cluster, node, file, state }: JoinedRemoteNode): string {

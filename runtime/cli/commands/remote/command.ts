@@ -1,7 +1,7 @@
 // Defines the `systole remote` commands.
 
 import { DEFAULT_DIRECTORY, DEFAULT_REMOTE_CONFIG } from "../../../os/paths.ts";
-import { changeVerb, commandGroup, nodeVerb, readVerb, verb } from "../../options.ts";
+import { changeVerb, commandGroup, nodeVerb, readVerb, verb, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 
 const administration = () => import("./administration.ts");
@@ -28,6 +28,7 @@ export const remoteCommand = commandGroup("remote", "manage remote nodes, which 
   ])
     .option("--address <address>", "the machine's IP address or host name, optionally with :PORT; by default its name")
     .option("--reconnect-interval <duration>", "after a lost connection, wait this long before each new attempt")
+    .configure(withIfMissing)
     .runs(administration, "runAdd"),
   inviteVerb("invite", "print the command with which a remote or guest node gets its key, or a new one", [
     "systole remote invite r1",
@@ -40,6 +41,7 @@ export const remoteCommand = commandGroup("remote", "manage remote nodes, which 
     .option("--dir <directory>", "where to write the files", DEFAULT_DIRECTORY)
     .option("--set <key=value>", "a key of the new configuration file, such as listen.address=192.0.2.21", collect)
     .option("--no-start", "only write the files; repeat the command when the daemon runs")
+    .configure(withIfMissing)
     .runs(administration, "runJoin"),
   stopVerb("revoke", "move the services off a remote node, disconnect it, and erase its key").runs(
     administration,

@@ -1,10 +1,10 @@
 // Defines `systole resource`.
 
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { MoveOptions } from "../../../client/resources/move.ts";
 import { given } from "../../../kernel/objects.ts";
 import { withOperationChanges, withOperations } from "../../operation-flags.ts";
-import { commandGroup, nodeVerb, planVerb, readVerb, waitVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, planVerb, readVerb, waitVerb, withIdleWait, withIfMissing } from "../../options.ts";
 import { collect } from "../../pairs.ts";
 import { type SelectionFlags, selectionOf, withSelectionFlags } from "../../selection.ts";
 
@@ -66,6 +66,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--disabled", "do not start it yet")
     .option("--force", "create it even if the agent is missing or rejects a parameter")
     .option("--no-wait", "do not wait until it runs")
+    .configure(withIfMissing)
     .runs(edit, "createResource"),
   withSelectionFlags(
     planVerb("delete", "stop resources, and delete them from the configuration", [
@@ -121,7 +122,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--no-wait", "do not wait until it runs again")
     .runs(() => import("./restart.ts"), "restartResources"),
   withSelectionFlags(
-    planVerb("unmanage", "stop managing resources: the cluster neither starts nor stops them", [
+    waitVerb("unmanage", "stop managing resources: the cluster neither starts nor stops them", [
       "systole resource unmanage web",
     ]),
   ).changes(control, "setManaged", (flags: SelectionFlags, ids) => [selectionOf(ids, flags), false]),
@@ -136,6 +137,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .argument("<resource...>", "the resources to add")
     .option("--before <member>", "before this member; without it, at the end")
     .option("--after <member>", "after this member")
+    .configure(withIfMissing)
     .runs(edit, "groupResources"),
   waitVerb("ungroup", "take a resource out of its group, or dissolve a group", ["systole resource ungroup mail"])
     .argument("<resource>", "a member, or the group")
@@ -148,7 +150,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
   ])
     .argument("<resource>", "its id")
     .changes(update, "cloneResource", (_, id) => [id, { promotable: true }]),
-  planVerb("unclone", "run a cloned resource on one node only", ["systole resource unclone web"])
+  waitVerb("unclone", "run a cloned resource on one node only", ["systole resource unclone web"])
     .argument("<resource>", "its id, or that of the clone")
     .changes(update, "uncloneResource", (_, id) => [id], { lines: ({ summary }) => [summary] }),
   planVerb("move", "move a resource to a node, or away from where it is", [
@@ -184,12 +186,15 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
       "systole resource cleanup --node node2",
     ]),
     "only on this node",
-  ).runs(handlers, "cleanupResources"),
+  )
+    .configure(withIdleWait)
+    .runs(handlers, "cleanupResources"),
   nodeVerb("release", "forget that a resource was started, without stopping it; it can then run twice", [
     "systole resource release old-web",
   ])
     .argument("<resource>", "its id; usually that of a deleted resource")
     .option("--node <node>", "only on this node")
+    .configure(withIdleWait)
     .runs(handlers, "releaseResource"),
   planVerb(
     "debug-start",
@@ -197,7 +202,6 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     ["systole resource debug-start web"],
   )
     .argument("<resource>", "its id; it must be stopped on all nodes")
-    .addOption(new Option("--wait").hideHelp())
     .runs(() => import("./debug.ts"), "debugStart"),
   nodeVerb("action", "run an action that the agent of a resource offers, or list them", [
     "systole resource action database",

@@ -1,6 +1,7 @@
 // Handlers of the commands that create, delete and redefine resources.
 
 import { usage } from "../../../client/errors.ts";
+import type { IfMissing } from "../../../client/existing/compare.ts";
 import * as create from "../../../client/resources/create.ts";
 import * as remove from "../../../client/resources/delete.ts";
 import * as update from "../../../client/resources/update.ts";
@@ -23,7 +24,7 @@ export interface UpdateFlags extends ChangeOptions, OperationFlags {
   readonly force?: true;
 }
 
-export interface GroupFlags extends ChangeOptions {
+export interface GroupFlags extends ChangeOptions, IfMissing {
   readonly before?: string;
   readonly after?: string;
 }
@@ -56,7 +57,7 @@ async function runCreate(
   operation: typeof create.createResource,
   view?: ChangeView,
 ): Promise<void> {
-  const { group, before, after, disabled, force } = options;
+  const { group, before, after, disabled, force, ifMissing } = options;
   if (group === undefined && (before ?? after) !== undefined) throw usage("Name the group with --group.");
 
   const resource: create.CreateOptions = {
@@ -71,13 +72,14 @@ async function runCreate(
       clone: options.promotable ? ("promotable" as const) : options.clone && ("clone" as const),
       disabled,
       force,
+      ifMissing,
     }),
   };
 
   const stopped = disabled ? [`It stays stopped until "systole resource start ${names.id}".`] : [];
   await runChange(io, disabled ? { ...options, wait: false } : options, (session) => operation(session, resource), {
     data: ({ changed, summary, notes, version, warnings }) => ({ changed, summary, notes, version, warnings }),
-    lines: ({ warnings, summary, notes }) => [...warnings, summary, ...notes, ...stopped],
+    lines: ({ changed, warnings, summary, notes }) => [...warnings, summary, ...notes, ...(changed ? stopped : [])],
     settledKey: "runs",
     ...view,
   });
@@ -123,5 +125,5 @@ export async function updateResource(io: CliIo, options: UpdateFlags, id: string
 
 export async function groupResources(io: CliIo, options: GroupFlags, group: string, ids: readonly string[]) {
   const place = readPlace(options, group);
-  await runChange(io, options, (session) => update.groupResources(session, place, ids));
+  await runChange(io, options, (session) => update.groupResources(session, place, ids, options));
 }

@@ -1,6 +1,6 @@
 // Defines the `systole secret` commands.
 
-import { commandGroup, nodeVerb, readVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, readVerb, withIdleWait, withIfMissing } from "../../options.ts";
 
 const handlers = () => import("./handlers.ts");
 
@@ -14,9 +14,12 @@ export const secretCommand = commandGroup("secret", "manage secrets, which are s
   ])
     .argument("<secret>", "its name")
     .option("--file <file>", "read the value from this file")
+    .configure(withIfMissing)
+    .configure(withIdleWait)
     .runs(handlers, "runSet"),
   nodeVerb("delete", "erase a secret from all nodes", ["systole secret delete api-token"])
     .argument("<secret>", "its name")
     .option("--force", "delete it although the configuration refers to it")
+    .configure(withIdleWait)
     .runs(handlers, "runDelete"),
 ]);

@@ -1,16 +1,23 @@
 // Input and output of `systole secret`.
 
-import { checkSecretName, deleteSecret, listSecrets, setSecret } from "../../../client/cluster/secrets.ts";
+import {
+  checkSecretName,
+  deleteSecret,
+  existingSecret,
+  listSecrets,
+  setSecret,
+} from "../../../client/cluster/secrets.ts";
+import type { IfMissing } from "../../../client/existing/compare.ts";
 import { secretReference } from "../../../model/records/cluster-secrets.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { hasCode, refused } from "../../../os/errors.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import type { CliIo } from "../../io.ts";
-import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
 import { readSecretInput } from "./input.ts";
 
-export interface SetFlags extends SessionOptions {
+export interface SetFlags extends SessionOptions, IfMissing {
   readonly file?: string;
 }
 
@@ -21,6 +28,9 @@ export interface DeleteFlags extends SessionOptions {
 export async function runSet(io: CliIo, options: SetFlags, name: string): Promise<void> {
   checkSecretName(name);
   const value = await readSecretInput(io, options.file, `Value of ${name}`, { isNew: true });
+  const lookup = { ...options, awaitsIdle: false };
+  const found = options.ifMissing && (await withClient(io, lookup, (session) => existingSecret(session, name, value)));
+  if (found) return printUnchanged(io, options, found);
 
   const result = await withClient(io, options, (session) => setSecret(session, name, value));
   const { confirmed, unconfirmed } = result;
@@ -29,7 +39,13 @@ export async function runSet(io: CliIo, options: SetFlags, name: string): Promis
     ...(confirmed.length === 0 ? [] : [`Stored on ${confirmed.join(", ")}.`]),
     ...(unconfirmed.length === 0 ? [] : [`Not confirmed by ${unconfirmed.join(", ")}. A node fetches it on return.`]),
   ];
-  printResult(io, options, { name, reference, ...result }, `${name} is set. Refer to it as ${reference}`, lines);
+  printResult(
+    io,
+    options,
+    { changed: true, name, reference, ...result },
+    `${name} is set. Refer to it as ${reference}`,
+    lines,
+  );
 }
 
 export async function runDelete(io: CliIo, options: DeleteFlags, name: string): Promise<void> {

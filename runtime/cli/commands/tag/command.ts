@@ -1,6 +1,6 @@
 // Defines `systole tag`: named sets of resources.
 
-import { commandGroup, planVerb, readVerb } from "../../options.ts";
+import { commandGroup, readVerb, waitVerb, withIfMissing } from "../../options.ts";
 
 const tags = () => import("../../../client/tags.ts");
 
@@ -8,11 +8,12 @@ export const tagCommand = commandGroup("tag", "manage tags, which name sets of r
   readVerb("list", "show the tags and their resources", ["systole tag list"])
     .argument("[tag]", "only this one")
     .runs(() => import("./handlers.ts"), "listTags"),
-  planVerb("add", "add resources to a tag", ["systole tag add shop web database"])
+  waitVerb("add", "add resources to a tag", ["systole tag add shop web database"])
     .argument("<tag>", "its name; it is created if necessary")
     .argument("<resource...>", "the resources to add")
+    .configure(withIfMissing)
     .changes(tags, "tagResources"),
-  planVerb("remove", "remove resources from a tag, or delete the tag", [
+  waitVerb("remove", "remove resources from a tag, or delete the tag", [
     "systole tag remove shop web",
     "systole tag remove shop",
   ])

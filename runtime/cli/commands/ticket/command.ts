@@ -1,7 +1,7 @@
 // Defines `systole ticket`: the right of one site to run certain resources.
 
 import type { TicketAction } from "../../../model/edits/ticket.ts";
-import { commandGroup, readVerb, waitVerb } from "../../options.ts";
+import { commandGroup, readVerb, waitVerb, withIfMissing } from "../../options.ts";
 
 const handlers = () => import("./handlers.ts");
 
@@ -15,7 +15,7 @@ export const ticketCommand = commandGroup("ticket", "manage tickets, which decid
     handlers,
     "listTickets",
   ),
-  verb("grant", "grant a ticket to this cluster; no other site may have it"),
+  verb("grant", "grant a ticket to this cluster; no other site may have it").configure(withIfMissing),
   verb("revoke", "revoke a ticket; the resources that need it stop"),
   verb("standby", "put a ticket in standby: the resources that need it stop"),
   verb("activate", "end the standby of a ticket"),

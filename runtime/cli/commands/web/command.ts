@@ -2,7 +2,7 @@
 
 import { Option } from "commander";
 import { DEFAULT_TOKEN_DIRECTORY } from "../../../os/paths.ts";
-import { commandGroup, nodeVerb, readVerb } from "../../options.ts";
+import { commandGroup, nodeVerb, readVerb, withIfMissing } from "../../options.ts";
 import type { ServeFlags } from "./serve.ts";
 
 const tokens = () => import("./tokens.ts");
@@ -39,6 +39,7 @@ export const webCommand = nodeVerb("web", "serve the web console, and print a lo
         .addOption(new Option("--role <role>", "its role").choices(["reader", "administrator"]).default("reader"))
         .option("--expires <duration>", "its lifetime, such as 8h or 90d; at most 365d", "30d")
         .addOption(directoryOption())
+        .configure(withIfMissing)
         .runs(tokens, "createToken"),
       readVerb("list", "show the tokens, without their secrets", ["systole web token list"])
         .addOption(directoryOption())

@@ -1,6 +1,7 @@
 // Handlers of `systole web token`.
 
 import { addWebToken, readWebTokens, revokeWebTokens } from "../../../client/cluster/web-tokens.ts";
+import { type IfMissing, requireSame } from "../../../client/existing/compare.ts";
 import type { Session } from "../../../client/session.ts";
 import { isNamedBy, isRevoked, MAX_TOKEN_LIFETIME_DAYS } from "../../../model/records/web-tokens.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
@@ -13,14 +14,14 @@ import { TokenDirectory } from "../../../web/auth/token-directory.ts";
 import type { Role } from "../../../web/contract.ts";
 import type { CliIo } from "../../io.ts";
 import { span } from "../../render/text.ts";
-import { printResult, type SessionOptions, withClient } from "../../session.ts";
+import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatTable } from "../../table.ts";
 
 export interface TokenFlags extends SessionOptions {
   readonly dir: string;
 }
 
-export interface CreateFlags extends TokenFlags {
+export interface CreateFlags extends TokenFlags, IfMissing {
   readonly role: Role;
   readonly expires: string;
 }
@@ -41,6 +42,8 @@ export async function createToken(io: CliIo, flags: CreateFlags, name: string): 
     throw new SystoleError("usage", text);
   }
   const { token, record } = issueToken({ name, role: flags.role }, epochMs(), parseLifetimeMs(flags.expires));
+  const found = flags.ifMissing && (await existingToken(io, flags, name));
+  if (found) return printUnchanged(io, flags, found);
 
   const isShared = flags.dir === DEFAULT_TOKEN_DIRECTORY;
   const problem = isShared
@@ -54,18 +57,32 @@ export async function createToken(io: CliIo, flags: CreateFlags, name: string): 
     problem && `The cluster did not accept the token, so it is stored in ${flags.dir}. ${problem.message}`,
   );
   const where = scope === "cluster" ? "on every node" : "on this machine only";
-  printResult(io, flags, { ...described(record, scope), token, ...warnings }, `\n  ${token}\n`, [
+  printResult(io, flags, { changed: true, ...described(record, scope), token, ...warnings }, `\n  ${token}\n`, [
     `Created token ${record.id} for ${name} (${record.role}), valid ${where}. It expires at ${expiryOf(record)}.`,
     "Paste it into the console's login screen. It is not stored, and cannot be shown again:",
   ]);
 }
 
-export async function listTokens(io: CliIo, flags: TokenFlags): Promise<void> {
+/** Undefined unless the holder has a valid token. */
+async function existingToken(io: CliIo, flags: CreateFlags, name: string) {
+  const held = (await readTokens(io, flags)).tokens.filter((token) => token.name === name && !token.expired);
+  const token = held.find(({ role }) => role === flags.role) ?? held[0];
+  if (token === undefined) return undefined;
+
+  const remedy = `To replace it, run "systole web token revoke ${token.id}" first.`;
+  return { ...token, summary: requireSame(`A token for ${name}`, { role: token.role === flags.role }, remedy) };
+}
+
+async function readTokens(io: CliIo, flags: TokenFlags) {
   const { result: shared, problem } = await inCluster(io, flags, readWebTokens);
   const local = localTokens(io, flags, shared !== undefined).filter(
     (one) => !isRevoked(one, shared?.revocations ?? []),
   );
-  const tokens = describedAll(shared?.tokens ?? [], local);
+  return { tokens: describedAll(shared?.tokens ?? [], local), shared, problem };
+}
+
+export async function listTokens(io: CliIo, flags: TokenFlags): Promise<void> {
+  const { tokens, shared, problem } = await readTokens(io, flags);
 
   const warnings = warn(
     io,

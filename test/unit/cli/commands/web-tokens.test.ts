@@ -62,3 +62,12 @@ test("a damaged file is no token, and does not hide the others", async (t) => {
   writeFileSync(join(directory, `${incomplete.id}.token`), JSON.stringify({ id: incomplete.id }));
   assert.deepEqual(await ids(), [kept.id]);
 });
+
+test("--if-missing keeps the holder's token, and refuses another role", async (t) => {
+  const { json, ids } = setUp(t);
+  const { id } = await json("create", "bob", "--if-missing");
+
+  assert.equal((await json("create", "bob", "--if-missing")).changed, false);
+  assert.equal((await json("create", "bob", "--if-missing", "--role", "administrator")).error.code, "exists");
+  assert.deepEqual(await ids(), [id]);
+});
