@@ -134,7 +134,7 @@ export function readAgentTraits(
 export type Traits = ResourceTraits & FenceTraits;
 
 /** A list holds the allowed values. */
-type TraitType = "parameter" | "duration" | readonly unknown[];
+type TraitType = "parameter" | "duration" | "text" | readonly unknown[];
 
 const DURATION = /^\d{1,6}(ms|s|m|min)$/;
 const FLAG = [true, false];
@@ -148,6 +148,7 @@ const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>>
     diskParameter: "parameter",
     mountParameter: "parameter",
     unitParameter: "parameter",
+    packagedUnits: "text",
     containerParameter: "parameter",
     pingParameter: "parameter",
     siteDefaultsParameter: "parameter",
@@ -170,6 +171,7 @@ export function readTraits(kind: string, declared: unknown, { properties }: TObj
     const type = types.get(name);
     if (type === "parameter" && !isPublic(value))
       throw new Error(`traits.${name} must be the name of a parameter that is not secret`);
+    if (type === "text") readText(value, `traits.${name}`);
     if (type === "duration" && !(typeof value === "string" && DURATION.test(value)))
       throw new Error(`traits.${name} must be a duration such as "30s"`);
     if (Array.isArray(type) && !type.includes(value)) throw new Error(`traits.${name} must be ${type.join(" or ")}`);

@@ -62,6 +62,7 @@ export default defineDaemon({
   name: "haproxy",
   summary: "The load balancer HAProxy",
   ...WEB_SERVER,
+  traits: { ...WEB_SERVER.traits, packagedUnits: "haproxy" },
   parameters: Type.Object(
     serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
   ),

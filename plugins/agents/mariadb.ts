@@ -47,7 +47,7 @@ async function startServer(ctx: Ctx): Promise<void> {
 export default defineResourceAgent({
   name: "mariadb",
   summary: "One MariaDB server on one data directory",
-  traits: { supplies: "service", siteDefaultsParameter: "siteDefaults" },
+  traits: { supplies: "service", packagedUnits: "mariadb", siteDefaultsParameter: "siteDefaults" },
   parameters,
   permissions,
   exclusive: { reason: "Two servers would corrupt shared data, or each accept writes that the other lacks." },

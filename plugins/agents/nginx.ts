@@ -88,6 +88,7 @@ export default defineDaemon({
   name: "nginx",
   summary: "The web server nginx",
   ...WEB_SERVER,
+  traits: { ...WEB_SERVER.traits, packagedUnits: "nginx" },
   parameters: Type.Object(serverParameters("nginx", "/etc/nginx/nginx.conf", "Time for requests to finish on stop")),
   permissions: {
     run: [

@@ -259,7 +259,7 @@ async function copyAgain(ctx: Ctx): Promise<string> {
 export default defineResourceAgent({
   name: "postgresql",
   summary: "PostgreSQL with one primary and standbys",
-  traits: { supplies: "service", siteDefaultsParameter: "siteDefaults" },
+  traits: { supplies: "service", packagedUnits: "postgresql", siteDefaultsParameter: "siteDefaults" },
   parameters,
   permissions,
   reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],

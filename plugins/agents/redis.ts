@@ -160,7 +160,11 @@ async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
 export default defineResourceAgent({
   name: "redis",
   summary: "Redis with one primary and replicas",
-  traits: { supplies: "service", siteDefaultsParameter: "siteDefaults" },
+  traits: {
+    supplies: "service",
+    packagedUnits: "redis-server redis valkey-server valkey",
+    siteDefaultsParameter: "siteDefaults",
+  },
   parameters,
   permissions,
   reloadable: ["maxLag", "maxLagBytes", "takeDataOf", "password", "replicationPassword", "killAfter"],

@@ -1,39 +1,39 @@
-// Renews the reports of this node's promoted instances. Their failover candidates are as old as the last monitor, and a
-// prediction needs them now.
+// Renews the reports and vetoes of this node's promoted instances. Their failover candidates are as old as the last
+// monitor, and a prediction needs them now.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Element } from "../kernel/cib/element.ts";
-import type { Moment } from "../model/cib/moment.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { presencesIn, targetsOn } from "../model/preflight/targets.ts";
-import { reportAttribute } from "../model/records/resource-report.ts";
+import { reportAttribute, VETOES_ATTRIBUTE } from "../model/records/resource-report.ts";
+import { resultWithin } from "../os/deadline.ts";
 import { transientAttribute } from "../services/attributes/edits.ts";
 import { monitoredRole } from "../services/availability/sightings.ts";
 import type { AgentLink } from "./agent-link.ts";
+import type { StandingVetoes, VetoDeps } from "./diagnostics/standing-vetoes.ts";
 import type { ObserverScope } from "./observers.ts";
 
 /** Enough for a monitor that is running, and for the next. Well within the timeout of the health check. */
 const REFRESH_TIMEOUT_MS = 8_000;
 const POLL_INTERVAL_MS = 20;
 
-export interface PrimaryReportDeps {
-  readonly self: { readonly id: number; readonly name: string };
-  readonly host: {
-    readonly cib: Element;
-    readonly agents: Pick<AgentLink, "recheck">;
-    pendingAttribute(name: string): string | null | undefined;
-  };
-  readonly moment: () => Moment;
-}
+export type PrimaryReportDeps = VetoDeps & { readonly host: { readonly agents: Pick<AgentLink, "recheck"> } };
 
 /** Returns a function that resolves when each has been monitored again and its report is in the CIB, or times out. */
 export function watchPrimaryReports(scope: ObserverScope, deps: PrimaryReportDeps): () => Promise<void> {
   const { nowMs } = scope.timers;
   /** When the last monitor began that found each resource promoted. */
   const monitoredMs = new Map<string, number>();
+  let vetoes: StandingVetoes | undefined;
+  scope.onClose(() => vetoes?.publish([]));
   scope.listen({
-    monitored({ id }, outcome, tookMs) {
-      if (monitoredRole(outcome) === "promoted") monitoredMs.set(id, nowMs() - tookMs);
+    changed: () => vetoes?.changed(),
+    async monitored({ id }, outcome, tookMs) {
+      if (monitoredRole(outcome) !== "promoted") return;
+      monitoredMs.set(id, nowMs() - tookMs);
+
+      const { StandingVetoes } = await import("./diagnostics/standing-vetoes.ts");
+      vetoes ??= new StandingVetoes(deps, nowMs, scope.signal);
+      await vetoes.askDue();
     },
   });
 
@@ -44,8 +44,14 @@ export function watchPrimaryReports(scope: ObserverScope, deps: PrimaryReportDep
 
     const isRenewed = (id: string): boolean =>
       (monitoredMs.get(id) ?? -Infinity) >= sinceMs && deps.host.pendingAttribute(reportAttribute(id)) === undefined;
-    while (!resources.every(isRenewed) && nowMs() < sinceMs + REFRESH_TIMEOUT_MS)
-      await sleep(POLL_INTERVAL_MS, undefined, { signal: scope.signal });
+    const remainingMs = () => Math.max(0, sinceMs + REFRESH_TIMEOUT_MS - nowMs());
+    const until = async (isDone: () => boolean): Promise<void> => {
+      while (!isDone() && remainingMs() > 0) await sleep(POLL_INTERVAL_MS, undefined, { signal: scope.signal });
+    };
+    await until(() => resources.every(isRenewed));
+
+    if (vetoes !== undefined) await resultWithin(remainingMs(), vetoes.askAll());
+    await until(() => deps.host.pendingAttribute(VETOES_ATTRIBUTE) === undefined);
   };
 }
 

@@ -67,6 +67,10 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   assert.match(await run("stop", 1, two), /n3 lags behind n2/);
   assert.equal(await run("cib history --json"), history);
 
+  const outputOf = async (...words: string[]) => (await runCommand(cluster, one, ...words)).out;
+  await eventually(async () => /^n3: .*n3 lags behind n2/m.test(await outputOf("doctor")), "doctor names the veto");
+  assert.match(await outputOf("what-if", "n2", "--json"), /"code":"veto"/);
+
   assert.equal(await run("resource reinit db --node n3 --yes"), "n3 is copying.\n");
   assert.match(await run("resource action db fail --node n2", 1), /no room/);
   assert.match(await run("resource action db hang --node n2 --timeout 300ms --json", 69), /"timeout"/);
@@ -79,6 +83,7 @@ test("a veto keeps the primary, and actions run on the named node", async (t) =>
   await run("online n2 --force --wait");
   await promotedOn("n2");
   rmSync(join(directory, "lag"));
+  assert.doesNotMatch(await outputOf("what-if", "n2", "--json"), /"code":"veto"/);
   await run("stop", 0, two);
   await promotedOn("n3");
 });

@@ -16,6 +16,7 @@ const OBSERVERS = [
   "model/availability/replay",
   "node/availability/",
   "node/diagnostics/disk-space.ts",
+  "node/diagnostics/standing-vetoes.ts",
   "node/events/event-history.ts",
   "node/planner/causes.ts",
   "node/preflights.ts",

@@ -26,7 +26,7 @@ export async function printFile(io: CliIo, options: SessionOptions, what: "expor
 
 async function renderRedacted(io: CliIo, { plugins }: ConfigurationChange, preview: Preview) {
   const { lines, data } = await renderPreview(io, preview);
-  const { secrets, warnings } = preview;
+  const { secrets, warnings, dangers = [] } = preview;
   const clean = (texts: readonly string[]): string[] => texts.map((text) => redact(text, secrets));
   const reviews = plugins.flatMap((review) => [...reviewLines(review, { canaryMs: 0 }, renderOptions(io)), ""]);
   return {
@@ -35,6 +35,7 @@ async function renderRedacted(io: CliIo, { plugins }: ConfigurationChange, previ
       ...data,
       changes: clean(data.changes),
       warnings,
+      ...(dangers.length > 0 && { dangers }),
       ...(plugins.length > 0 && { plugins: plugins.map(reviewData) }),
     },
   };

@@ -91,6 +91,8 @@ export interface Preview extends Draft, Plan {
   readonly diff: readonly CibChange[];
   /** Estimated downtime. */
   readonly interruptions: readonly Interruption[];
+  /** What `apply` would pass to `onDanger`, unless it is among the warnings. */
+  readonly dangers?: readonly string[];
   /** The error that `apply` would throw because of an agent's veto. */
   readonly veto?: SystoleError;
   /** Why ACLs would refuse the change. `warnings` says so too. */

@@ -14,6 +14,7 @@ import { keepAgentValues } from "../../model/records/agent-values.ts";
 import { keepDrbdFences } from "../../model/records/drbd-fences.ts";
 import { differsOnlyInRecords, type KeptState, keepSafetyState } from "../../model/records/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
+import { problemText } from "../../model/validate.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { missingNodes } from "../../services/controller/status/node-states.ts";
@@ -96,6 +97,7 @@ export async function replaceConfiguration(
       ...keptWarning("agents write", current?.kept ?? []),
       ...uncarriedProblems(document, cib).map(({ text }) => text),
     ],
+    format: problemText,
     force,
     forceRemoval: force,
   });

@@ -28,10 +28,3 @@ export async function missingGrants(cib: Element): Promise<Problem[]> {
       text: `${id} may run on a remote node, where its agent cannot replicate without a grant: ${grantCommand(cib, id)}`,
     }));
 }
-
-/** The warnings that a change adds. */
-export async function grantWarnings(before: Element, after: Element): Promise<string[]> {
-  const found = await missingGrants(after);
-  const known = found.length === 0 ? [] : (await missingGrants(before)).map(({ text }) => text);
-  return found.map(({ text }) => text).filter((text) => !known.includes(text));
-}

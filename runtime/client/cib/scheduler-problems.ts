@@ -2,8 +2,8 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { EventCode } from "../../kernel/event-codes.ts";
-import { locationOf, type Problem, Problems } from "../../model/validate/problem.ts";
-import { surveyConfiguration } from "../../model/validate/structure.ts";
+import { locationOf, type Problem } from "../../model/validate/problem.ts";
+import { surveyCib } from "../../model/validate/structure.ts";
 import { INFINITY } from "../../model/values/score.ts";
 import { type Cluster, type Problem as PlanProblem, schedule, scheduleCluster } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
@@ -31,7 +31,7 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[]): 
   if (problems.length === 0) return [];
 
   const root = { parent: undefined, name: "cib", id: undefined };
-  const { byId } = surveyConfiguration(configuration, root, new Problems("errors"));
+  const { byId } = surveyCib(cib);
   return problems.map(({ code, element = "", text }) => {
     const place = byId.get(element)?.place ?? root;
     return { severity: "warning", code, ...locationOf(place), text };

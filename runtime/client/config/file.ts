@@ -95,12 +95,12 @@ async function specOf(
     [running, configuration].flatMap((one) => withoutSecrets(one, known).secrets),
   );
 
-  const cycles = problems.filter(({ code }) => code === "order-cycle").map(format);
   const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];
   return {
     base: { version, cib },
     edit: () => plan(edits, `config apply ${file}`),
-    warnings: [...read.notes, ...pins.notes, ...notes, ...warnings, ...cycles, ...shortDefaultWarnings(next, agents)],
+    warnings: [...read.notes, ...pins.notes, ...notes, ...warnings, ...shortDefaultWarnings(next, agents)],
+    format,
     secrets,
     force,
     forceRemoval: force,

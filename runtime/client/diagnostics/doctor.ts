@@ -3,6 +3,7 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { vetoesIn } from "../../model/preflight/vetoes.ts";
 import { findingsOf } from "../../model/status/check.ts";
 import { isKnownToRun } from "../../model/status/problems/cluster.ts";
 import type { Problem } from "../../model/status/problems/problem.ts";
@@ -10,6 +11,7 @@ import { problemsOf } from "../../model/status/problems/problems.ts";
 import { type ProblemCode, problem as problemOf } from "../../model/status/problems/table.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import { settingsWithoutEffect } from "../../model/status/unused.ts";
+import type { Problem as ConfigurationProblem } from "../../model/validate/problem.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { checkMachine } from "../../node/diagnostics/health-check.ts";
@@ -19,6 +21,8 @@ import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import { problemsOf as agentProblems } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
+import { type Finding as ConfigurationFinding, configurationFindings, UNPLACED } from "../findings/list.ts";
+import { placedText } from "../findings/warnings.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
 import { statusOfReport } from "../status-of-report.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
@@ -33,6 +37,17 @@ const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([
   "resources-waiting",
   "resources-unprobed",
   "no-primary",
+]);
+
+/** Findings of the configuration that the health check has in other words, or that concern only a file. */
+const REPORTED_OTHERWISE: ReadonlySet<string> = new Set<ConfigurationFinding["code"]>([
+  "constraint-enforced",
+  "deprecated-parameter",
+  "missing-section",
+  "no-fence-device",
+  "two-nodes",
+  "unknown-secret",
+  "unused-capacity",
 ]);
 
 type HealthReports = ApiResult<"checkup">["nodes"];
@@ -53,6 +68,8 @@ export interface Checkup {
   readonly unused?: readonly string[];
   /** Outages that fencing does not cover, and delays or timeouts that are too short for a device. */
   readonly fencingRisks?: readonly string[];
+  /** The other findings of the configuration, of which `config plan` would warn. */
+  readonly mistakes?: readonly string[];
 }
 
 export async function checkHealth(connection: Connection): Promise<readonly NodeFinding[]> {
@@ -66,26 +83,33 @@ export async function checkup(connection: Connection): Promise<Checkup> {
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   const warnings = findingsOf(statusOfReport(status)).map(({ text }) => text);
-  const deprecations = await deprecationsIn(connection, status.cib);
   const unused = settingsWithoutEffect(configurationAt(status.cib, momentNow())).filter(
     (text) => !warnings.includes(text),
   );
   const fencingRisks = fencingRisksOf(status).map(({ text }) => text);
 
   const findings = healthFindings(status, nodes);
-  return { findings, readiness: status.readiness, warnings, deprecations, unused, fencingRisks };
+  const problems = await configurationProblems(connection, status.cib);
+  const deprecations = problems.filter(({ code }) => code === "deprecated-parameter").map(({ text }) => text);
+
+  const reported = [...findings.map(({ text }) => text), ...warnings, ...unused].join("\n");
+  const mistakes = problems
+    .filter(({ code, text }) => !REPORTED_OTHERWISE.has(code) && !reported.includes(text))
+    .map((problem) => placedText(problem, ({ id, element: name, text }) => `${id ?? name}: ${text}`));
+  return { findings, readiness: status.readiness, warnings, deprecations, unused, fencingRisks, mistakes };
 }
 
-/** A configuration that cannot be checked must not hide the findings. */
-async function deprecationsIn(connection: Connection, cib: Element): Promise<string[]> {
+/** Agents that cannot be checked must not hide the other findings. */
+async function configurationProblems(connection: Connection, cib: Element): Promise<ConfigurationProblem<string>[]> {
   const configuration = childNamed(cib, "configuration");
-  try {
-    const problems = configuration === undefined ? [] : await agentProblems(connection, configuration);
-    return problems.filter(({ code }) => code === "deprecated-parameter").map(({ text }) => text);
-  } catch (error) {
+  if (configuration === undefined) return [];
+
+  const ofAgents = await agentProblems(connection, configuration).catch((error: unknown) => {
     if (!(error instanceof SystoleError)) throw error;
-    return [`The check for deprecated parameters was skipped: ${error.message}`];
-  }
+    const text = `The check of agents and parameters was skipped: ${error.message}`;
+    return [{ severity: "warning", code: error.code, ...UNPLACED, text } as const];
+  });
+  return [...(await configurationFindings(cib, momentNow())), ...ofAgents];
 }
 
 export function healthFindings(status: StatusReport, reports: HealthReports): readonly NodeFinding[] {
@@ -105,7 +129,12 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
     .filter((problem) => !problem.isBenign && !isCovered(problem) && (isSettled || !OUTAGES.has(problem.code)))
     .map((problem) => findingOf(problem, status.node.name));
 
-  return [...absent, ...mixedBuilds(status, reports), ...reported, ...faults];
+  // An operator who asks need not wait until a veto is standing.
+  const vetoes = vetoesIn(status.cib)
+    .map(({ fault: { node, text, command } }): NodeFinding => ({ node, topic: "cluster", text, command }))
+    .filter(({ command }) => !faults.some((fault) => fault.command === command));
+
+  return [...absent, ...mixedBuilds(status, reports), ...reported, ...faults, ...vetoes];
 }
 
 function findingOf(problem: Problem, localNode: string): NodeFinding {

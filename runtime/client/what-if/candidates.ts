@@ -11,8 +11,10 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { oneLine } from "../../model/one-line.ts";
+import { vetoesIn } from "../../model/preflight/vetoes.ts";
 import { reportAttribute } from "../../model/records/resource-report.ts";
 import { sharedRecord } from "../../model/records/shared-record.ts";
+import type { Fault } from "../../model/status/readiness-schema.ts";
 import { parseScore } from "../../model/values/score.ts";
 import { tryParseJson } from "../../model/values/text.ts";
 import { attributeEdit, transientAttribute } from "../../services/attributes/edits.ts";
@@ -135,4 +137,16 @@ export function replicaDoubts(one: Replicated, change: ServiceChange, lost: stri
   return [
     { code: "replica-unready", text: `${service.id} would depend on ${someNames(names)}, where it is not ready.` },
   ];
+}
+
+/** A failover ignores vetoes, but meets their causes. The agent may elect any of its candidates. */
+export function vetoDoubts(cib: Element, changes: readonly ServiceChange[]): Finding[] {
+  const promoted = changes.filter(({ kind }) => kind === "promoted").map(({ service }) => baseId(service.id));
+  return vetoesIn(cib)
+    .filter(({ resource }) => promoted.includes(resource))
+    .map(({ fault: { code, text } }) => ({ code, text }));
+}
+
+export function vetoFaults(cib: Element): Fault[] {
+  return vetoesIn(cib).flatMap(({ isStanding, fault }) => (isStanding ? fault : []));
 }

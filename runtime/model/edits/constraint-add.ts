@@ -93,7 +93,8 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   const edits = old === undefined || isSame ? [putConstraint(named)] : [deleteConstraint(old), putConstraint(named)];
   const notes = cloneNotes(cib, tokens, created);
   if (old !== undefined) notes.push(`It replaces: ${constraintText(old)}.`);
-  return withCautions(plan(edits, `Added: ${text} (${id}).`, notes), unknownNodeWarnings(cib, created));
+  const cautions = unknownNodes(cib, created).map((finding) => `Warning: ${finding}`);
+  return withCautions(plan(edits, `Added: ${text} (${id}).`, notes), cautions);
 }
 
 function withFreshIds(parent: Element, fresh: IdMaker): Element {
@@ -244,7 +245,7 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
  * An ordering on a promote or demote that never happens has no effect. Only `constraint add` refuses it, so that
  * existing files stay valid.
  */
-function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
+export function unpromotable(cib: Element, { attributes }: Element): Refused | undefined {
   for (const side of ["first", "then"]) {
     const id = attributes[side] ?? "";
     const place = resourcePlaces(cib).get(id);
@@ -261,10 +262,10 @@ function unpromotable(cib: Element, { attributes }: Element): Refused | undefine
 }
 
 /** A warning for each unknown node that a rule names. It is no error, because the node may join later. */
-function unknownNodeWarnings(cib: Element, { attributes, children }: Element): string[] {
+export function unknownNodes(cib: Element, { attributes, children }: Element): string[] {
   const { attribute, operation, value = "", "value-source": source = "literal" } = attributes;
   if (attribute !== "#uname" || source !== "literal" || (operation !== "eq" && operation !== "ne"))
-    return children.flatMap((child) => unknownNodeWarnings(cib, child));
+    return children.flatMap((child) => unknownNodes(cib, child));
   const node = findAnyNode(cib, value);
-  return "refused" in node ? [`Warning: ${node.refused}`] : [];
+  return "refused" in node ? [node.refused] : [];
 }

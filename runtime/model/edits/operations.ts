@@ -239,7 +239,7 @@ function refusedOperation(
   all: readonly Element[],
   { id, isPromotable }: OperationOwner,
 ): Refused | undefined {
-  const { name, interval, role, "on-fail": onFail } = operation.attributes;
+  const { name, interval } = operation.attributes;
   if (
     all.some((one) => one !== operation && one.attributes["name"] === name && intervalOf(one) === intervalOf(operation))
   ) {
@@ -249,14 +249,24 @@ function refusedOperation(
     );
   }
 
+  const fault = operationFault(operation, { id, isPromotable });
+  return fault === undefined ? undefined : refuse(fault);
+}
+
+/** Why an operation cannot work as it is written. */
+export function operationFault(
+  operation: Element,
+  { id, isPromotable }: Pick<OperationOwner, "id" | "isPromotable">,
+): string | undefined {
+  const { name, role, "on-fail": onFail } = operation.attributes;
   if (!isPromotable && role !== undefined && role.toLowerCase() !== "started") {
-    return refuse(`"${id}" is not promotable, so a monitor for the role ${role} would never run.`);
+    return `"${id}" is not promotable, so a monitor for the role ${role} would never run.`;
   }
   if (name === "stop" && (onFail === "stop" || onFail === "standby" || onFail === "demote")) {
-    return refuse(`A failed stop cannot be followed by on-fail=${onFail}. Use fence or block.`);
+    return `A failed stop cannot be followed by on-fail=${onFail}. Use fence or block.`;
   }
   if (onFail === "demote" && name !== "promote" && !(isForPromoted(operation) && intervalOf(operation) > 0)) {
-    return refuse(`on-fail=demote is only for promote and for "monitor role=Promoted".`);
+    return `on-fail=demote is only for promote and for "monitor role=Promoted".`;
   }
   return undefined;
 }

@@ -37,6 +37,7 @@ export const traitsSchema = Type.Object({
   diskParameter: Type.Optional(Type.String()),
   mountParameter: Type.Optional(Type.String()),
   unitParameter: Type.Optional(Type.String()),
+  packagedUnits: Type.Optional(Type.String()),
   containerParameter: Type.Optional(Type.String()),
   pingParameter: Type.Optional(Type.String()),
   siteDefaultsParameter: Type.Optional(Type.String()),

@@ -7,6 +7,8 @@ import { oneLine } from "../one-line.ts";
 import { tryParseJson } from "../values/text.ts";
 
 export const REPORT_PREFIX = "systole-report-";
+/** See model/preflight/vetoes.ts. */
+export const VETOES_ATTRIBUTE = "systole-vetoes";
 
 export interface Report {
   readonly degraded?: string;

@@ -3,6 +3,7 @@
 import { didYouMean } from "../nearest.ts";
 import { readHostMap } from "../values/host-map.ts";
 import { type Problems, shownValue } from "./problem.ts";
+import { knownNodeNames } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
 
@@ -21,9 +22,10 @@ export const FENCE_SETTINGS: readonly string[] = [
 
 export function checkFenceSettings(survey: Survey, problems: Problems): void {
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
+  const known = problems.wantsWarnings ? knownNodeNames(survey) : new Set<string>();
   for (const found of foundNamed(survey, "nvpair")) {
     const { name = "", value = "" } = found.element.attributes;
-    if (name === "pcmk_host_map") checkHostMap(found, nodes, problems);
+    if (name === "pcmk_host_map") checkHostMap(found, nodes, known, problems);
     else if (DURATIONS.includes(name)) checkDuration(found, name, problems);
     else if (/^pcmk_(off|reboot)_action$/.test(name) && value.toLowerCase() === "on") {
       const text = `${shownValue(name, value)} would not fence the node, so it counts as "off". Write off or reboot.`;
@@ -42,7 +44,7 @@ function checkDuration({ element, place }: Found, name: string, problems: Proble
   problems.add("error", "invalid-value", place, text);
 }
 
-function checkHostMap(found: Found, nodes: readonly string[], problems: Problems): void {
+function checkHostMap(found: Found, nodes: readonly string[], known: ReadonlySet<string>, problems: Problems): void {
   const value = found.element.attributes["value"] ?? "";
   const { plugs, faults } = readHostMap(value);
   for (const fault of faults) {
@@ -53,7 +55,7 @@ function checkHostMap(found: Found, nodes: readonly string[], problems: Problems
 
   const owners = new Map<string, string>();
   for (const [node, plug] of plugs) {
-    if (nodes.length > 0 && !nodes.some((name) => name.toLowerCase() === node)) {
+    if (nodes.length > 0 && !known.has(node)) {
       const text = `There is no node "${node}", so this entry has no effect.${didYouMean(node, nodes)}`;
       problems.add("warning", "unknown-node", found.place, text);
     }

@@ -119,7 +119,7 @@ function checkNodeNames(survey: Survey, problems: Problems): void {
 }
 
 /** Names and ids of nodes, and of resources that are connections to remote and guest nodes; in lower case. */
-function knownNodeNames(survey: Survey): Set<string> {
+export function knownNodeNames(survey: Survey): Set<string> {
   const attributesOf = (name: string) => foundNamed(survey, name).map(({ element }) => element.attributes);
   const names = [
     ...attributesOf("node").flatMap(({ uname, id }) => [uname, id]),

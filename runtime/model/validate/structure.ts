@@ -8,7 +8,7 @@ import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import { type Place, type Problems, shownValue } from "./problem.ts";
+import { type Place, Problems, shownValue } from "./problem.ts";
 import { ID, type ValueKind } from "./values.ts";
 
 export interface Found {
@@ -238,4 +238,10 @@ function checkChildren(found: Found, rule: ElementRule, counts: Record<string, n
     if (count > 1)
       problems.add("error", "repeated-element", place, `<${name}> occurs ${count} times, but is allowed only once.`);
   }
+}
+
+/** For checks that leave the grammar to the validation. */
+export function surveyCib(cib: Element): Survey {
+  const configuration = cib.children.find(({ name }) => name === "configuration") ?? cib;
+  return surveyConfiguration(configuration, { parent: undefined, name: "cib", id: undefined }, new Problems("errors"));
 }

@@ -32,11 +32,12 @@ export type CheckedNode = Pick<NodeConfig, "warnWithoutPriority" | "self" | "nod
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
 export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
-  const unit = unitFindings((args) => output("systemctl", ...args), ownUnit());
+  const systemctl = (args: readonly string[]) => output("systemctl", ...args);
   const parts = [
     checkDiskSpace(node.stateDirectory),
     checkDiscarded(join(node.stateDirectory, STORE_DIRECTORY)),
-    unit,
+    unitFindings(systemctl, ownUnit()),
+    import("./boot-units.ts").then(({ bootFindings }) => bootFindings(systemctl, cib, node.self.name)),
     checkLinks(node),
     checkHostNames(node),
     checkWatchdog(node, cib),

@@ -19,7 +19,7 @@ export function ownUnit(): string | undefined {
   return path.split("/").find((part) => part.endsWith(".service"));
 }
 
-function propertyOf(properties: string, property: string): string {
+export function propertyOf(properties: string, property: string): string {
   return new RegExp(`^${property}=(.*)$`, "m").exec(properties)?.[1] ?? "";
 }
 
@@ -41,12 +41,17 @@ export async function unitFindings(systemctl: Systemctl, name: string | undefine
   if (name === undefined) return [];
 
   const [properties, cycle] = await Promise.all([
-    systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After", name]),
+    systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After,UnitFileState", name]),
     orderingCycle(systemctl, name),
   ]);
   const value = (property: string) => propertyOf(properties, property);
 
   const findings: Finding[] = [];
+  // A node that was started by hand runs in the unit of another service, such as sshd.
+  if (name.startsWith("systole") && ["disabled", "enabled-runtime", "linked"].includes(value("UnitFileState"))) {
+    const text = `The unit ${name} does not start at boot, so after a reboot or a fence this node stays out of the cluster.`;
+    findings.push({ topic: "cluster", text, command: `systemctl enable ${name}` });
+  }
   if (["control-group", "mixed"].includes(value("KillMode"))) {
     const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node exits, systemd kills its services, too. Set KillMode=process.`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });

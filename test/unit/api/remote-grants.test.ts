@@ -6,7 +6,8 @@ import { Refusals, type RefusalsHost } from "../../../runtime/api/remote/refusal
 import { type RemoteToolDeps, RemoteTools } from "../../../runtime/api/remote/tools.ts";
 import { refusalOf } from "../../../runtime/api/remote/write-policy.ts";
 import { checkVetoes } from "../../../runtime/client/change/veto.ts";
-import { grantWarnings, missingGrants } from "../../../runtime/client/cib/missing-grants.ts";
+import { missingGrants } from "../../../runtime/client/cib/missing-grants.ts";
+import { commandWarnings } from "../../../runtime/client/findings/warnings.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";
@@ -289,7 +290,7 @@ test("the probe of such a Redis writes its property only when no replica can be 
 test("the grants of well-known agents are named where a remote node may need them", async () => {
   for (const type of ["redis", "mysql", "mariadb", "galera", "pgsql"]) {
     const onMembers = cibWith("", type, { constraints: ban("r1") + ban("r2") });
-    const [warning = ""] = await grantWarnings(onMembers, cibWith("", type));
+    const [warning = ""] = await commandWarnings({ before: onMembers, after: cibWith("", type) }, "options");
     const [, grants = ""] = /remote-grants=([^']+)/.exec(warning) ?? assert.fail(type);
     assert.deepEqual([await missingGrants(onMembers), await missingGrants(cibWith(grants, type))], [[], []]);
   }

@@ -20,13 +20,14 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
     deprecations = [],
     unused = [],
     fencingRisks = [],
+    mistakes = [],
   } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
     if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
     throw error;
   });
 
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
-  const advice = [...fencingRisks, ...deprecations, ...unused];
+  const advice = [...mistakes, ...fencingRisks, ...deprecations, ...unused];
   const allClear =
     caveats.length + warnings.length + advice.length === 0 ? "No problems found." : "No fault was found.";
   const notes = warnings.map((text) => `Note: ${text}`);
@@ -36,10 +37,10 @@ export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void
     ...advice.map((text) => `Warning: ${text}`),
     ...caveats.map(({ text }) => text),
   ];
-  if (options.json)
-    io.out(
-      `${JSON.stringify({ ok: findings.length === 0, findings, readiness, ...(deprecations.length > 0 && { deprecations }), ...(unused.length > 0 && { unused }), ...(fencingRisks.length > 0 && { fencingRisks }) })}\n`,
-    );
+
+  const lists = Object.entries({ deprecations, unused, fencingRisks, mistakes }).filter(([, list]) => list.length > 0);
+  const report = { ok: findings.length === 0, findings, readiness, ...Object.fromEntries(lists) };
+  if (options.json) io.out(`${JSON.stringify(report)}\n`);
   else io.out(`${lines.map(printable).join("\n")}\n`);
   if (findings.length > 0) throw refused("findings", "");
 }

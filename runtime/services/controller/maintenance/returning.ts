@@ -13,7 +13,7 @@ import { type KeptState, keptStateOf } from "../../../model/records/kept-state.t
 import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
-import { REPORT_PREFIX } from "../../../model/records/resource-report.ts";
+import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import { identityIn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
@@ -30,7 +30,8 @@ const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate
 
 /** Each incarnation is unfenced ("#"), and makes its own reports and preflight checks. */
 function survives(name: string): boolean {
-  const isOwn = name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE;
+  const isOwn =
+    name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE;
   return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
 }
 
