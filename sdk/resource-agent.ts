@@ -102,6 +102,8 @@ export interface ResourceTraits {
   readonly mountParameter?: string;
   /** The systemd unit that runs the service, and whose journal has its output. */
   readonly unitParameter?: string;
+  /** The systemd units with which packages start the service, separated by spaces. They must not start at boot. */
+  readonly packagedUnits?: string;
   /** The Podman container that has the service's output. Without a value, it has the resource's id as its name. */
   readonly containerParameter?: string;
   /** The node attribute in which the agent publishes the node's connectivity. */

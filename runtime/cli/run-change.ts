@@ -125,6 +125,7 @@ export async function printPreview(io: CliIo, flags: ChangeOptions, change: Chan
 /** A veto is only a warning here, and the plan is still shown. */
 export async function previewChange(io: CliIo, flags: ChangeOptions, change: Change): Promise<Preview> {
   const preview = await change.preview(applyOptions(io, flags));
+  printDangers(io, preview.dangers ?? []);
   warnOfVeto(io, flags, preview.veto);
   return preview;
 }

@@ -269,6 +269,7 @@ export type ErrorCode = keyof typeof ERROR_CODES;
 
 /** Codes that only validation gives a problem. */
 export const WARNING_CODES = [
+  "address-shared",
   "clone-member",
   "comma-between-nodes",
   "duplicate-level",

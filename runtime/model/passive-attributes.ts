@@ -4,7 +4,7 @@
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
 import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
-import { REPORT_PREFIX } from "./records/resource-report.ts";
+import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "./records/resource-report.ts";
 
 /** The XML attributes by which a configuration names a node attribute. */
 const REFERENCES = ["attribute", "score-attribute", "node-attribute"];
@@ -58,6 +58,9 @@ export function withoutPassiveAttributes(state: Element, cib: Element): Element 
  */
 export function isBookkeeping(attribute: string): boolean {
   return (
-    attribute.startsWith(REPORT_PREFIX) || attribute === PREFLIGHT_ATTRIBUTE || attribute.startsWith("replication-")
+    attribute.startsWith(REPORT_PREFIX) ||
+    attribute === PREFLIGHT_ATTRIBUTE ||
+    attribute === VETOES_ATTRIBUTE ||
+    attribute.startsWith("replication-")
   );
 }

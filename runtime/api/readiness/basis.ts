@@ -7,7 +7,7 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { isPassiveAttribute } from "../../model/passive-attributes.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
-import { REPORT_PREFIX } from "../../model/records/resource-report.ts";
+import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
 
 /** Equal on all members. */
 export function viewKey(standing: QuorumState | undefined): string {
@@ -35,7 +35,8 @@ function essenceOf(state: Element, cib: Element): string {
   const pairs = childNamed(state, "transient_attributes")?.children.flatMap(({ children }) => children) ?? [];
   const values = pairs.flatMap((pair) => {
     const { name = "", value } = pair.attributes;
-    if (name === PREFLIGHT_ATTRIBUTE || !isPassiveAttribute(pair, cib)) return [name, value];
+    if (name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE || !isPassiveAttribute(pair, cib))
+      return [name, value];
 
     const failover = name.startsWith(REPORT_PREFIX) ? reportedFailover(value) : undefined;
     return failover === undefined ? [] : [name, JSON.stringify(failover)];

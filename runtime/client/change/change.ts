@@ -11,14 +11,13 @@ import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { grantWarnings } from "../cib/missing-grants.ts";
+import { commandWarnings, type Format, fileWarnings } from "../findings/warnings.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError, confirmUnchanged } from "./commit.ts";
 import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
-import { withOptionWarnings } from "./ignored-options.ts";
 import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
@@ -49,6 +48,8 @@ export interface ChangeSpec {
   readonly step?: Change;
   /** Ties the change to this CIB: after another operator's change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
+  /** Set for a whole file, which is warned of all its findings instead of the new ones. */
+  readonly format?: Format;
   /** Known before the change is computed. */
   readonly warnings?: readonly string[];
   readonly secrets?: readonly string[];
@@ -74,8 +75,14 @@ export class Change {
   /** The edits and their checks alone, without the scheduler's plan. Changes nothing. */
   draft(): Promise<Draft> {
     if (this.#draft === undefined || this.#spec.base === undefined)
-      this.#draft = this.#compute().then((draft) => withOptionWarnings(draft, this.#spec.base !== undefined));
+      this.#draft = this.#compute().then((draft) => this.#withFindings(draft));
     return this.#draft;
+  }
+
+  async #withFindings(draft: Draft): Promise<Draft> {
+    const { format, check } = this.#spec;
+    const findings = format ? fileWarnings(draft, format) : commandWarnings(draft, check ? "definitions" : "options");
+    return { ...draft, warnings: [...new Set([...draft.warnings, ...(await findings)])] };
   }
 
   async #compute(): Promise<Draft> {
@@ -109,7 +116,7 @@ export class Change {
       ...(size ? [size] : []),
       ...aclWarnings(cib, after),
     ];
-    return { ...draft, after, warnings: [...warnings, ...added, ...(await grantWarnings(cib, after))] };
+    return { ...draft, after, warnings: [...warnings, ...added] };
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */
@@ -124,12 +131,14 @@ export class Change {
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
+    const dangers = await dangersOf(draft, this.#spec.goal?.(before));
     const denial = await aclRefusal(this.#session, draft);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
       ...plan,
       warnings: [...warnings, ...denialWarnings(denial)],
+      dangers: dangers.filter((text) => !warnings.includes(text)),
       cautions,
       diff: diffConfigurations(before, after),
       interruptions,

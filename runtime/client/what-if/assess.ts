@@ -20,6 +20,7 @@ import {
 } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
 import { outageCaveats } from "./fence-risks.ts";
 import { predict, type Snapshot } from "./predict.ts";
@@ -53,6 +54,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const faults = [
     ...quorumFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
+    ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
     ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
     ...(snapshot.observations ?? []).flatMap((one) =>

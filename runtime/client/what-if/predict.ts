@@ -26,6 +26,7 @@ import {
   replicaDoubts,
   replicatedServices,
   scoreEdits,
+  vetoDoubts,
 } from "./candidates.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
@@ -194,6 +195,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
         ...fence.doubts,
         ...startDoubts(failover),
         ...replicationDoubts(replicated, changes, node.name),
+        ...vetoDoubts(report.cib, changes),
       ]
     : [];
   const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";

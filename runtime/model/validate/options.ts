@@ -190,7 +190,7 @@ export const OPERATION_META: Readonly<Record<string, ValueKind>> = OPERATION_OPT
 /** The value that unsets an option. */
 const DEFAULT = "#default";
 
-function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | undefined {
+export function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | undefined {
   if (set.place.name === "cluster_property_set") return CLUSTER_PROPERTIES;
   if (set.place.name !== "meta_attributes") return undefined;
   const owner = set.parent?.place.name;

@@ -40,9 +40,7 @@ export async function applyFile(io: CliIo, options: ApplyFlags, file: string): P
   await withClient(io, options, async (session) => {
     const change = await replaceConfiguration(session, document, { source: file, force: options.force === true });
     const draft = await change.draft();
-    // The cluster adds its own records to the file, and one of them is the unfenced mode.
-    const problems = validateChangedView(withConfigurationOf(document, draft.after), draft.before);
-    const warnings = [...problems.map(problemText), ...draft.warnings];
+    const { warnings } = draft;
     if (options.plan || options.dryRun) {
       if (draft.edits.length > 0) return printDryRun(io, options, change, warnings);
       return printResult(io, options, { changes: [], warnings, changed: false, version: draft.version }, UNCHANGED);
