@@ -1,35 +1,36 @@
-// A power switch for containers, which cannot see each other's processes. It serves the directory that the fence device
+// A power switch for machines that cannot see each other's processes. It serves the directory that the fence device
 // machine-power.ts reads and writes. It writes "off" once a machine is confirmed dead, and "on" before it boots.
 
 import { existsSync, type FSWatcher, mkdirSync, readFileSync, renameSync, rmSync, watch, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Machine } from "./machine.ts";
 import type { Container } from "./machines/container.ts";
 
 /** Delay from power-on until the init process starts. */
 const SELF_TEST_MS = 500;
 
-export interface PowerSwitchOptions {
+export interface PowerSwitchOptions<Kind> {
   readonly directory: string;
-  readonly machines: readonly Container[];
-  start(machine: Container): void;
+  readonly machines: readonly Kind[];
+  start(machine: Kind): void;
   note?(text: string): void;
   /** Injected bug: reports "off" without cutting power. */
   readonly lies?: boolean;
 }
 
-export class PowerSwitch {
-  readonly #options: PowerSwitchOptions;
+export class PowerSwitch<Kind extends Machine & { readonly booted?: Promise<unknown> } = Container> {
+  readonly #options: PowerSwitchOptions<Kind>;
   readonly #watcher: FSWatcher;
   readonly #timers = new Set<NodeJS.Timeout>();
   /** Serializes the operations on each machine. */
-  readonly #last = new Map<Container, Promise<void>>();
+  readonly #last = new Map<Kind, Promise<void>>();
   #closed = false;
   #dead = false;
-  readonly #powers = new Map<Container, "on" | "off">();
+  readonly #powers = new Map<Kind, "on" | "off">();
   /** Machines that fencing asked to power off, in order. */
   readonly fenced: string[] = [];
 
-  constructor(options: PowerSwitchOptions) {
+  constructor(options: PowerSwitchOptions<Kind>) {
     this.#options = options;
     mkdirSync(options.directory, { recursive: true });
     for (const machine of options.machines) this.#show(machine, "off");
@@ -37,7 +38,7 @@ export class PowerSwitch {
   }
 
   /** Cuts the power of a machine. Resolves when none of its processes is left. */
-  cut(machine: Container): Promise<void> {
+  cut(machine: Kind): Promise<void> {
     return this.#next(machine, async () => {
       await machine.powerOff();
       this.#show(machine, "off");
@@ -46,7 +47,7 @@ export class PowerSwitch {
   }
 
   /** Powers a machine on. Resolves when it has booted. */
-  boot(machine: Container): Promise<void> {
+  boot(machine: Kind): Promise<void> {
     return this.#next(machine, async () => {
       if (machine.isRunning || this.#closed) return;
       this.#show(machine, "on");
@@ -88,13 +89,13 @@ export class PowerSwitch {
     }
   }
 
-  #next(machine: Container, act: () => Promise<void>): Promise<void> {
+  #next(machine: Kind, act: () => Promise<void>): Promise<void> {
     const done = (this.#last.get(machine) ?? Promise.resolve()).then(act);
     this.#last.set(machine, done);
     return done;
   }
 
-  #show(machine: Container, power: "on" | "off"): void {
+  #show(machine: Kind, power: "on" | "off"): void {
     const path = join(this.#options.directory, `${machine.node.name}.power`);
     this.#powers.set(machine, power);
     if (this.#dead) {

@@ -145,6 +145,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--runs N] [--seed FIRST] [--parallel N] [--detection-ms N] [--only PATTERN]",
     run: async (options) => (await import("./predictions/predictions.ts")).predictions(options),
   },
+  defects: {
+    options: "[--seed N] [--each N] [--only SERVICE,...] [--files PATTERN] [--parallel N] [--detection-ms N] [--list]",
+    run: async (options) => (await import("./defects/defects.ts")).defects(options),
+  },
   plans: {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
