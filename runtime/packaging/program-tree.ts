@@ -119,7 +119,7 @@ export async function putProgram(tree: string, architecture: Architecture, hasCa
   if (hasCaches) await putCaches(release, architecture);
 
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
-  for (const unit of ["systole.service", "systole-remote.service", "systole-web.service"])
+  for (const unit of ["systole.service", "systole-patch.service", "systole-remote.service", "systole-web.service"])
     put(tree, `usr/lib/systemd/system/${unit}`, join(OWN, unit));
   for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(OWN, "debian", file));
   for (const directory of PRIVATE) mkdirSync(join(tree, directory), { recursive: true });

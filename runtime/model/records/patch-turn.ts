@@ -19,6 +19,8 @@ const PatchTurn = Type.Object({
   /** The boot of the machine on which the turn was taken. */
   bootId: Type.String(),
   wasStandby: Type.Boolean(),
+  /** The replicas that could be promoted before the drain. They have caught up when they can again. */
+  promotable: Type.Array(Type.String()),
   /** Why patching has halted. */
   halt: Type.Optional(Type.String()),
 });
@@ -38,4 +40,26 @@ export function patchRecordOf(cib: Element): PatchRecord | undefined {
 export function nodeBeingPatched(cib: Element, epochMs: number): string | undefined {
   const turn = patchRecordOf(cib)?.turn;
   return turn !== undefined && turn.halt === undefined && epochMs < turn.dueEpochMs ? turn.node : undefined;
+}
+
+export function haltText(node: string, cause: string): string {
+  return `Patching has halted on ${node}. ${cause} After the repair, free the turn with "systole patch --abort".`;
+}
+
+/** The message for a turn that has halted or is overdue. */
+export function patchFailure(cib: Element, epochMs: number): string | undefined {
+  const turn = patchRecordOf(cib)?.turn;
+  if (turn === undefined || nodeBeingPatched(cib, epochMs) !== undefined) return undefined;
+  if (turn.halt !== undefined) return haltText(turn.node, turn.halt);
+  return `The patch of ${turn.node} is overdue (${turn.phase}). Check that machine. If the patch has died, free the turn with "systole patch --abort".`;
+}
+
+/** The member `patch` of the status. */
+export function patchStatus(cib: Element) {
+  const { turn, waiting = [] } = patchRecordOf(cib) ?? {};
+  if (turn === undefined) return undefined;
+
+  const phase = turn.halt === undefined ? turn.phase : "halted";
+  const queue = waiting.length === 0 ? "" : ` Waiting: ${waiting.join(", ")}.`;
+  return { node: turn.node, phase, waiting, text: `${turn.node} has the turn to be patched (${phase}).${queue}` };
 }

@@ -217,7 +217,8 @@ else {
       });
     await writeTools();
     await buildConsole(ROOT, join(FRESH, "console"));
-    copyFileSync(join(ROOT, "runtime/packaging/systole.service"), join(FRESH, "systole.service"));
+    for (const unit of ["systole.service", "systole-patch.service"])
+      copyFileSync(join(ROOT, "runtime/packaging", unit), join(FRESH, unit));
     await build(MODULE_OPTIONS);
     // Copied as sources, so the plugin bundler can drop what a plugin does not use.
     cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });

@@ -1,0 +1,211 @@
+// Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O.
+
+import { applyEdits } from "../../kernel/cib/edits.ts";
+import { standbyEdits } from "../../model/edits/cluster.ts";
+import { cloneOf, runnableOn, targetsOn } from "../../model/preflight/targets.ts";
+import { isChecked, preflightOf } from "../../model/records/preflight.ts";
+import { reportAttribute } from "../../model/records/resource-report.ts";
+import { sentence } from "../../model/status/format.ts";
+import { promotablePrimitives } from "../../model/status/kinds.ts";
+import { degradations, degradationText } from "../../model/status/reports.ts";
+import type { NodeStatus } from "../../model/status/schema.ts";
+import { parseScore } from "../../model/values/score.ts";
+import { orThrow, refused } from "../../os/errors.ts";
+import { transientAttribute } from "../../services/attributes/edits.ts";
+import { risksOf } from "../change/risks.ts";
+import { unreadyTargets } from "../change/unready-targets.ts";
+import { departureDangers } from "../nodes/departure.ts";
+import type { Obstacle } from "../resources/rolling-steps.ts";
+import { pendingWork } from "../wait/idle.ts";
+import type { Snapshot } from "../wait/snapshot.ts";
+import { reportedFailover } from "../what-if/candidates.ts";
+import type { QuorumInput } from "../what-if/survivors.ts";
+
+/** The cluster as the node to be patched sees it. */
+export interface State extends QuorumInput {
+  readonly node: string;
+  readonly now: Snapshot;
+}
+
+/** A switchover counts for more than any usual number of moves. */
+const PRIMARY_LOAD = 1_000;
+
+export const temporary = (text: string): Obstacle => ({ text, isFinal: false });
+const final = (text: string): Obstacle => ({ text, isFinal: true });
+
+function statusOf({ status }: Snapshot, node: string): NodeStatus | undefined {
+  return status.nodes.find(({ name }) => name === node);
+}
+
+/** Without fence devices, which work even if no node monitors them. */
+function servicesOf(now: Snapshot): string[] {
+  return now.services.filter((id) => now.configured(id)?.config.attributes["class"] !== "stonith");
+}
+
+function servicesOn(now: Snapshot, node: string): string[] {
+  return servicesOf(now).filter((id) => now.active(id).some((activity) => now.isOn(activity, node)));
+}
+
+function primariesOf(now: Snapshot, id: string): string[] {
+  return now.observed(id).flatMap(({ role, node }) => (role === "Promoted" ? node : []));
+}
+
+/** What the drain of each online member would interrupt. It is 0 for a standby. */
+export function loadsOf(now: Snapshot): Map<string, number> {
+  const loadOf = (id: string, node: string): number => {
+    if (primariesOf(now, id).some((primary) => now.isOn({ node: primary }, node))) return PRIMARY_LOAD;
+    const resource = now.configured(id);
+    return resource !== undefined && cloneOf(resource) !== undefined ? 0 : 1;
+  };
+
+  const members = now.status.nodes.filter(({ kind, state }) => kind === "member" && state === "online");
+  return new Map(
+    members.map(({ name }) => [name, servicesOn(now, name).reduce((sum, id) => sum + loadOf(id, name), 0)]),
+  );
+}
+
+/** The resources whose instance on the node may be promoted, or is. */
+export function promotableOn({ now, node, report }: State): string[] {
+  const scoreOf = (id: string) => transientAttribute(now.cib, `${report.node.id}`, `master-${id}`) ?? "0";
+  const running = servicesOn(now, node);
+  return promotablePrimitives(now.status.resources)
+    .map(({ id }) => id)
+    .filter((id) => running.includes(id) && (parseScore(scoreOf(id)) ?? 0) > 0);
+}
+
+/** Why the node cannot be drained now. The agents' vetoes are not among these. */
+export async function drainObstacle(state: State): Promise<Obstacle | undefined> {
+  const { now, node } = state;
+  const services = servicesOn(now, node);
+  const degraded = degradations(now.status.resources).find(
+    (instance) => !now.isOn(instance, node) && services.includes(now.primitiveOf(instance.resource)),
+  );
+
+  const obstacle = configurationObstacle(state) ?? workObstacle(state) ?? absenceObstacle(state, services);
+  if (obstacle !== undefined) return obstacle;
+  return degraded === undefined ? await moveObstacle(state) : temporary(sentence(degradationText(degraded)));
+}
+
+/** What the state of the other nodes cannot change, so that it is known even during another node's turn. */
+export function configurationObstacle({ now, node, moment }: State): Obstacle | undefined {
+  if (now.status.maintenance) return final("The cluster is in maintenance.");
+  if (statusOf(now, node)?.maintenance) return final(`${node} is in maintenance.`);
+
+  const others = now.status.nodes.flatMap(({ name }) =>
+    name === node ? [] : runnableOn(now.cib, name, moment, "lasting"),
+  );
+  const pinned = servicesOn(now, node).find((id) => {
+    const resource = now.configured(id);
+    return resource !== undefined && !now.primitives.get(id)?.disabled && !others.some((mayRun) => mayRun(resource));
+  });
+  if (pinned === undefined) return undefined;
+  return final(`${pinned} may run only on ${node}. Allow it on another node, or stop it first.`);
+}
+
+export function workObstacle({ report, now }: State): Obstacle | undefined {
+  const changing = now.status.nodes.find(({ state }) => state !== "online" && state !== "offline");
+  if (changing !== undefined) return temporary(`${changing.name} is ${changing.state}.`);
+  return pendingWork(report).length === 0 ? undefined : temporary("The cluster is still working.");
+}
+
+/** Nothing is absent or impaired, so what the cluster cannot do now it cannot do later either. */
+function isWhole({ now: { status }, node }: State): boolean {
+  const others = status.nodes.filter(({ name, kind }) => name !== node && kind !== "ping");
+  return (
+    others.every(({ state, standby, maintenance }) => state === "online" && !standby && !maintenance) &&
+    status.failures.length === 0 &&
+    !status.leftBehind.some(({ kind }) => kind === "move")
+  );
+}
+
+/** The others must keep quorum, fencing and their writes. Even without a reboot, the command may restart the node. */
+function absenceObstacle(state: State, services: readonly string[]): Obstacle | undefined {
+  const { now, node, report } = state;
+  const { members, backendVotes } = report.standing.view;
+  if (members.length === 1 && report.nodes.length > 1) return temporary("No other node is online.");
+
+  const [danger] = departureDangers(state, node);
+  const mayGainVote = report.arbiter !== undefined || backendVotes?.device !== undefined;
+  if (danger !== undefined)
+    return { text: danger.text, isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote) };
+
+  const stalled = services.find((id) => {
+    const remaining = now.observed(id).filter((activity) => !now.isOn(activity, node));
+    const needed = neededReplicas(now, id);
+    return needed > 0 && remaining.length - 1 < needed;
+  });
+  if (stalled === undefined) return undefined;
+  const text = `Without ${node}, too few replicas of ${stalled} would confirm writes. Add a replica, or require fewer.`;
+  return { text, isFinal: isWhole(state) };
+}
+
+function neededReplicas(now: Snapshot, id: string): number {
+  const [primary = ""] = primariesOf(now, id);
+  const report = transientAttribute(now.cib, statusOf(now, primary)?.id ?? "", reportAttribute(id));
+  return reportedFailover(report)?.writeQuorum?.count ?? 0;
+}
+
+async function moveObstacle(state: State): Promise<Obstacle | undefined> {
+  const { now, node } = state;
+  const edited = applyEdits(now.cib, orThrow(standbyEdits(now.cib, node)).edits);
+  if (!edited.ok) throw refused(edited.code, edited.reason);
+  const change = { before: now.cib, after: edited.cib };
+
+  const services = servicesOf(now);
+  const risks = risksOf(change, { kind: "vacated", node }).filter(
+    ({ code, subjects }) => code === "fencing-lost" || subjects.some((id) => services.includes(id)),
+  );
+  // A replica gets its promotion score some time after its start.
+  const isFinal = isWhole(state) && !risks.some(({ code }) => code === "not-promoted");
+  const text = risks[0]?.text ?? (await unreadyTargets(change))[0];
+  return text === undefined ? undefined : { text: `Without ${node}, ${text}`, isFinal };
+}
+
+/** Why the drained node must not run the command, or reboot. `before`: the cluster before the drain. */
+export function drainedObstacle(state: State, before: Snapshot): Obstacle | undefined {
+  const { now, node } = state;
+  if (!statusOf(now, node)?.standby) return final(`${node} was taken out of standby.`);
+  const work = workObstacle(state);
+  if (work !== undefined) return work;
+
+  const [left] = servicesOn(now, node);
+  if (left !== undefined) return final(`${left} is still active on ${node}.`);
+
+  const moved = servicesOn(before, node).filter((id) => now.primitives.get(id)?.disabled === false);
+  const down = moved.find(
+    (id) => now.observed(id).length === 0 || (primariesOf(before, id).length > 0 && primariesOf(now, id).length === 0),
+  );
+  if (down !== undefined) return final(`${down} does not serve on any other node.`);
+
+  // The cluster may need this node, so it does not wait in standby for a repair.
+  const obstacle = configurationObstacle(state) ?? absenceObstacle(state, moved);
+  return obstacle && final(obstacle.text);
+}
+
+/** Why the patched node must not leave standby. */
+export function preflightObstacle({ now: { cib }, node, moment }: State): Obstacle | undefined {
+  for (const [id, { isPaused }] of targetsOn(cib, node, moment)) {
+    const result = preflightOf(cib, id, node, moment);
+    if (result.state === "not-ready") return final(sentence(`${id} would fail to start on ${node}: ${result.reason}`));
+    if (!isPaused && !isChecked(result)) return temporary(`${node} has not checked ${id} yet.`);
+  }
+  return undefined;
+}
+
+/** Why the next node must not begin. `promotable`: the result of `promotableOn` before the drain. */
+export function returnObstacle(state: State, promotable: readonly string[]): Obstacle | undefined {
+  const { now, node } = state;
+  const failure = now.status.failedOperations.find((operation) => now.isOn(operation, node));
+  if (failure !== undefined) {
+    const { operation, resource, reason, result } = failure;
+    return final(sentence(`The ${operation} of ${resource} has failed on ${node}: ${reason || result}`));
+  }
+
+  if (now.status.maintenance || statusOf(now, node)?.maintenance) return temporary(`${node} is in maintenance.`);
+  const degraded = degradations(now.status.resources).find((instance) => now.isOn(instance, node));
+  if (degraded !== undefined) return temporary(sentence(degradationText(degraded)));
+
+  const ready = promotableOn(state);
+  const behind = servicesOn(now, node).find((id) => promotable.includes(id) && !ready.includes(id));
+  return behind === undefined ? workObstacle(state) : temporary(`${behind} has not caught up on ${node} yet.`);
+}

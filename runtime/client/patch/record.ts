@@ -1,0 +1,38 @@
+// Reads and writes the record of the turn.
+
+import { randomUUID } from "node:crypto";
+import type { Element } from "../../kernel/cib/element.ts";
+import { versionOf } from "../../kernel/cib/version.ts";
+import { CONFIRMATION } from "../../model/cib/confirmation.ts";
+import { PATCH_PROPERTY, type PatchRecord, patchRecordOf } from "../../model/records/patch-turn.ts";
+import { clusterRecordEdit, recordNamed } from "../../model/records/safety-state.ts";
+import { refused } from "../../os/errors.ts";
+import { changeParams } from "../../protocol/control/change-check.ts";
+import { commitError } from "../change/commit.ts";
+import { requireWholeCib } from "../cib/whole.ts";
+import type { Session } from "../session.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
+
+export function readRecord(cib: Element): PatchRecord {
+  requireWholeCib(cib);
+  const record = patchRecordOf(cib);
+  if (record !== undefined) return record;
+
+  const text = `The property ${PATCH_PROPERTY} is damaged. If no node is being patched, run "systole patch --abort".`;
+  throw refused("patch-halted", text);
+}
+
+/**
+ * A compare-and-swap. A `Change` is none: it is sent again unchanged if only records differ.
+ * @throws SystoleError `stale` if the configuration is no longer that of `cib`
+ */
+export async function writeRecord(session: Session, cib: Element, record: PatchRecord, why: string): Promise<void> {
+  const value = record.turn === undefined && record.waiting.length === 0 ? undefined : JSON.stringify(record);
+  const isUnchanged = value === recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"];
+  const edits = isUnchanged ? CONFIRMATION : [clusterRecordEdit(cib, PATCH_PROPERTY, value)];
+
+  const change = { id: randomUUID(), edits, base: versionOf(cib), who: session.who, why };
+  const params = changeParams(session.hello, change, true);
+  const outcome = await session.call("cib-change", params, { timeoutMs: QUERY_TIMEOUT_MS });
+  if (outcome.outcome !== "done") throw commitError(outcome);
+}
