@@ -123,7 +123,7 @@ export interface ResourcePaths {
   readonly configuration?: readonly string[];
   /** Configuration that is listed only where it exists. */
   readonly optional?: readonly string[];
-  /** Configuration whose content differs between nodes, such as a host's certificate. */
+  /** What must exist, but has content that differs between nodes, such as a host's certificate. */
   readonly individual?: readonly string[];
   /** The files and directories that it reads as it serves, such as documents and extensions. */
   readonly content?: readonly string[];

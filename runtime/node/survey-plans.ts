@@ -10,6 +10,7 @@ import { agentOf } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
 import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
 import { traitValues } from "../model/plugins/traits.ts";
+import { declaredPaths } from "../model/preflight/local-data.ts";
 import { type FilesRequest, type Survey, type SurveyedFiles, surveySchema } from "../model/preflight/survey.ts";
 import { identityOf, type SurveyCall, surveyCall } from "../model/preflight/targets.ts";
 import { type Definition, recordedSurvey } from "../model/records/preflight.ts";
@@ -23,11 +24,6 @@ export interface SurveyPlan {
   readonly files: Omit<FilesRequest, "key" | "mountPoints">;
 }
 
-function pathsIn({ resource }: Definition, name: string): string[] {
-  const paths = (resource.meta.get(name) ?? "").split(",").map((path) => path.trim());
-  return paths.filter((path) => path.startsWith("/")).map((path) => resolve(path));
-}
-
 function serviceOf(definition: Definition): FilesRequest["service"] {
   const { class: manager, type } = identityOf(definition);
   if (manager === "systemd" || manager === "service" || manager === "lsb") return { manager, name: type };
@@ -38,16 +34,19 @@ function serviceOf(definition: Definition): FilesRequest["service"] {
 
 /** Undefined if the resource can have neither data nor files. */
 export function planSurvey(definition: Definition, cib: Element): SurveyPlan | undefined {
+  const { resource, traits } = definition;
+  const pathsIn = (name: string) => declaredPaths(resource, name).map((path) => resolve(path));
   const dataCall = surveyCall(definition, cib);
   const service = serviceOf(definition);
-  const added = pathsIn(definition, "compare-paths");
-  const isPlugin = agentOf(definition.resource).startsWith("ocf:systole:");
-  if (!isPlugin && (dataCall ?? service ?? added[0]) === undefined) return undefined;
+  const added = pathsIn("compare-paths");
+
+  const mayDeclare = agentOf(resource).startsWith("ocf:systole:") && !traits.passive && traits.supplies !== "address";
+  if (!mayDeclare && (dataCall ?? service ?? added[0]) === undefined) return undefined;
 
   const parameters = Object.fromEntries(definition.parameters);
   return {
     call: dataCall ?? { resource: identityOf(definition), parameters, isCloned: false },
-    files: { added, ignored: pathsIn(definition, "compare-ignore"), skipsData: !dataCall, ...given({ service }) },
+    files: { added, ignored: pathsIn("compare-ignore"), skipsData: !dataCall, ...given({ service }) },
   };
 }
 

@@ -32,7 +32,7 @@ test("paths follow includes and changes of the directory, and the running server
   assert.deepEqual(await spec.paths?.(world.context(PARAMS)), {
     user: "redis",
     programs: ["redis-server"],
-    individual: ["/crt"],
+    individual: ["/crt", "/srv/kv"],
     configuration: [PARAMS.configuration, "/site.conf", "/srv/kv/users.acl", "/b.so", "/a.so"],
     replicated: ["/srv/kv", "/srv/kv/appendonlydir"],
   });

@@ -16,7 +16,7 @@ import type { ResourceStatus } from "../status/schema.ts";
 import { GRAMMAR } from "../validate/grammar.ts";
 import { withHiddenParts } from "./hidden.ts";
 import { markedPartial } from "./partial.ts";
-import { spreadsRemoteGrant } from "./remote-grants.ts";
+import { spreadsOption } from "./privileged-options.ts";
 import { type Rights, rightsIn } from "./rights.ts";
 import type { Rule } from "./rules.ts";
 import { spreadsSecretReference } from "./secret-references.ts";
@@ -218,7 +218,8 @@ export function mentions(text: string, names: ReadonlySet<string>): string[] {
 
 function spreadSetting(before: Element, after: Element): string | undefined {
   if (spreadsSecretReference(before, after)) return "a secret reference";
-  return spreadsRemoteGrant(before, after) ? "a grant for an agent (remote-grants)" : undefined;
+  if (spreadsOption("compare-paths", before, after)) return "a path to compare (compare-paths)";
+  return spreadsOption("remote-grants", before, after) ? "a grant for an agent (remote-grants)" : undefined;
 }
 
 function judgementOf({ action, path }: Denial): Judgement {

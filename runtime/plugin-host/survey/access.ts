@@ -20,7 +20,7 @@ const ROOT: Account = { uid: 0, gids: [] };
 /** A lookup starts a process, so the surveys of one round share it. */
 const LOOKUP_AGE_MS = 10_000;
 
-function cached<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs: number): (key: Key) => Promise<Value> {
+function expiringCache<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs: number): (key: Key) => Promise<Value> {
   const results = new Map<Key, Promise<Value>>();
   let clearedMs = nowMs();
 
@@ -36,11 +36,11 @@ function cached<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs: number
   };
 }
 
-const userName = cached(findUserName, LOOKUP_AGE_MS);
-const groupName = cached(async (gid: number) => (await findGroupNames([gid]))[0] ?? `gid ${gid}`, LOOKUP_AGE_MS);
+const userName = expiringCache(findUserName, LOOKUP_AGE_MS);
+const groupName = expiringCache(async (gid: number) => (await findGroupNames([gid]))[0] ?? `gid ${gid}`, LOOKUP_AGE_MS);
 
 /** An unknown user counts as root: a directory server that is down must not make files look unreadable. */
-export const accountOf = cached(async (name: string | undefined): Promise<Account> => {
+export const accountOf = expiringCache(async (name: string | undefined): Promise<Account> => {
   const [user, gids] = name === undefined ? [] : await Promise.all([findUser(name), findGroupIds(name)]);
   return user === undefined || gids === undefined ? ROOT : { uid: user.uid, gids };
 }, LOOKUP_AGE_MS);
@@ -60,7 +60,7 @@ function modeAllows({ mode, uid, gid, type }: FileFacts, account: Account, right
 
 /** For one survey, in which it looks at each directory once. The path has no links. */
 export function accessChecker() {
-  const factsOf = cached(visibleFacts, Number.POSITIVE_INFINITY);
+  const factsOf = expiringCache(visibleFacts, Number.POSITIVE_INFINITY);
 
   return async (path: string, facts: FileFacts, account: Account, right: number): Promise<boolean> => {
     for (let parent = dirname(path); parent !== "/" && account.uid !== 0; parent = dirname(parent)) {

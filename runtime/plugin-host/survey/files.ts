@@ -21,8 +21,9 @@ function agentFiles({ paths, user, contentUser = user }: PathsFinding): WantedFi
     const file = { path, user, granted: isRestricted ? undefined : realPath };
     if (kind === "data" || kind === "replicated") return [];
     if (kind === "programs") return [{ ...file, kind: "program" }];
+    if (kind === "individual") return [{ ...file, kind: "content", isIndividual: true }];
     if (kind === "content") return [{ ...file, kind, user: contentUser }];
-    return [{ ...file, kind: "configuration", isOptional: kind === "optional", isIndividual: kind === "individual" }];
+    return [{ ...file, kind: "configuration", isOptional: kind === "optional" }];
   });
 }
 

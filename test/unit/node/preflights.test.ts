@@ -328,8 +328,7 @@ test("a burst of changes of a large configuration is read a few times, and its l
 test("data paths are surveyed after a start, in each full round and on request, and published without secrets", async () => {
   const surveyed = [];
   let realPath = "/srv/first";
-  const survey = (id, { skipsData }) => {
-    if (skipsData) return undefined;
+  const survey = (id) => {
     surveyed.push(id);
     return { data: [{ path: "/data", realPath, mountPoint: "/", storage: "local" }] };
   };

@@ -2,7 +2,7 @@
 
 import type { ResourcePaths } from "systole/sdk";
 import { findHungDisk, type HungDisk } from "../disks.ts";
-import { resolvePath } from "../path-names.ts";
+import { parentOf, resolvePath } from "../path-names.ts";
 import type { Connection } from "./client.ts";
 import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
 import { liveSetting } from "./login.ts";
@@ -36,12 +36,16 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   const { directory, files, modules, settings, unreadable } = found;
   const named = (pattern: RegExp) => [...settings].flatMap(([name, value]) => (pattern.test(name) && value) || []);
   const resolved = (names: readonly string[]) => names.map((path) => resolvePath(directory, path));
+  // The start creates the runtime directories.
+  const written = [directory, ...resolved(named(/^logfile$/)).map(parentOf)].filter(
+    (path) => !/^(\/var)?\/run\//.test(path),
+  );
   const isComplete = unreadable.length === 0;
   return {
     user,
     programs: [program],
     configuration: resolved([files, named(/^(aclfile|tls-(ca-cert|dh-params)-file)$/), modules, tlsCa ?? []].flat()),
-    individual: resolved(named(/^tls-(client-)?(cert|key)-file$/)),
+    individual: [...resolved(named(/^tls-(client-)?(cert|key)-file$/)), ...written],
     replicated: isComplete || directory !== "/" ? directoriesOf(found) : [],
     ...(!isComplete && { incomplete: `${unreadable[0]} cannot be read.` }),
   };

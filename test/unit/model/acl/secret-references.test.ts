@@ -156,6 +156,11 @@ const GRANTING: Record<string, Change> = {
   "the defaults": ["</resources>", `</resources>${DEFAULT_GRANT}`],
 };
 
+test("compare-paths needs write access to the whole CIB", () => {
+  const change: Change = ["<!--flag-->", meta("new", pair("new-p", "compare-paths", "/root"))];
+  assert.deepEqual([mayChange(GRANTED, change), mayChange(GRANTED, change, "/cib")], [false, true]);
+});
+
 for (const [title, change] of Object.entries(GRANTING))
   test(`a grant by ${title} needs write access to the whole CIB`, () =>
     assert.deepEqual([mayChange(GRANTED, change), mayChange(GRANTED, change, "/cib")], [false, true]));

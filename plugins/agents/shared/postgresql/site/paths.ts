@@ -9,6 +9,14 @@ import { outputOf, readConfiguration } from "./configuration.ts";
 
 const PROGRAMS = ["postgres", "psql", "pg_ctl", "pg_isready", "pg_controldata", "pg_rewind", "pg_basebackup"];
 const SHARED_DIRECTORIES = ["extension", "timezonesets", "tsearch_data"];
+/** In the home directories that the packages give their user. */
+const PASSWORD_FILES = ["/var/lib/postgresql/.pgpass", "/var/lib/pgsql/.pgpass"];
+/** Every data directory has these. A standby can run for a long time without some of them. */
+const FIXED_ENTRIES = [
+  ...["PG_VERSION", "base", "global/pg_control", "global/pg_filenode.map", "pg_commit_ts", "pg_logical/mappings"],
+  ...["pg_logical/snapshots", "pg_multixact/members", "pg_multixact/offsets", "pg_notify", "pg_replslot"],
+  ...["pg_snapshots", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal/archive_status", "pg_xact"],
+];
 
 /** As Debian, RHEL and the PostgreSQL project's RPMs lay them out. */
 function installationOf(binaries: string): { libraries: string; shared: string } {
@@ -39,12 +47,13 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   // The agent writes this file on each node, and the first copy brings the others in the data directory.
   files.delete(`${dataDirectory}/postgresql.auto.conf`);
   const needed = [...files].filter((path) => isInitialized || !path.startsWith(`${dataDirectory}/`));
+  const fixed = isInitialized ? FIXED_ENTRIES.map((name) => `${dataDirectory}/${name}`) : [];
   const listed = {
     user,
     programs: PROGRAMS.map((name) => `${binaries}/${name}`),
     configuration: needed.filter((path) => !optionalFiles.has(path) && !hostCredentials.includes(path)),
-    individual: needed.filter((path) => hostCredentials.includes(path)),
-    optional: [...optionalFiles, ...(await installedFiles(ctx, settings))],
+    individual: [...needed.filter((path) => hostCredentials.includes(path)), ...fixed],
+    optional: [...optionalFiles, ...(await installedFiles(ctx, settings)), ...PASSWORD_FILES],
   };
   if (isInitialized) return { ...listed, replicated: [dataDirectory, ...(await linkedPaths(ctx)).values()] };
 
