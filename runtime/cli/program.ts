@@ -21,6 +21,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["status", async () => (await import("./commands/status/command.ts")).statusCommand],
     ["resource", async () => (await import("./commands/resource/command.ts")).resourceCommand],
     ["standby online maintenance stop", async () => (await import("./commands/node/command.ts")).nodeCommands],
+    ["patch", async () => (await import("./commands/patch/command.ts")).patchCommand],
     ["events", async () => (await import("./commands/events/command.ts")).eventsCommand],
     ["web", async () => (await import("./commands/web/command.ts")).webCommand],
   ],
@@ -166,7 +167,8 @@ function prepare(command: Command, io: CliIo): Command {
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
   const words = withoutAlias(argv);
   const program = prepare(await programFor(io, words[0]), io);
-  const json = argv.includes("--json");
+  // What follows "--" belongs to another program.
+  const json = argv.find((word) => word === "--json" || word === "--") === "--json";
   try {
     await program.parseAsync([...words], { from: "user" });
     return EXIT.ok;

@@ -66,6 +66,7 @@ export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
 export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
 export type { ComparisonReport, IntendedDifferences } from "./diagnostics/compare.ts";
+export { abortPatch, finishPatch, type PatchOptions, type PatchResult, patchNode } from "./patch/patch.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export type { ParameterChange } from "./plugins/parameter-changes.ts";
 export { type Review, ReviewError } from "./plugins/review.ts";

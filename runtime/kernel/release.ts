@@ -50,4 +50,6 @@ export const FEATURES = {
   eras: 7,
   /** The coordinator counts the silence of a remote node, and all members search for it. */
   remoteSearch: 7,
+  /** A coordinator guards the turn of `systole patch`, and alerts when it halts. */
+  patchTurns: 7,
 } as const;

@@ -14,6 +14,7 @@ import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
+import { patchFailure, patchStatus } from "./records/patch-turn.ts";
 import { pendingRosterChanges } from "./records/roster.ts";
 import { shutdownLockTexts } from "./records/shutdown-lock.ts";
 import type { ReadingContext } from "./status/configured.ts";
@@ -124,10 +125,12 @@ export function* statusSteps(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
   const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
+  const halt = patchFailure(cib, extras.epochMs ?? 0);
   const ofDaemon = [
     ...loopProblems(statuses),
     ...rolloutProblems(statuses),
     ...ofRoster,
+    ...(halt === undefined ? [] : [problem("patch-halted", halt)]),
     ...addressProblems(cib, remotes.keys()),
     ...(extras.problems ?? []),
   ];
@@ -155,7 +158,7 @@ export function* statusSteps(
     events: [...(extras.events ?? [])],
     ...given({ transition: extras.transition }),
     inFlight: [...(extras.inFlight ?? [])],
-    ...given({ plugins: extras.plugins }),
+    ...given({ plugins: extras.plugins, patch: patchStatus(cib) }),
     leftBehind: leftBehind(cib, extras.epochMs ?? 0, extras.zoneMinutes).map((one) => ({
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),

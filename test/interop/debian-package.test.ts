@@ -129,6 +129,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   assert.equal(run("systole", "--version"), readFileSync(join(ROOT, "dist/version"), "utf8").trim());
   assert.equal(show("ActiveState"), "inactive", "there is no configuration yet");
   assert.equal(run("find", "/etc/systemd", "-name", "systole*"), "", "it is not enabled");
+  run("test", "-f", "/usr/lib/systemd/system/systole-patch.service");
   run("test", "-f", "/usr/lib/systemd/system/systole-remote.service");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole/plugins.d"), "700 root");

@@ -10,6 +10,7 @@ import type { Timers } from "../../kernel/driver.ts";
 import { isLarge } from "../../model/capacity.ts";
 import { subtree } from "../../model/cib/elements.ts";
 import { configSection } from "../../model/cib/sections.ts";
+import { patchFailure } from "../../model/records/patch-turn.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../protocol/peer/readiness.ts";
@@ -121,7 +122,9 @@ function keyOf({ report, observations = [], board }: Snapshot, nowMs: number): s
   const hasDateRule = subtree(configSection(report.cib, "constraints")).some(({ name }) => name === "date_expression");
   const period = hasDateRule ? Math.floor(nowMs / DATE_RULES_MS) : 0;
   const members = observations.map(({ clockAheadMs, ageMs: _, ...rest }) => [rest, isSkewed(clockAheadMs)]);
-  return JSON.stringify([period, members, board, report.arbiter?.votes], (name, value: unknown) =>
+  // A turn becomes overdue without any change.
+  const patch = patchFailure(report.cib, report.epochMs);
+  return JSON.stringify([period, patch, members, board, report.arbiter?.votes], (name, value: unknown) =>
     name === "tookMs" ? undefined : value,
   );
 }

@@ -10,6 +10,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
+import { patchFailure } from "../../model/records/patch-turn.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import {
   type Fault,
@@ -53,6 +54,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const isBusy = predicted.notes.some(({ code }) => code === "busy");
   const faults = [
     ...quorumFaults(snapshot),
+    ...patchFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
@@ -92,6 +94,11 @@ function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
     faults.push({ code: "arbiter", text, command: commandLine("quorum") });
   }
   return faults;
+}
+
+function patchFaults({ report }: Snapshot): Fault[] {
+  const text = patchFailure(report.cib, report.epochMs);
+  return text === undefined ? [] : [{ code: "patch-halted", text, command: commandLine("patch", "--status") }];
 }
 
 function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {

@@ -329,6 +329,12 @@ const StatusBaseSchema = Type.Object({
       { description: "Present while planned work is under way, and nothing has failed." },
     ),
   ),
+  patch: Type.Optional(
+    Type.Object(
+      { node: Type.String(), phase: Type.String(), waiting: Type.Array(Type.String()), text: Type.String() },
+      { description: "The turn of `systole patch`: draining, running, rebooting, returning or halted." },
+    ),
+  ),
   advice: Type.Optional(Type.String({ description: "A recommendation that is not a problem." })),
   problems: Type.Array(Type.String(), {
     description: "Problems that keep parts of the configuration from taking effect.",

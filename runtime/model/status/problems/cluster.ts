@@ -17,6 +17,7 @@ export function clusterRemarks(status: ClusterStatus, isFull = false): StyledTex
   });
 
   const remarks = clusterProblems(isFull ? { ...status, quorum } : status).map(styled);
+  if (status.patch) remarks.push({ text: status.patch.text, tone: "warn" });
   if (status.fencing.unfenced) remarks.push({ text: UNFENCED_REMARK, tone: "dim" });
   if (quorum.arbiter && isVoting(quorum.arbiter)) remarks.push({ text: arbiterText(quorum.arbiter), tone: "dim" });
   return [...remarks, ...voteProblems(status).map(styled)];

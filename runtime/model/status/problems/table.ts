@@ -350,6 +350,7 @@ const PROBLEMS = {
   "clone-meta-missing": quoting("A clone lacks an option that its agent needs"),
   "not-promotable": quoting("A promotable clone has an agent that cannot promote"),
   "roster-pending": quoting("A change of the members or the key is not finished"),
+  "patch-halted": quoting("Patching has halted"),
   "plug-shared": quoting("A fence can power off the wrong machine"),
   "address-shared": quoting("Several resources have the same address"),
 
