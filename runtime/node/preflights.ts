@@ -99,6 +99,8 @@ interface Entry {
   record?: string | undefined;
   plan?: SurveyPlan | undefined;
   survey?: Survey | undefined;
+  /** When its files were last listed. */
+  listedMs?: number | undefined;
   /** The next check needs no survey. */
   isSurveyed?: boolean;
 }
@@ -189,11 +191,13 @@ export class Preflights {
     });
   }
 
-  /** Of the oldest result. That of a resource that runs here is always current. */
+  /** Of the oldest result or list of files. The result of a resource that runs here is always current. */
   get ageMs(): number {
     const nowMs = this.#deps.timers.nowMs();
-    const checked = [...this.#entries.values()].filter(({ presence }) => !isRunning(presence));
-    return checked.reduce((ageMs, { checkedMs = nowMs }) => Math.max(ageMs, nowMs - checkedMs), 0);
+    let oldestMs = nowMs;
+    for (const { presence, checkedMs = nowMs, listedMs = nowMs } of this.#entries.values())
+      oldestMs = Math.min(oldestMs, listedMs, isRunning(presence) ? nowMs : checkedMs);
+    return nowMs - oldestMs;
   }
 
   close(): void {
@@ -356,6 +360,7 @@ export class Preflights {
     const survey = found && withoutSecrets(found, (text) => secrets.redact(text));
     if (JSON.stringify(survey) !== JSON.stringify(entry.survey)) this.#published.isOutdated = true;
     entry.survey = survey;
+    entry.listedMs = survey?.files && this.#deps.timers.nowMs();
   }
 
   #pending(): ReadonlySet<string> {

@@ -10,7 +10,7 @@ import { closed } from "../../model/values/schema.ts";
 import { errorText } from "../../os/errors.ts";
 import { visibleFacts } from "../../os/files/resource-files.ts";
 import { findInstalled } from "../../os/programs/find-program.ts";
-import { followTrustedLinks } from "../capabilities/files/links.ts";
+import { followLinks } from "../capabilities/files/links.ts";
 import { grantedSpelling, intendedPath } from "../capabilities/files/paths.ts";
 import type { CheckedPath, PathsFinding } from "../types.ts";
 import type { Instance } from "./instance.ts";
@@ -56,7 +56,7 @@ async function checkedPath(
   if (located === undefined) throw new Error(`The program ${written} is not installed.`);
 
   const path = absolutePath(located);
-  const realPath = await followTrustedLinks(path, () => true);
+  const realPath = await followLinks(path);
   return {
     kind,
     path,

@@ -10,7 +10,7 @@ import type { FileFacts } from "../../os/files/calls.ts";
 import { mountTable } from "../../os/files/mounts.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { isOnSharedStorage } from "../../os/files/storage.ts";
-import { followTrustedLinks } from "../capabilities/files/links.ts";
+import { followLinks } from "../capabilities/files/links.ts";
 import { ANYBODY, accessChecker, accessText, accountOf, EXECUTE, READ } from "./access.ts";
 import { contentHash } from "./digest.ts";
 
@@ -63,7 +63,7 @@ export class Examiner {
   /** The path itself, and at most `room` files below it. Never settles while its file system hangs. */
   async examine(wanted: WantedFile, room: number): Promise<SurveyedFile[]> {
     this.#signal.throwIfAborted();
-    const realPath = await followTrustedLinks(wanted.path, () => true);
+    const realPath = await followLinks(wanted.path);
     if (isAnyWithin([wanted.path, realPath], this.#request.ignored)) return [];
 
     const { entry, mayRead } = await this.#examineOne(wanted, realPath);
@@ -144,7 +144,7 @@ export class Examiner {
     const files: SurveyedFile[] = [];
     for (const { name, isLink } of await this.#namesBelow(wanted, root)) {
       this.#signal.throwIfAborted();
-      const realPath = isLink ? await followTrustedLinks(join(root, name), () => true) : join(root, name);
+      const realPath = isLink ? await followLinks(join(root, name)) : join(root, name);
       files.push((await this.#examineOne({ ...wanted, path: join(wanted.path, name) }, realPath)).entry);
     }
     return files;

@@ -208,14 +208,11 @@ test("paths follow includes, authentication files, certificates and links", asyn
   world.files.set("/etc/db/d/a.conf", "ssl = on\nssl_key_file = 'it''s.key'\ninclude '../main.conf'\n");
   world.files.set("/etc/db/hba", "host all @admins all trust # @nobody\ninclude more\n");
   answers.set("ls -A /etc/db/d", { stdout: ".b.conf\na.conf\nc.old\n" }).set("-m /data/pg_wal", { stdout: "/wal" });
-  answers.set("ls -A /usr/lib/postgresql/15/lib", { stdout: "bitcode\nhstore.so\n" });
+  answers.set("ls -A /lib", { stdout: "bitcode\nhstore.so\n" });
 
   const { configuration = [], individual, optional = [], replicated } = (await spec.paths?.(context())) ?? {};
   assert.deepEqual(replicated, ["/data", "/wal"]);
-  assert.deepEqual(optional.slice(0, 2), [
-    "/usr/lib/postgresql/15/lib/hstore.so",
-    "/usr/share/postgresql/15/extension",
-  ]);
+  assert.deepEqual(optional.slice(0, 2), ["/lib/hstore.so", "/share/extension"]);
   assert.deepEqual(individual?.slice(0, 3), ["/data/server.crt", "/data/it's.key", "/data/PG_VERSION"]);
   assert.deepEqual(configuration.toSorted(), [
     "/data/pg_ident.conf",

@@ -373,6 +373,12 @@ test("files are surveyed with a key for each resource, and in each round while a
   assert.equal(keys.length, 4);
 });
 
+test("the files of a running resource age", async () => {
+  const node = start({ resources: primitive("web"), running: ["web"], survey: () => withFiles("/srv/page") });
+  await node.pass(3 * ROUND_MS);
+  assert.equal(Math.round(node.preflights.ageMs / ROUND_MS), 3);
+});
+
 test("files that do not fit into the attribute displace no data", async () => {
   const data = [{ path: "/data", mountPoint: "/", storage: "local" }];
   const large = withFiles(...Array.from({ length: 200 }, (_, index) => `/${index}`.padEnd(800, "/x")));

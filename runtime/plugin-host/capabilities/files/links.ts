@@ -31,3 +31,8 @@ export async function followTrustedLinks(path: string, trusts = isTrusted): Prom
   }
   return reached;
 }
+
+/** The same for the links of any owner. A path that exists takes one call, instead of one for each component. */
+export function followLinks(path: string): Promise<string> {
+  return fileCall("realpath", path).catch(() => followTrustedLinks(path, () => true));
+}

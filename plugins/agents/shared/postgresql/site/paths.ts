@@ -1,7 +1,7 @@
 // Lists the programs, configuration files, extensions and the data directories of an instance.
 
 import type { ResourcePaths } from "systole/sdk";
-import { parentOf } from "../../path-names.ts";
+import { parentOf, resolvePath } from "../../path-names.ts";
 import { hasData } from "../files.ts";
 import { linkedPaths } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
@@ -24,7 +24,10 @@ function installationOf(binaries: string): { libraries: string; shared: string }
 
   const prefix = parentOf(binaries);
   const isDebian = prefix.startsWith("/usr/lib/postgresql/");
-  return { libraries: `${prefix}/lib`, shared: isDebian ? prefix.replace("/lib/", "/share/") : `${prefix}/share` };
+  return {
+    libraries: resolvePath(prefix, "lib"),
+    shared: isDebian ? prefix.replace("/lib/", "/share/") : resolvePath(prefix, "share"),
+  };
 }
 
 /** A standby replays without most of these, and misses them only after its promotion. */
