@@ -160,6 +160,6 @@ export function requireUnmoved({ cib, status }: Snapshot, { moving }: Service): 
     .flatMap((constraint) => moveLeftover(constraint, status.epochMs));
   if (move === undefined) return;
 
-  const text = `${move.text}. That may be another drill's. If it is no longer needed: systole constraint delete ${move.element}`;
+  const text = `${move.text}. That may be another drill's. If it is no longer needed: systole constraint remove ${move.element}`;
   throw refused("held", text);
 }
