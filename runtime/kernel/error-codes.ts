@@ -118,6 +118,10 @@ export const ERROR_CODES = {
   "not-a-group": ["failed", "The resource is not a group."],
   "not-a-member": ["failed", "A group can contain only primitives."],
   "not-primitive": ["failed", "The operation needs a primitive resource."],
+  "not-spared": ["failed", "The cluster cannot do without the node, and waiting would not change that."],
+  "no-reboot": ["failed", "The turn of a patch would not be finished after a reboot."],
+  "patch-failed": ["failed", "The patch of this node has failed, which halts the other nodes."],
+  "patch-halted": ["failed", "Patching has halted, is overdue, or was aborted."],
   "not-promotable": ["failed", "The resource or its agent cannot be promoted."],
   taken: ["failed", "The resource already belongs to a group or clone."],
   member: ["failed", "The operation does not apply to a group member."],
@@ -174,6 +178,8 @@ export const ERROR_CODES = {
   "migration-step": ["failed", "A step of a migration has failed. The command resumes when it is run again."],
   "migration-held": ["failed", "The services are handed over, but the cluster stays in maintenance."],
   "not-survived": ["failed", "The cluster would not survive the loss of some node."],
+  "check-failed": ["failed", "The service fails the check of a drill before it is moved."],
+  "not-proven": ["failed", "A drill has failed, or has proven no standby."],
   "not-told": ["failed", "A test alert was not delivered."],
   findings: ["failed", "The health check found problems."],
   "docs-stale": ["failed", "The generated pages are out of date."],
@@ -267,6 +273,7 @@ export type ErrorCode = keyof typeof ERROR_CODES;
 
 /** Codes that only validation gives a problem. */
 export const WARNING_CODES = [
+  "address-shared",
   "clone-member",
   "comma-between-nodes",
   "duplicate-level",

@@ -4,12 +4,13 @@
 // not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is what the
 // status reports anyway, such as a node that is offline.
 
-import { groupBy } from "../../kernel/objects.ts";
+import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
+import { patchFailure } from "../../model/records/patch-turn.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import {
   type Fault,
@@ -20,6 +21,7 @@ import {
 } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
 import { outageCaveats } from "./fence-risks.ts";
 import { predict, type Snapshot } from "./predict.ts";
@@ -52,13 +54,16 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const isBusy = predicted.notes.some(({ code }) => code === "busy");
   const faults = [
     ...quorumFaults(snapshot),
+    ...patchFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
+    ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
     ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
     ...(snapshot.observations ?? []).flatMap((one) =>
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
     ),
     ...(yield* dataFaults(snapshot)),
+    ...(predicted.missingFiles ?? []),
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
@@ -72,6 +77,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     isCurrent: true,
     losses: losses.slice(0, MAX_LOSSES),
     faults: distinct.slice(0, MAX_FAULTS),
+    ...given({ evidence: predicted.evidence }),
   };
 }
 
@@ -88,6 +94,11 @@ function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
     faults.push({ code: "arbiter", text, command: commandLine("quorum") });
   }
   return faults;
+}
+
+function patchFaults({ report }: Snapshot): Fault[] {
+  const text = patchFailure(report.cib, report.epochMs);
+  return text === undefined ? [] : [{ code: "patch-halted", text, command: commandLine("patch", "--status") }];
 }
 
 function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {

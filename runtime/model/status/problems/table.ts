@@ -289,6 +289,7 @@ const PROBLEMS = {
     ...critical(`${phrases.subject(ids, "is", "are")} not probed on ${named(nodes)} yet`),
     cause: "A resource is started only when every node has checked whether it runs there already.",
   }),
+  "planned-interruption": (ids: Names) => benign(`${phrases.subject(ids, "is", "are")} interrupted by planned work`),
   "no-primary": (resource: string) => ({
     ...critical(`${resource} has no primary`),
     cause: "Its instances run, but none is promoted.",
@@ -349,6 +350,7 @@ const PROBLEMS = {
   "clone-meta-missing": quoting("A clone lacks an option that its agent needs"),
   "not-promotable": quoting("A promotable clone has an agent that cannot promote"),
   "roster-pending": quoting("A change of the members or the key is not finished"),
+  "patch-halted": quoting("Patching has halted"),
   "plug-shared": quoting("A fence can power off the wrong machine"),
   "address-shared": quoting("Several resources have the same address"),
 
