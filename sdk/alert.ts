@@ -31,6 +31,11 @@ export interface AlertFacts {
   readonly recipient?: string;
   /** The event as one human-readable sentence. */
   readonly text: string;
+  /**
+   * Set if a degradation or a risk is an expected effect of planned work. If it outlasts that work, the alert is sent
+   * again without this. (CRM_alert_planned, which Pacemaker does not set)
+   */
+  readonly planned?: true;
 }
 
 /** A node joined or left the cluster. Sent by the coordinator. */

@@ -40,6 +40,7 @@ const parameters = Type.Object({
 });
 
 function severityOf(alert: Alert): number {
+  if (alert.planned) return NOTICE;
   if (alert.kind === "fencing") return alert.ok ? WARNING : ERROR;
   if (alert.kind === "node") return alert.state === "lost" ? WARNING : NOTICE;
   if (alert.kind === "resource") return alert.ok ? NOTICE : WARNING;

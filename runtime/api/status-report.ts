@@ -71,7 +71,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     inFlight: plugins.inFlight(),
     plugins: plugins.status(),
     operations: machine.inFlight.map(({ what, sinceMs }) => ({ what, sinceMs: Math.max(0, runMs - sinceMs) })),
-    ...given({ transition: machine.transition }),
+    ...given({ transition: machine.transition, plannedWork: machine.plannedWork(epochMs()) }),
     fencingHistory: machine.fencingHistory,
     acceptsLoss: rules.acceptLoss,
     alertProblems: machine.alertProblems,

@@ -75,7 +75,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     ...status,
     quorum: { ...status.quorum, ...given({ reason: reasonWithoutView(report), waitingFor: awaitedAtStart(report) }) },
     nodes: status.nodes.map((node) => withOlderRelease(node, report)),
-    ...given({ advice: report.advice, readiness: report.readiness }),
+    ...given({ advice: report.advice, readiness: report.readiness, plannedWork: report.plannedWork }),
     problems: [
       ...status.problems,
       ...failedFences(status),

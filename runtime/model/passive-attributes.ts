@@ -3,6 +3,7 @@
 
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { memoize } from "../kernel/objects.ts";
+import { PLANNED_PREFIX } from "./records/planned-work.ts";
 import { PREFLIGHT_ATTRIBUTE } from "./records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "./records/resource-report.ts";
 
@@ -53,12 +54,13 @@ export function withoutPassiveAttributes(state: Element, cib: Element): Element 
 }
 
 /**
- * Attributes in which monitors, preflights and replicated agents keep their state. They change all the time, so they
- * cause no attribute alerts.
+ * Attributes in which monitors, preflights, procedures and replicated agents keep their state. They change all the
+ * time, so they cause no attribute alerts.
  */
 export function isBookkeeping(attribute: string): boolean {
   return (
     attribute.startsWith(REPORT_PREFIX) ||
+    attribute.startsWith(PLANNED_PREFIX) ||
     attribute === PREFLIGHT_ATTRIBUTE ||
     attribute === VETOES_ATTRIBUTE ||
     attribute.startsWith("replication-")

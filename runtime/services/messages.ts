@@ -145,7 +145,10 @@ export type NodeInput =
   /** Asks the arbiter now. */
   | { readonly type: "check-arbiter" }
   /** From the readiness assessment, for the alerts. */
-  | { readonly type: "risk"; readonly change: { readonly atRisk: boolean; readonly text: string } }
+  | {
+      readonly type: "risk";
+      readonly change: { readonly atRisk: boolean; readonly isPlanned?: boolean; readonly text: string };
+    }
   /** The operator accepts data loss (START_OVERRIDE_COMMAND). */
   | { readonly type: "start-override" }
   /** Graceful shutdown: move the resources away, leave the view, exit. */

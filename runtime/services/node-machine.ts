@@ -4,6 +4,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import type { Machine } from "../kernel/machine.ts";
 import type { ChainPosition } from "../kernel/membership/view.ts";
 import type { LogSnapshot, QuorumState } from "../kernel/messages.ts";
+import type { ClusterStatus } from "../model/status/schema.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
 import type { FenceRecord } from "./fencer/types.ts";
@@ -47,6 +48,7 @@ export interface NodeMachine extends Machine<NodeInput, NodeEffect> {
   readonly isCrowded: boolean;
   /** Messages about failing alert recipients. */
   readonly alertProblems: readonly string[];
+  plannedWork(epochMs: number): ClusterStatus["plannedWork"];
   /** Messages about distrusted devices, nodes that must reboot, and this node's watchdog. */
   readonly fencingProblems: readonly string[];
   /** Oldest first. */

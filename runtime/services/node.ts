@@ -11,6 +11,7 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/members
 import type { ChangeRequest, LogSnapshot, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { momentAt } from "../model/cib/moment.ts";
+import type { ClusterStatus } from "../model/status/schema.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { parametersOn } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
@@ -168,6 +169,10 @@ class ClusterNode implements NodeMachine {
 
   get alertProblems(): readonly string[] {
     return this.#router.alerts.problems;
+  }
+
+  plannedWork(epochMs: number): ClusterStatus["plannedWork"] {
+    return this.#router.alerts.plannedWork(epochMs);
   }
 
   get fencingProblems(): readonly string[] {

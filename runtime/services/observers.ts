@@ -2,6 +2,7 @@
 // detector. The machine gets them from its host, which chooses the fault boundary. See docs/internals/observers.md.
 
 import { assert } from "../kernel/assert.ts";
+import type { ClusterStatus } from "../model/status/schema.ts";
 import { Alerts, type AlertsConfig, type AlertsEffect, type AlertsInput } from "./alerts/alerts.ts";
 import { LoopDetector } from "./controller/loops/detector.ts";
 import { RecoveryLog } from "./controller/status/recovery-log.ts";
@@ -64,6 +65,10 @@ export class GuardedAlerts {
 
   get problems(): readonly string[] {
     return this.#alerts.run(({ problems }) => problems) ?? [];
+  }
+
+  plannedWork(epochMs: number): ClusterStatus["plannedWork"] {
+    return this.#alerts.run(({ plannedWork }) => plannedWork.status(epochMs));
   }
 
   deadlineMs(): number | undefined {

@@ -13,6 +13,7 @@ import { Change } from "../change/change.ts";
 import { estimateDowntime } from "../change/downtime.ts";
 import { aclRefusal } from "../change/permission.ts";
 import { planChange, settledCib } from "../change/plan.ts";
+import { asPlannedWork } from "../change/planned-work.ts";
 import type { ApplyOptions, Draft, PreviewOptions } from "../change/types.ts";
 import { previewVeto } from "../change/veto.ts";
 import { requireWholeCib } from "../cib/whole.ts";
@@ -85,7 +86,9 @@ export function createRollingRestart(session: Session, id: string, ignoreFailedR
         if (!(await options.confirm({ actions, interruptions })))
           throw refused("not-confirmed", "Nothing was changed.");
       }
-      return await new Run(session, subject, cib, options, ignoreFailedReload).perform();
+
+      const run = new Run(session, subject, cib, options, ignoreFailedReload);
+      return await asPlannedWork(session, [subject.clone], () => run.perform());
     },
   };
   checkApplyOptions(restart);

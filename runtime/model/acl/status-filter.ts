@@ -48,6 +48,9 @@ export function* filterStatus(
     ],
     // A check waits for the assessment, which may find a fault of a visible resource.
     ...(whole.readiness?.isCurrent === false && { readiness: NOT_ASSESSED }),
+    ...(whole.plannedWork && {
+      plannedWork: { interrupted: whole.plannedWork.interrupted.filter((id) => filter.shows(id)) },
+    }),
     reportedProblems: [...readable, ...rollouts],
   };
 

@@ -37,6 +37,8 @@ export const markSchema = Type.Union([
     operation: Type.Optional(name),
     /** Of a stop: when the change happened that led to it, if one is known. */
     triggerEpochMs: Type.Optional(time),
+    /** A blockage that began as planned has lasted too long, or something has failed meanwhile. */
+    isOverdue: flag,
     /** A fence device fails like a resource, but is no service. */
     isDevice: flag,
     /** The guest node that the failed resource ran. Its services have ended too. */

@@ -23,12 +23,20 @@ interface Service extends ServiceRecord {
   lastGoodEpochMs: number;
 }
 
+interface Presumption {
+  readonly node: string;
+  /** How many outages the service had before. The later ones rest on this presumption. */
+  readonly earlierOutages: number;
+  /** Set if it was the last instance that served. */
+  outage?: Outage;
+}
+
 export class Outages {
   readonly #services = new Map<string, Service>();
   /** The nodes on which each service serves. Without those that are down, of which a long record has thousands. */
   readonly #nodes = new Map<string, Set<string>>();
-  /** The outages that an instance has opened by the loss of its node, until more is known of that instance. */
-  readonly #presumed = new Map<string, { readonly node: string; readonly outage: Outage }>();
+  /** The instances on lost nodes, until more is known of them. */
+  readonly #presumed = new Map<string, Presumption>();
 
   get services(): ServiceRecord[] {
     return [...this.#services.values()].map(({ id, role, sinceEpochMs, outages }) => ({
@@ -56,6 +64,10 @@ export class Outages {
     return this.#nodes.get(resource)?.has(node) === true;
   }
 
+  isPresumed(resource: string, node: string): boolean {
+    return this.#presumed.has(instanceKey(resource, node));
+  }
+
   open(resource: string): Outage | undefined {
     const last = this.#services.get(resource)?.outages.at(-1);
     return last?.end === undefined ? last : undefined;
@@ -64,18 +76,22 @@ export class Outages {
   /** Returns the outage that has ended. */
   up(mark: MarkOf<"up">): Outage | undefined {
     const { resource, node, epochMs, earliestEpochMs, isFound } = mark;
-    this.#register(mark);
+    const { outages } = this.#register(mark);
     const outage = this.open(resource);
     const key = instanceKey(resource, node);
-    const mayNotHaveStopped = isFound && outage !== undefined && this.#presumed.get(key)?.outage === outage;
+    const refuted = isFound ? this.#presumed.get(key) : undefined;
     this.#presumed.delete(key);
     this.#nodes.set(resource, (this.#nodes.get(resource) ?? new Set<string>()).add(node));
-    if (outage === undefined) return undefined;
 
-    close(outage, epochMs, mayNotHaveStopped ? "found" : "recovered");
-    outage.lastDownEpochMs = Math.max(outage.downEpochMs, earliestEpochMs);
-    if (mayNotHaveStopped) outage.downEpochMs = outage.lastDownEpochMs;
-    outage.toNode = node;
+    if (outage !== undefined) {
+      close(outage, epochMs, refuted === undefined ? "recovered" : "found");
+      outage.lastDownEpochMs = Math.max(outage.downEpochMs, earliestEpochMs);
+      outage.toNode = node;
+    }
+
+    // It has kept running. The upper bounds stay, because clients may not have reached it.
+    for (const doubtful of outages.slice(refuted?.earlierOutages ?? outages.length))
+      doubtful.downEpochMs = doubtful.lastDownEpochMs ?? doubtful.downEpochMs;
     return outage;
   }
 
@@ -86,7 +102,10 @@ export class Outages {
     const nodes = this.#nodes.get(resource);
     const hasServed = nodes?.delete(node) === true;
     if (nodes?.size === 0) this.#nodes.delete(resource);
-    if (!ending.isPresumed) this.#confirm(instanceKey(resource, node), ending.downEpochMs);
+
+    const presumption: Presumption = { node, earlierOutages: service.outages.length };
+    if (ending.isPresumed) this.#presumed.set(instanceKey(resource, node), presumption);
+    else this.#confirm(instanceKey(resource, node), ending.downEpochMs);
     if (hasServed) service.lastGoodEpochMs = Math.max(service.lastGoodEpochMs, ending.lastGoodEpochMs);
     if (this.#nodes.has(resource)) return;
 
@@ -102,7 +121,7 @@ export class Outages {
     const downEpochMs = Math.max(lastGoodEpochMs, ending.downEpochMs);
     const outage = { lastGoodEpochMs, downEpochMs, fromNode: node, ...given({ incident }) };
     service.outages.push(outage);
-    if (ending.isPresumed) this.#presumed.set(instanceKey(resource, node), { node, outage });
+    presumption.outage = outage;
   }
 
   /** Nothing has run on the node since this time. */

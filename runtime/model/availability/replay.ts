@@ -126,6 +126,10 @@ export class Replay {
   #down(mark: MarkOf<"down">): void {
     const { resource, node, cause, earliestEpochMs, epochMs } = mark;
     const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs };
+    // An instance that is stopped only after its node has returned has run all the time.
+    if (cause === "requested" && this.absences.get(node)?.isOver && this.outages.isPresumed(resource, node))
+      this.#up({ kind: "up", resource, node, earliestEpochMs, epochMs: earliestEpochMs, isFound: true });
+
     if (cause === "failed") {
       const incident = this.#failed(mark);
       if (!mark.isDevice) this.outages.down(mark, { ...ending, incident: () => this.#blame(incident, resource) });
@@ -143,7 +147,7 @@ export class Replay {
         return found && this.#blame(found, resource);
       };
       this.outages.down(mark, { ...ending, incident });
-    } else if (this.#openIncident(resource) !== undefined) {
+    } else if (this.#openIncident(resource) !== undefined || this.outages.isPresumed(resource, node)) {
       // It was presumed down with its node, and this is the node's own account.
       this.outages.down(mark, { ...ending, incident: () => undefined });
     }
@@ -152,17 +156,33 @@ export class Replay {
   #failed(mark: MarkOf<"down">): GrowingIncident {
     const { resource, node, operation = "monitor", text, epochMs, earliestEpochMs } = mark;
     const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
-    const last = this.#failures.get(resource);
-    const pauseMs = (operation === "monitor" ? epochMs : earliestEpochMs) - (last?.lastEpochMs ?? 0);
-    const isRelapse = pauseMs < (operation === "monitor" ? SAME_FAULT_MS : NEXT_STEP_MS);
-    const known = this.#openIncident(resource) ?? (isRelapse ? last : undefined);
+    const fault = { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource } as const;
 
-    const incident = this.#add(
-      { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource },
-      known,
-    );
+    const incident = this.#add(fault, this.#openIncident(resource) ?? this.#causeOfFailure(mark));
     this.#failures.set(resource, incident);
     return incident;
+  }
+
+  /** The incident from which the failure of an instance follows, although its service is not down. */
+  #causeOfFailure(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, operation = "monitor", epochMs, earliestEpochMs } = mark;
+    const absence = this.absences.get(node);
+    if (absence?.incident.unaccounted.includes(node) && epochMs - absence.noticedEpochMs < REACTION_MS)
+      return absence.incident;
+
+    const last = this.#failures.get(resource);
+    const lastEpochMs = last?.lastEpochMs ?? 0;
+    if (operation !== "monitor") {
+      // The stop before a restart may be slow, and leaves no mark.
+      const isRestart = last?.faults.at(-1)?.node === node && (this.#starts.get(resource)?.epochMs ?? 0) < lastEpochMs;
+      return earliestEpochMs - lastEpochMs < (isRestart ? REACTION_MS : NEXT_STEP_MS) ? last : undefined;
+    }
+    if (last !== undefined && epochMs - lastEpochMs < SAME_FAULT_MS) return last;
+
+    // A primary may miss its replica, and go on without it, before the replica's own monitor fails.
+    const blockage = this.#blockage?.faults.at(-1);
+    const isMissed = blockage?.kind === "blocked" && blockage.resource === resource && blockage.node !== node;
+    return isMissed && epochMs - blockage.epochMs < REACTION_MS ? this.#blockage : undefined;
   }
 
   /** Commits hang from the loss of a replica on, although monitors may pass until the primary notices it. */
@@ -178,7 +198,7 @@ export class Replay {
     const start = this.#starts.get(resource);
     const isFirstMonitor = start !== undefined && earliestEpochMs <= start.epochMs;
     const known = this.#openIncident(resource) ?? replica ?? (isFirstMonitor ? start.incident : undefined);
-    if (known === undefined && (isFirstMonitor || !this.outages.serves(resource, node))) {
+    if (known === undefined && !mark.isOverdue && (isFirstMonitor || !this.outages.serves(resource, node))) {
       this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => undefined });
       return;
     }
@@ -249,7 +269,11 @@ export class Replay {
     const fault = { kind: "node-lost", epochMs, earliestEpochMs, title: `${node} was lost`, text, node } as const;
     // A primary may miss its replica before the cluster misses that node.
     const blockage = (this.#blockage?.faults[0]?.epochMs ?? 0) > earliestEpochMs ? this.#blockage : undefined;
-    const incident = this.#add(fault, (isKnown ? known : together)?.incident ?? blockage);
+    // The services of a node that has lost its network may fail before that, too.
+    const [first] = this.#latest?.faults ?? [];
+    const isSymptom = first?.resource !== undefined && first.node === node && first.epochMs > earliestEpochMs;
+    const symptom = blockage ?? (isSymptom ? this.#latest : undefined);
+    const incident = this.#add(fault, (isKnown ? known : together)?.incident ?? symptom);
     if (!mark.isQuorate) this.#loseQuorum(by, mark, incident);
     if (isKnown) return;
 

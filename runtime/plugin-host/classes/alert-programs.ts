@@ -91,6 +91,7 @@ function alertVariables(alert: Alert, version: string): Readonly<Record<string, 
     timestamp_usec: `${epochMs % 1000}`.padStart(3, "0").padEnd(6, "0"),
     // Always set, because scripts read it under `set -u`.
     recipient: recipient ?? "",
+    ...(alert.planned && { planned: "true" }),
     ...factsOf(alert),
   };
   return Object.fromEntries(

@@ -117,6 +117,7 @@ export const statusSchema = closed({
   disabledObservers: Type.Optional(Type.Array(closed({ name: Type.String(), error: Type.String() }))),
   /** Absent in earlier releases. */
   readiness: Type.Optional(ReadinessSchema),
+  plannedWork: ClusterStatusSchema.properties.plannedWork,
   /** Absent without an arbiter. */
   arbiter: Type.Optional(arbiterStatusSchema),
   /** Why this node lacks scheduling priority. Absent if it has it. */

@@ -19,6 +19,7 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { isBookkeeping } from "../../model/passive-attributes.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
+import { PlannedWork } from "../availability/planned-work.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { OutageQuery, OutagesFound } from "../messages.ts";
@@ -40,6 +41,7 @@ import {
   quorumLost,
   type RiskChange,
   riskChanged,
+  withPlanned,
 } from "./events.ts";
 import { Outages } from "./outages.ts";
 import { Recipient } from "./recipient.ts";
@@ -84,6 +86,7 @@ export type AlertsEffect =
   | { readonly type: "event"; readonly event: UntimedEvent };
 
 export class Alerts implements Machine<AlertsInput, AlertsEffect> {
+  readonly plannedWork = new PlannedWork();
   readonly #config: AlertsConfig;
   readonly #sender: string;
   /** By sink id. */
@@ -108,7 +111,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   constructor(config: AlertsConfig) {
     this.#config = config;
-    this.#degradations = new OwnedDegradations(config.self);
+    this.#degradations = new OwnedDegradations(config.self, this.plannedWork);
     this.#sender = this.#nodeOf(config.self).name;
   }
 
@@ -204,11 +207,11 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   /** In a partition that may not act, the lost quorum is the news. */
   #announceRisk(change: RiskChange, nowMs: number): void {
-    const [code, severity] = change.atRisk
-      ? (["failover-at-risk", "warning"] as const)
-      : (["failover-risk-ended", "info"] as const);
-    this.#report({ kind: "note", code, text: change.text, severity });
-    if (runsServices(this.#quorumState)) this.#emit(riskChanged(this.#nodeOf(this.#config.self), change), nowMs);
+    const { atRisk, isPlanned } = change;
+    const alert = withPlanned(riskChanged(this.#nodeOf(this.#config.self), change), isPlanned);
+    const code = atRisk ? "failover-at-risk" : "failover-risk-ended";
+    this.#report({ kind: "note", code, text: alert.text, severity: isFailureAlert(alert) ? "warning" : "info" });
+    if (runsServices(this.#quorumState)) this.#emit(alert, nowMs);
   }
 
   #announceOutages(nowMs: number): void {
@@ -244,6 +247,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #onCib(cib: Element, nowMs: number): void {
     const before = this.#cib;
     this.#cib = cib;
+    this.plannedWork.cibChanged(cib, nowMs + this.#epochOffsetMs);
     this.#configure(cib, nowMs);
     for (const event of this.#remotes.changes(cib)) if (this.#isCoordinator) this.#emit(event, nowMs);
 
@@ -263,9 +267,9 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     if (this.#cib === undefined) return;
     for (const change of this.#degradations.changes(this.#cib, this.#momentAt(nowMs), nowMs)) {
       const node = change.remote ?? this.#sender;
-      const alert = healthChanged(change, node);
-      const [code, severity] =
-        change.degraded === undefined ? (["recovered", "info"] as const) : (["degraded", "warning"] as const);
+      const alert = withPlanned(healthChanged(change, node), change.isPlanned);
+      const code = change.degraded === undefined ? "recovered" : "degraded";
+      const severity = isFailureAlert(alert) ? "warning" : "info";
       this.#report({ kind: "operation", code, text: alert.text, severity, node, resource: change.resource });
       this.#emit(alert, nowMs);
     }

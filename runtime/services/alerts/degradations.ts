@@ -9,10 +9,12 @@ import { nodeAttributes } from "../../model/cib/node-attributes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { isUncallable } from "../../model/history/stop-rules.ts";
 import { REFUSED_PREFIX, readRefusedWrites, refusalText } from "../../model/records/refused-writes.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
+import type { PlannedWork } from "../availability/planned-work.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 
 /**
@@ -20,6 +22,8 @@ import { OWNER, remoteStates } from "../remote/node-state.ts";
  * operation. So an instance has recovered only if it still runs after this time.
  */
 export const RECOVERY_DELAY_MS = 2_000;
+/** How often a planned degradation is checked for having outlasted its work. */
+const RECHECK_MS = 1_000;
 
 export interface HealthChange {
   readonly resource: string;
@@ -28,33 +32,55 @@ export interface HealthChange {
   readonly intervalMs: number;
   /** The reason; undefined on recovery. */
   readonly degraded: string | undefined;
+  readonly isPlanned: boolean;
+}
+
+interface Announcement {
+  /** When the instance counts as recovered. */
+  readonly recoveredAtMs: number | undefined;
+  /** Set as long as the degradation is planned. */
+  readonly recheckAtMs: number | undefined;
 }
 
 const HISTORY = { promotable: false, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 
 export class Degradations {
   #nodeState: Element | undefined;
-  /** Instances that were announced as degraded, each with the time at which it counts as recovered. */
-  #announced = new Map<string, number | undefined>();
+  /** The instances that were announced as degraded. */
+  #announced = new Map<string, Announcement>();
 
   deadlineMs(): number | undefined {
     let first: number | undefined;
-    for (const atMs of this.#announced.values()) first = earliest(first, atMs);
+    for (const { recoveredAtMs, recheckAtMs } of this.#announced.values())
+      first = earliest(first, recoveredAtMs ?? recheckAtMs);
     return first;
   }
 
   /**
    * The changes since the last call. An instance that stops or fails is dropped silently, because that has its own
-   * alert.
+   * alert. A planned degradation is announced again when it is no longer expected.
    */
-  changes(cib: Element, nodeId: string, moment: Moment, nowMs: number): HealthChange[] {
+  changes(cib: Element, nodeId: string, moment: Moment, nowMs: number, work: PlannedWork): HealthChange[] {
     const state = nodeState(cib, nodeId);
     if (state === this.#nodeState && nowMs < (this.deadlineMs() ?? Number.POSITIVE_INFINITY)) return [];
     this.#nodeState = state;
-    const reasons = degradedReasons(cib, nodeAttributes(configurationAt(cib, moment), nodeId, state));
+
+    const attributes = nodeAttributes(configurationAt(cib, moment), nodeId, state);
+    const reasons = degradedReasons(cib, attributes);
     const before = this.#announced;
     this.#announced = new Map();
     if (state === undefined || reasons.size + before.size === 0) return [];
+
+    const epochMs = 1_000 * moment.nowEpochSeconds;
+    const isExpected = (resource: string, promoted: boolean): boolean => {
+      const report = readReport(attributes.get(`${REPORT_PREFIX}${baseId(resource)}`));
+      if (report.unavailable !== undefined) return work.expectsOutage(resource, epochMs);
+
+      // Planned work causes no refused write, and no agent that cannot be called.
+      if (report.degraded !== reasons.get(baseId(resource)) || isUncallable(report.degraded ?? "")) return false;
+      return work.expectsDegradation({ resource, promoted, node: state.attributes["uname"] ?? "" }, epochMs);
+    };
+
     const changes: HealthChange[] = [];
     for (const history of historiesOf(state)) {
       const resource = history.attributes["id"] ?? "";
@@ -62,11 +88,18 @@ export class Degradations {
       if (degraded === undefined && !before.has(resource)) continue;
       const { activity } = readHistory(history, "", HISTORY);
       if (!isReporting(activity)) continue;
-      const recoveredAtMs = degraded === undefined ? (before.get(resource) ?? nowMs + RECOVERY_DELAY_MS) : undefined;
+
+      const last = before.get(resource);
+      const promoted = activity.role === "Promoted";
+      const wasPlanned = last === undefined || last.recheckAtMs !== undefined;
+      const isPlanned = wasPlanned && (degraded === undefined || isExpected(resource, promoted));
+      const recheckAtMs = isPlanned ? nowMs + RECHECK_MS : undefined;
+      const recoveredAtMs = degraded === undefined ? (last?.recoveredAtMs ?? nowMs + RECOVERY_DELAY_MS) : undefined;
       const hasRecovered = recoveredAtMs !== undefined && recoveredAtMs <= nowMs;
-      if (!hasRecovered) this.#announced.set(resource, recoveredAtMs);
-      if (hasRecovered || !before.has(resource))
-        changes.push({ resource, promoted: activity.role === "Promoted", intervalMs: intervalOf(history), degraded });
+
+      if (!hasRecovered) this.#announced.set(resource, { recoveredAtMs, recheckAtMs });
+      if (hasRecovered || last === undefined || isPlanned !== wasPlanned)
+        changes.push({ resource, promoted, intervalMs: intervalOf(history), degraded, isPlanned });
     }
     return changes;
   }
@@ -75,12 +108,14 @@ export class Degradations {
 /** For a member, and for the remote nodes whose connections it owns. */
 export class OwnedDegradations {
   readonly #self: NodeId;
+  readonly #work: PlannedWork;
   /** By node id. */
   #nodes = new Map<string, Degradations>();
   #cib: Element | undefined;
 
-  constructor(self: NodeId) {
+  constructor(self: NodeId, work: PlannedWork) {
     this.#self = self;
+    this.#work = work;
   }
 
   deadlineMs(): number | undefined {
@@ -98,7 +133,9 @@ export class OwnedDegradations {
     const ids = [self, ...owned.flatMap(({ attributes }) => attributes["id"] ?? [])];
     this.#nodes = new Map(ids.map((id) => [id, this.#nodes.get(id) ?? new Degradations()]));
     return [...this.#nodes].flatMap(([id, node]) =>
-      node.changes(cib, id, moment, nowMs).map((change) => (id === self ? change : { ...change, remote: id })),
+      node
+        .changes(cib, id, moment, nowMs, this.#work)
+        .map((change) => (id === self ? change : { ...change, remote: id })),
     );
   }
 }

@@ -125,6 +125,7 @@ export function quorumLost({ id, name }: NamedNode, votes: number, expectedVotes
 /** The readiness assessment has found a new fault, or the last one is gone. */
 export interface RiskChange {
   readonly atRisk: boolean;
+  readonly isPlanned?: boolean;
   readonly text: string;
 }
 
@@ -158,8 +159,15 @@ export function outageAlerts(outages: readonly Outage[], node: string): AlertEve
   });
 }
 
+/** Marks an expected effect of planned work. */
+export function withPlanned(event: AlertEvent, isPlanned = false): AlertEvent {
+  return isPlanned ? { ...event, planned: true, text: `Planned work: ${event.text}` } : event;
+}
+
 /** The filter for `failures-only`. A successful fence counts too: a node was powered off. */
 export function isFailureAlert(event: AlertEvent): boolean {
+  if (event.planned) return false;
+
   switch (event.kind) {
     case "node":
       return event.state === "lost" ? event.cause !== "left" : !event.primary || event.atRisk === true;

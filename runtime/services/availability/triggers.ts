@@ -1,103 +1,104 @@
-// Tells why a resource was stopped although it had not failed, by the last change that the cluster was still acting on.
-// The node that runs the stop decides this from its own CIB, so it works under a coordinator of any release.
+// Reads what has happened between two CIBs: a request or another trigger of operations, a failure, and the operations.
 
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { isByAgent } from "../../kernel/cib/authors.ts";
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { historiesOf } from "../../model/history/entries.ts";
+import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
+import { historiesOf, isLastOperation } from "../../model/history/entries.ts";
+import { PROMOTION_SCORE } from "../../model/records/agent-written.ts";
 import { CARRIER_PREFIX } from "../../model/records/carrier.ts";
 import { differsOnlyInRecords } from "../../model/records/safety-state.ts";
-import { transientPairs } from "../attributes/edits.ts";
 
-/** A change has had its effect once no operation has run for this long. */
-const SETTLED_MS = 10_000;
 /** Transient attributes by which an operator moves resources. */
 const REQUESTS: ReadonlySet<string> = new Set(["shutdown", "standby", "maintenance"]);
 
 export interface Trigger {
   readonly epochMs: number;
   readonly isPlanned: boolean;
+  /** An attribute is gone, which also happens when the resource that sets it is stopped. */
+  readonly isRemoval?: boolean;
   /** Completes "after ...". */
   readonly text: string;
 }
 
-export class Triggers {
-  #cib: Element | undefined;
-  #trigger: Trigger | undefined;
-  /** Operations have followed the trigger without a pause until then. */
-  #activeEpochMs = 0;
-
-  set(trigger: Trigger): void {
-    this.#trigger = trigger;
-    this.#activeEpochMs = trigger.epochMs;
-  }
-
-  cibChanged(cib: Element, epochMs: number): void {
-    const before = this.#cib;
-    this.#cib = cib;
-    if (before === undefined || before === cib) return;
-
-    const earlier = new Map(nodeStates(before).map((state) => [state.attributes["id"], state]));
-    for (const state of nodeStates(cib)) {
-      const was = earlier.get(state.attributes["id"]);
-      const trigger = returnTrigger(was, state) ?? attributeTrigger(before, cib, was, state);
-      if (trigger !== undefined) this.set({ ...trigger, epochMs });
-    }
-    const isSame = childNamed(before, "configuration") === childNamed(cib, "configuration");
-    if (!isSame && !differsOnlyInRecords(before, cib))
-      this.set({ epochMs, isPlanned: true, text: "a change of the configuration" });
-  }
-
-  /**
-   * The trigger of an operation that began at this time. Undefined if nothing had changed, as when a date rule applies.
-   */
-  of(startEpochMs: number): Trigger | undefined {
-    const isSettled = (): boolean => startEpochMs - this.#activeEpochMs > SETTLED_MS;
-    if (this.#trigger === undefined || !isSettled()) return this.#trigger;
-
-    for (const { beginMs, endMs } of operationsOf(this.#cib))
-      if (beginMs - this.#activeEpochMs <= SETTLED_MS) this.#activeEpochMs = Math.max(this.#activeEpochMs, endMs);
-    if (isSettled()) this.#trigger = undefined;
-    return this.#trigger;
-  }
+interface Operation {
+  readonly resource: string;
+  readonly name: string;
+  readonly beginEpochMs: number;
+  readonly endEpochMs: number;
 }
 
-function nodeStates(cib: Element | undefined): readonly Element[] {
-  return childrenNamed(childNamed(cib, "status"), "node_state");
+export interface CibChange {
+  readonly trigger: Omit<Trigger, "epochMs"> | undefined;
+  /** A resource has failed, or a node was lost. */
+  readonly hasFailure: boolean;
+  /** The last operation in each history that has changed. It may be an old one. */
+  readonly operations: readonly Operation[];
 }
 
-/** The view tells when a member returns. */
-function returnTrigger(earlier: Element | undefined, { attributes }: Element): Omit<Trigger, "epochMs"> | undefined {
-  const isBack = attributes["in_ccm"] === "true" && earlier?.attributes["in_ccm"] !== "true";
-  return isBack && attributes["remote_node"] === "true" ? { isPlanned: true, text: "the return of a node" } : undefined;
+export const NODE_RETURN = { isPlanned: true, text: "the return of a node" };
+
+export function readChange(before: Element, cib: Element): CibChange {
+  const earlier = new Map(nodeStates(before).map((state) => [state.attributes["id"], state]));
+  const changes = nodeStates(cib).flatMap((state) => {
+    const was = earlier.get(state.attributes["id"]);
+    return was === state ? [] : readNodeChange(cib, was, state);
+  });
+
+  const request = isRequested(before, cib) ? { isPlanned: true, text: "a change of the configuration" } : undefined;
+  return {
+    trigger: request ?? changes.findLast(({ trigger }) => trigger !== undefined)?.trigger,
+    hasFailure: changes.some(({ hasFailure }) => hasFailure),
+    operations: changes.flatMap(({ operations }) => operations),
+  };
 }
 
-function attributeTrigger(
-  before: Element,
-  cib: Element,
-  earlier: Element | undefined,
-  state: Element,
-): Omit<Trigger, "epochMs"> | undefined {
-  const { id = "", uname, in_ccm: isMember } = state.attributes;
-  const isSame = childNamed(earlier, "transient_attributes") === childNamed(state, "transient_attributes");
-  if (isSame || isMember !== "true") return undefined;
+/** Every change carries its author, but of several only the last one is known. */
+function isRequested(before: Element, cib: Element): boolean {
+  if (childNamed(before, "configuration") === childNamed(cib, "configuration")) return false;
 
-  const was = valuesOf(before, id);
-  const is = valuesOf(cib, id);
+  const { epoch, "update-client": who = "" } = cib.attributes;
+  const isSingle = Number(epoch) === Number(before.attributes["epoch"]) + 1;
+  return !(isSingle && isByAgent({ who })) && !differsOnlyInRecords(before, cib);
+}
+
+function readNodeChange(cib: Element, earlier: Element | undefined, state: Element): CibChange {
+  const histories = historiesOf(earlier);
+  const operations = historiesOf(state)
+    .filter((history, index) => history !== histories[index])
+    .flatMap(lastOperationOf);
+  const quiet = { trigger: undefined, hasFailure: false, operations };
+
+  const { uname, in_ccm: isMember } = state.attributes;
+  const wasMember = earlier?.attributes["in_ccm"] === "true";
+  if (isMember !== "true") return { ...quiet, hasFailure: wasMember && state.attributes["expected"] === "member" };
+  if (!wasMember) return { ...quiet, trigger: NODE_RETURN };
+  if (childNamed(earlier, "transient_attributes") === childNamed(state, "transient_attributes")) return quiet;
+
+  const was = valuesOf(earlier);
+  const is = valuesOf(state);
   const changed = [...new Set([...was.keys(), ...is.keys()])].filter((name) => was.get(name) !== is.get(name));
-  const isRequest = (name: string): boolean => REQUESTS.has(name) || (name.startsWith("fail-count-") && !is.has(name));
-  const isPlanned = changed.some(isRequest);
-  const name = changed.find((one) => (isPlanned ? isRequest(one) : decidesPlacement(cib, one)));
-  return name === undefined ? undefined : { isPlanned, text: `a change of the attribute ${name} on ${uname}` };
+  const failCounts = changed.filter((name) => name.startsWith("fail-count-"));
+  const request = changed.find((name) => REQUESTS.has(name)) ?? failCounts.find((name) => !is.has(name));
+  const cause = request ?? changed.find((name) => decidesPlacement(cib, name));
+
+  const text = `a change of the attribute ${cause} on ${uname}`;
+  const trigger =
+    cause === undefined ? undefined : { isPlanned: request !== undefined, isRemoval: !is.has(cause), text };
+  return { trigger, hasFailure: failCounts.some((name) => is.has(name)), operations };
 }
 
-function valuesOf(cib: Element, nodeId: string): Map<string, string | undefined> {
-  return new Map(transientPairs(cib, nodeId).map(({ attributes }) => [attributes["name"] ?? "", attributes["value"]]));
+function valuesOf(state: Element | undefined): Map<string, string | undefined> {
+  const pairs = transientSets(state).flatMap(({ children }) => children);
+  return new Map(pairs.map(({ attributes }) => [attributes["name"] ?? "", attributes["value"]]));
 }
 
 const ruleAttributes = new WeakMap<Element, ReadonlySet<string>>();
 
-/** Promotion scores do not count: agents change them during every planned switchover. */
+/** Promotion scores do not count, even in a rule: agents change them during every planned switchover. */
 function decidesPlacement(cib: Element, name: string): boolean {
+  if (name.startsWith(PROMOTION_SCORE)) return false;
   if (name.startsWith("#health") || name.startsWith(CARRIER_PREFIX)) return true;
   const constraints = configSection(cib, "constraints");
   if (constraints === undefined) return false;
@@ -111,14 +112,16 @@ function attributesIn({ attributes, children }: Element): string[] {
   return [...own, ...children.flatMap(attributesIn)];
 }
 
-/** The recorded operations but recurring ones, by their start. */
-function operationsOf(cib: Element | undefined): { readonly beginMs: number; readonly endMs: number }[] {
-  const entries = nodeStates(cib).flatMap((state) => historiesOf(state).flatMap(({ children }) => children));
-  return entries
-    .filter(({ attributes }) => attributes["interval"] === "0")
-    .map(({ attributes }) => {
-      const beginMs = 1_000 * Number(attributes["last-rc-change"] ?? 0);
-      return { beginMs, endMs: beginMs + Number(attributes["exec-time"] ?? 0) };
-    })
-    .sort((one, other) => one.beginMs - other.beginMs);
+function lastOperationOf(history: Element): Operation[] {
+  return history.children.filter(isLastOperation).map((entry) => ({
+    resource: baseId(history.attributes["id"] ?? ""),
+    name: entry.attributes["operation"] ?? "",
+    beginEpochMs: 1_000 * Number(entry.attributes["last-rc-change"] ?? 0),
+    endEpochMs: latestEndEpochMs(entry),
+  }));
+}
+
+/** The history has the start of an operation in whole seconds. */
+export function latestEndEpochMs({ attributes }: Element): number {
+  return 1_000 * (Number(attributes["last-rc-change"] ?? 0) + 1) + Number(attributes["exec-time"] ?? 0);
 }

@@ -28,9 +28,10 @@ import type { FenceRecord } from "../fencer/types.ts";
 import type { ClusterEvent } from "../messages.ts";
 import type { OperationResult } from "../operation.ts";
 import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
+import { PlannedWork } from "./planned-work.ts";
 import { guestOf, RemoteHistories, RemoteLosses, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
-import { Triggers } from "./triggers.ts";
+import { latestEndEpochMs, NODE_RETURN } from "./triggers.ts";
 
 export interface WitnessConfig extends MemberWitnessConfig {
   readonly self: NodeId;
@@ -57,6 +58,8 @@ interface Instance {
   goodEpochMs: number | undefined;
   /** The same for one that found it blocked. */
   blockedEpochMs?: number | undefined;
+  /** It is blocked, and the record has that as planned. */
+  isExcused?: boolean;
 }
 
 type Cause = Pick<MarkOf<"down">, "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs">;
@@ -64,7 +67,7 @@ type Cause = Pick<MarkOf<"down">, "cause" | "text" | "operation" | "triggerEpoch
 export class Witness {
   readonly #config: WitnessConfig;
   readonly #members: MemberWitness;
-  readonly #triggers = new Triggers();
+  readonly #work = new PlannedWork();
   readonly #remotes = new RemoteHistories();
   readonly #losses = new RemoteLosses();
   readonly #instances = new Map<string, Instance>();
@@ -95,11 +98,10 @@ export class Witness {
     const { cib, standing, fencingHistory } = state;
     const isNew = standing !== undefined && standing !== this.#state.standing;
     this.#state = state;
-    this.#triggers.cibChanged(cib, epochMs);
+    this.#work.cibChanged(cib, epochMs);
 
     const ofMembers = isNew ? this.#members.standingChanged(standing, cib, epochMs) : [];
-    if (ofMembers.some(({ kind }) => kind === "joined"))
-      this.#triggers.set({ epochMs, isPlanned: true, text: "the return of a node" });
+    if (ofMembers.some(({ kind }) => kind === "joined")) this.#work.triggered({ ...NODE_RETURN, epochMs });
     const ofFences = this.#members.fencesChanged(fencingHistory);
     const ofNodes = this.#withGuests([...ofMembers, ...this.#remoteLosses(epochMs)]);
     return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs)];
@@ -124,9 +126,13 @@ export class Witness {
     const instance = this.#instances.get(instanceKey(resource, this.#config.name));
     if (!instance?.hasRole || !this.#suffices(resource, role) || this.#lacksBackend(instance)) return [];
 
+    const reason = this.#blocked.get(baseId(resource));
     if (instance.serves) instance.goodEpochMs = startEpochMs;
-    else if (this.#blocked.has(baseId(resource))) instance.blockedEpochMs = startEpochMs;
-    else {
+    else if (reason !== undefined) {
+      instance.blockedEpochMs = startEpochMs;
+      if (instance.isExcused && !this.#work.expectsOutage(resource, epochMs))
+        return [{ ...this.#block(instance, reason, startEpochMs, epochMs), isOverdue: true }];
+    } else {
       const earliestEpochMs = instance.blockedEpochMs ?? startEpochMs;
       return this.#withAddresses(this.#up(instance, epochMs, { earliestEpochMs }));
     }
@@ -149,7 +155,7 @@ export class Witness {
     return [...this.#instances.values()].filter(isMeant).map((instance) => {
       const { goodEpochMs = epochMs, blockedEpochMs = epochMs } = instance;
       if (reason === undefined) return this.#up(instance, epochMs, { earliestEpochMs: blockedEpochMs });
-      return this.#down(instance, epochMs, { cause: "blocked", text: reason, earliestEpochMs: goodEpochMs });
+      return this.#block(instance, reason, goodEpochMs, epochMs);
     });
   }
 
@@ -354,12 +360,12 @@ export class Witness {
     if (!isWanted(this.#configured, resource)) return { ...stop, cause: "disabled" };
     if (this.#isStopping && node === this.#config.name)
       return { ...stop, cause: "requested", triggerEpochMs: startEpochMs };
-    const trigger = this.#triggers.of(startEpochMs);
+    const trigger = this.#work.triggerAt(startEpochMs);
     const triggered = { ...stop, ...given({ triggerEpochMs: trigger?.epochMs }) };
     if (this.#state.standing?.quorate === false) return { ...triggered, cause: "no-quorum" };
     if (trigger?.isPlanned) return { ...triggered, cause: "requested" };
 
-    const why = trigger === undefined ? "by a date rule, a ticket or a promotion score" : `after ${trigger.text}`;
+    const why = trigger === undefined ? "by a date rule, a ticket or an agent" : `after ${trigger.text}`;
     return { ...triggered, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
   }
 
@@ -383,13 +389,16 @@ export class Witness {
     return { kind: "up", ...this.#about(instance), epochMs, earliestEpochMs: epochMs, ...details };
   }
 
+  /** Commits that wait for a replica which is being restarted are planned downtime, as a stop would be. */
+  #block(instance: Instance, text: string, earliestEpochMs: number, epochMs: number): MarkOf<"down"> {
+    const mark = this.#down(instance, epochMs, { cause: "blocked", text, earliestEpochMs });
+    instance.isExcused = this.#work.expectsOutage(instance.resource, epochMs);
+    return instance.isExcused ? { ...mark, cause: "requested", triggerEpochMs: earliestEpochMs } : mark;
+  }
+
   #down(instance: Instance, epochMs: number, cause: Cause): MarkOf<"down"> {
     instance.serves = false;
+    instance.isExcused = false;
     return { kind: "down", ...this.#about(instance), epochMs, ...cause };
   }
-}
-
-/** The history has the start of an operation in whole seconds. */
-function latestEndEpochMs({ attributes }: Element): number {
-  return 1_000 * (Number(attributes["last-rc-change"] ?? 0) + 1) + Number(attributes["exec-time"] ?? 0);
 }

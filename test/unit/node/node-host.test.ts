@@ -117,6 +117,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
       pendingResources: [],
       fencingHistory: [],
       alertProblems: [],
+      plannedWork: () => undefined,
       fencingProblems: [],
       arbiter: undefined,
       isCrowded: false,

@@ -143,3 +143,17 @@ test("a fault is announced once, and its end only when it is known", () => {
     [undefined, true, undefined, undefined, undefined, true, undefined, false],
   );
 });
+
+test("planned work excuses only the faults that it causes, and only while it lasts", () => {
+  const announcements = new Announcements();
+  const next = (codes: readonly string[], hasPlannedWork: boolean) => {
+    const faults = codes.map((code) => ({ code, text: "", command: "" }));
+    return announcements.next({ ...SURVIVES, faults }, true, hasPlannedWork)?.isPlanned;
+  };
+
+  assert.equal(next(["replication"], true), true);
+  assert.equal(next(["replication"], true), undefined);
+  assert.equal(next(["replication", "preflight"], true), false);
+  assert.equal(next(["replication"], false), false);
+  assert.equal(next(["replication"], true), undefined);
+});

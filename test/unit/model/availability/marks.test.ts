@@ -131,3 +131,42 @@ test("copies are bounded, keep the state at their horizon, and agree whatever th
   assert.deepEqual(one.beyond(other.digest), []);
   assert.ok(new Replayer(one).serves("old", "n1"));
 });
+
+test("a partition books no certain downtime for an instance that has kept running", () => {
+  const partition = [lost("n1", "n2", 100), lost("n2", "n1", 100.1)];
+  const healed: Mark = { kind: "joined", node: "n1", by: "n2", ...at(160) };
+  const leastMs = (...marks: Mark[]) => {
+    const record = recordOf(up(0), ...partition, healed, ...marks);
+    return availabilityOf(record, { sinceEpochMs: 0, untilEpochMs: 200_000 })[0]?.unplanned.minMs;
+  };
+
+  for (const node of ["n1", "n2"]) assert.equal(leastMs(up(1, { node: "n2" }), up(161, { node, isFound: true })), 0);
+
+  const takeover = up(130, { node: "n2" });
+  assert.equal(leastMs(takeover, up(161, { isFound: true })), 0);
+  assert.equal(leastMs(takeover, down("requested", 162, 161)), 0);
+  assert.equal(leastMs(takeover, down("no-quorum", 140, 139), down("requested", 162, 161)), 20_000);
+  assert.equal(leastMs(takeover), 20_000);
+});
+
+test("the symptoms of one fault are one incident, in whichever order they are noticed", () => {
+  const failed = (seconds: number, operation = "monitor", node = "n2"): Mark => ({
+    kind: "down",
+    ...db,
+    ...at(seconds),
+    node,
+    operation,
+    cause: "failed",
+    text: "",
+  });
+  const count = (...marks: Mark[]) => recordOf(up(0), ...marks).incidents.length;
+
+  assert.equal(count(down("blocked", 101, 100), up(103), failed(109)), 1, "the primary misses its replica first");
+  assert.equal(count(failed(100), failed(120, "start")), 1, "a restart fails after a slow stop");
+  assert.equal(count(failed(99.5), lost("n2", "n1", 100)), 1, "a service misses the network first");
+  assert.equal(count(lost("n2", "n1", 100), failed(105)), 1, "or later");
+
+  assert.equal(count(failed(90), lost("n2", "n1", 100)), 2);
+  assert.equal(count(lost("n2", "n1", 100), failed(105, "monitor", "n3")), 2);
+  assert.equal(count(failed(100), failed(120)), 2);
+});

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { RECOVERY_DELAY_MS } from "../../../../runtime/services/alerts/degradations.ts";
+import { CATCH_UP_MS } from "../../../../runtime/services/availability/planned-work.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster } from "../cluster.ts";
 
@@ -17,7 +18,7 @@ function running(alerts = ALERTS) {
   const cluster = new Cluster(3, CONFIGURATION + alerts);
   cluster.start(1, 2, 3);
   cluster.view([1, 2, 3]);
-  cluster.run(3_000);
+  cluster.run(CATCH_UP_MS + 5_000);
   const sent: Alert[] = [];
   cluster.onAlertCall = (_, { alert }) => void (alert && sent.push(alert));
   /** The alerts that follow within that time. */

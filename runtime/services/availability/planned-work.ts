@@ -1,0 +1,134 @@
+// Decides which effects belong to planned work, for the availability record, the alerts and the status. Each node
+// follows its own CIB, so this works under a coordinator of any release. See docs/internals/replicated-state.md.
+
+import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { nodeBeingPatched } from "../../model/records/patch-turn.ts";
+import { leasedResources } from "../../model/records/planned-work.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { type CibChange, readChange, type Trigger } from "./triggers.ts";
+
+/** A change has had its effect once no operation has run for this long. */
+const SETTLED_MS = 10_000;
+/** How long a service may not serve after a planned operation: as long as the alerts wait for any stopped service. */
+export const INTERRUPTION_MS = 30_000;
+/** How long it may be degraded: a replica connects and catches up, and a monitor has to see that. */
+export const CATCH_UP_MS = 60_000;
+
+export interface DegradedInstance {
+  readonly resource: string;
+  readonly node: string;
+  readonly promoted: boolean;
+}
+
+export class PlannedWork {
+  #cib: Element | undefined;
+  #trigger: Trigger | undefined;
+  /** Triggers and operations have followed each other without a pause between these two times. */
+  #beginEpochMs = 0;
+  #activeEpochMs = 0;
+  /** A resource has failed or a node was lost since the last request, so nothing is expected. */
+  #hasFailed = false;
+  /** The last planned operation of each primitive. `isInterrupted`: it was a stop or demotion, or has followed one. */
+  readonly #affected = new Map<string, { readonly endEpochMs: number; readonly isInterrupted: boolean }>();
+
+  triggered(trigger: Trigger): void {
+    const current = this.triggerAt(trigger.epochMs);
+    if (current?.isPlanned && trigger.isRemoval && !trigger.isPlanned) return;
+
+    if (current === undefined) this.#beginEpochMs = trigger.epochMs;
+    if (trigger.isPlanned) this.#hasFailed = false;
+    this.#trigger = trigger;
+    this.#activeEpochMs = trigger.epochMs;
+  }
+
+  cibChanged(cib: Element, epochMs: number): void {
+    const before = this.#cib;
+    if (childNamed(before, "configuration") !== childNamed(cib, "configuration")) this.#forgetFinished(epochMs);
+    this.#cib = cib;
+    if (before === undefined || before === cib) return;
+
+    const { trigger, hasFailure, operations } = readChange(before, cib);
+    if (trigger !== undefined) this.triggered({ ...trigger, epochMs });
+    for (const operation of operations) this.#follow(operation);
+
+    this.#hasFailed ||= hasFailure;
+    if (this.#hasFailed) this.#affected.clear();
+  }
+
+  /** The change on which the cluster was acting. Undefined if there was none, as when a date rule applies. */
+  triggerAt(epochMs: number): Trigger | undefined {
+    return epochMs - this.#activeEpochMs > SETTLED_MS ? undefined : this.#trigger;
+  }
+
+  /** No procedure extends this: a service that stays down is a failure, whatever the cause. */
+  expectsOutage(resource: string, epochMs: number): boolean {
+    return this.#isInterrupted(baseId(resource), epochMs) || this.#mayBeInProgress(baseId(resource), epochMs);
+  }
+
+  expectsDegradation({ resource, node, promoted }: DegradedInstance, epochMs: number): boolean {
+    const id = baseId(resource);
+    if (this.#mayBeInProgress(id, epochMs) || this.#isCatchingUp(id, epochMs)) return true;
+
+    // A primary misses the replica that is being patched. The other replicas have no such excuse.
+    const patched = this.#patchedNode(epochMs);
+    const isPatched = patched !== undefined && (promoted || patched === node);
+    return this.#affected.has(id) && (isPatched || this.#leased(epochMs).includes(id));
+  }
+
+  /** Undefined unless planned work is under way. */
+  status(epochMs: number): ClusterStatus["plannedWork"] {
+    const ids = [...this.#affected.keys()];
+    const isUnderWay = this.#hasProcedure(epochMs) || ids.some((id) => this.#isCatchingUp(id, epochMs));
+    if (this.#hasFailed || !isUnderWay) return undefined;
+
+    return { interrupted: ids.filter((id) => this.#isInterrupted(id, epochMs)) };
+  }
+
+  #follow({ resource, name, beginEpochMs, endEpochMs }: CibChange["operations"][number]): void {
+    const trigger = this.triggerAt(beginEpochMs);
+    if (trigger === undefined || endEpochMs < trigger.epochMs) return;
+    this.#activeEpochMs = Math.max(this.#activeEpochMs, endEpochMs);
+    if (!trigger.isPlanned || name === "monitor") return;
+
+    const isInterrupted = name === "stop" || name === "demote" || this.#isInterrupted(resource, beginEpochMs);
+    const lastEpochMs = Math.max(endEpochMs, this.#affected.get(resource)?.endEpochMs ?? 0);
+    this.#affected.set(resource, { endEpochMs: lastEpochMs, isInterrupted });
+  }
+
+  #forgetFinished(epochMs: number): void {
+    if (this.#hasProcedure(epochMs)) return;
+    for (const id of this.#affected.keys()) if (!this.#isCatchingUp(id, epochMs)) this.#affected.delete(id);
+  }
+
+  /** The CIB shows an operation only when it has ended, and other instances feel it before. */
+  #mayBeInProgress(id: string, epochMs: number): boolean {
+    const trigger = this.triggerAt(epochMs);
+    if (this.#hasFailed || !trigger?.isPlanned) return false;
+    if ((this.#affected.get(id)?.endEpochMs ?? 0) >= trigger.epochMs) return false;
+
+    // A stream of unrelated changes must not excuse a fault for ever.
+    return epochMs - this.#beginEpochMs < CATCH_UP_MS || this.#hasProcedure(epochMs);
+  }
+
+  #isInterrupted(id: string, epochMs: number): boolean {
+    const last = this.#affected.get(id);
+    return last?.isInterrupted === true && epochMs - last.endEpochMs < INTERRUPTION_MS;
+  }
+
+  #isCatchingUp(id: string, epochMs: number): boolean {
+    return epochMs - (this.#affected.get(id)?.endEpochMs ?? Number.NEGATIVE_INFINITY) < CATCH_UP_MS;
+  }
+
+  #hasProcedure(epochMs: number): boolean {
+    return this.#patchedNode(epochMs) !== undefined || this.#leased(epochMs).length > 0;
+  }
+
+  #patchedNode(epochMs: number): string | undefined {
+    return this.#cib && nodeBeingPatched(this.#cib, epochMs);
+  }
+
+  #leased(epochMs: number): string[] {
+    return this.#cib === undefined ? [] : leasedResources(this.#cib, epochMs);
+  }
+}

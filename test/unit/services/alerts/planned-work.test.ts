@@ -1,0 +1,192 @@
+// What planned work excuses and for how long: in the alerts, the status and the availability record of a whole cluster.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
+import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
+import { PATCH_PROPERTY } from "../../../../runtime/model/records/patch-turn.ts";
+import { PLANNED_PREFIX } from "../../../../runtime/model/records/planned-work.ts";
+import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
+import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
+import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { CATCH_UP_MS, INTERRUPTION_MS } from "../../../../runtime/services/availability/planned-work.ts";
+import { Witness } from "../../../../runtime/services/availability/witness.ts";
+import type { Alert } from "../../../../sdk/mod.ts";
+import { Cluster, EPOCH_MS } from "../cluster.ts";
+
+const service = (id: string): string =>
+  `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-m" name="monitor" interval="5s"/></operations></primitive>`;
+const CONFIGURATION = `<crm_config/><nodes/>
+<resources><primitive id="power" class="stonith" type="systole:dummy"/><clone id="db-clone">${service("db")}</clone>${service("web")}</resources>
+<constraints><rsc_location id="l" rsc="web" node="n1" score="500"/>
+<rsc_location id="r" rsc="web"><rule id="r-1" score="-INFINITY" boolean-op="or">
+<expression id="r-2" attribute="master-db" operation="defined"/><expression id="r-3" attribute="pingd" operation="eq" value="0"/>
+</rule></rsc_location></constraints>
+<alerts><alert id="all" path="systole:webhook"/><alert id="pager" path="systole:webhook">
+<meta_attributes id="m"><nvpair id="m-1" name="failures-only" value="true"/></meta_attributes></alert></alerts>`;
+const BEHIND = { degraded: "behind" };
+const BLOCKED = { degraded: "commits wait", unavailable: "commits wait" };
+
+/** `db` runs everywhere, and `web` on n1, which has a witness. */
+function settled() {
+  const cluster = new Cluster(3, CONFIGURATION);
+  const now = () => Math.round(EPOCH_MS + cluster.nowMs);
+  cluster.start(1, 2, 3);
+
+  const { machine } = cluster.node(1);
+  const marks = new MarkSet();
+  const record = new Replayer(marks);
+  const times = { detectionTimeoutMs: 1_000, startedEpochMs: now(), lastRunEpochMs: now() };
+  const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record }, machine.cib);
+  cluster.beforeEffect = (id, effect) => {
+    const { cib, standing, fencingHistory } = machine;
+    if (id === 1 && effect.type === "cib") marks.add(witness.changed({ cib, standing, fencingHistory }, now()));
+    if (id === 1 && effect.type === "operation-result") marks.add(witness.result(effect.result));
+    return false;
+  };
+
+  const degradations: Record<string, Alert[]> = { all: [], pager: [] };
+  cluster.onAlertCall = (_, { sink, alert }) =>
+    void (alert?.kind === "resource" && alert.degraded && degradations[sink.id]?.push(alert));
+  cluster.view([1, 2, 3]);
+  cluster.run(2 * CATCH_UP_MS);
+
+  const set = (node: number, name: string, value: string | null): void => {
+    cluster.input(node, { type: "attribute", name, value });
+    if (node === 1) marks.add(witness.attribute(name, value, now()));
+    cluster.run(2_000);
+  };
+  return {
+    cluster,
+    now,
+    set,
+    report: (report: Report, id = "db", node = 1) => set(node, reportAttribute(id), reportText(report)),
+    setProperty(name: string, value: string, who = "root@n1"): void {
+      const edits = [clusterRecordEdit(machine.cib, name, value)];
+      cluster.input(1, { type: "change", request: { id: `${now()}`, edits, who, why: "" } });
+      cluster.run(2_000);
+    },
+    pages: () => degradations["pager"]?.map(({ sender }) => sender),
+    flags: () => degradations["all"]?.map(({ planned }) => planned),
+    incidents(): string[] {
+      marks.add(witness.monitored("db", "started", now(), now()));
+      return record.record.incidents.flatMap(({ faults }) => faults.map(({ kind }) => kind));
+    },
+    critical(): string[] {
+      const plannedWork = machine.plannedWork(now());
+      const status = { ...clusterStatus(machine.cib, machine.standing), ...(plannedWork && { plannedWork }) };
+      return problemsOf(status).flatMap(({ level, code }) => (level === 2 ? code : []));
+    },
+  };
+}
+
+test("a degradation after a standby is sent as planned, and pages only if it lasts", () => {
+  const { cluster, set, report, pages, flags } = settled();
+  set(3, "standby", "on");
+  report(BEHIND);
+  cluster.run(CATCH_UP_MS / 2);
+  assert.deepEqual([flags(), pages()], [[true], []]);
+
+  cluster.run(3 * CATCH_UP_MS);
+  assert.deepEqual([flags(), pages()], [[true, undefined], ["n1"]]);
+});
+
+test("a failure or a lost node ends the excuse at once", () => {
+  for (const fault of ["monitor", "node"]) {
+    const { cluster, set, report, pages } = settled();
+    set(3, "standby", "on");
+    report(BEHIND);
+
+    if (fault === "node") {
+      cluster.kill(2);
+      cluster.view([1, 3]);
+    } else {
+      cluster.onAgentCall = (node, { verb }) =>
+        node === "n2" && verb === "monitor" ? { outcome: "error", code: "generic", reason: "" } : undefined;
+    }
+    cluster.run(8_000);
+    assert.deepEqual(pages(), ["n1"], fault);
+  }
+});
+
+test("work excuses no resource that it leaves alone, nor does a stream of changes or an agent's change", () => {
+  const untouched = settled();
+  untouched.set(3, "standby", "on");
+  untouched.cluster.run(12_000);
+  untouched.report(BEHIND, "web");
+
+  const busy = settled();
+  for (let change = 0; change < 35; change += 1) busy.setProperty("note", `${change}`);
+  busy.report(BEHIND);
+
+  const pagesAfterChangeBy = (who: string) => {
+    const { setProperty, report, pages } = settled();
+    setProperty("note", "1", who);
+    report(BEHIND);
+    return pages();
+  };
+  assert.deepEqual([untouched.pages(), busy.pages()], [["n1"], ["n1"]]);
+  assert.deepEqual(["agent on n1", "root@n1"].map(pagesAfterChangeBy), [["n1"], []]);
+});
+
+test("a lease extends the excuse until it expires, but not for a service that does not serve", () => {
+  const { cluster, now, set, report, pages } = settled();
+  set(2, `${PLANNED_PREFIX}db-clone`, `${now() + 3 * CATCH_UP_MS}`);
+  set(3, "standby", "on");
+  report(BEHIND);
+  report(BLOCKED, "db", 2);
+  cluster.run(2 * CATCH_UP_MS);
+  assert.deepEqual(pages(), ["n2"]);
+
+  cluster.run(CATCH_UP_MS);
+  assert.deepEqual(pages(), ["n2", "n1"]);
+});
+
+test("the turn to be patched excuses the replica of its holder until it is overdue, and no other replica", () => {
+  const { cluster, now, set, setProperty, report, pages } = settled();
+  const dueEpochMs = now() + 3 * CATCH_UP_MS;
+  const turn = { id: "1", node: "n3", phase: "returning", dueEpochMs, bootId: "", wasStandby: false };
+  setProperty(PATCH_PROPERTY, JSON.stringify({ turn, waiting: [] }));
+  set(3, "standby", "on");
+  set(3, "standby", null);
+  for (const node of [2, 3]) report(BEHIND, "db", node);
+  cluster.run(2 * CATCH_UP_MS);
+  assert.deepEqual(pages(), ["n2"]);
+
+  cluster.run(CATCH_UP_MS);
+  assert.deepEqual(pages(), ["n2", "n3"]);
+});
+
+test("commits that wait for a stopped replica are an incident and critical only if that lasts", () => {
+  const { cluster, set, report, incidents, critical } = settled();
+  assert.deepEqual(incidents(), []);
+  for (const node of [2, 3]) set(node, "standby", "on");
+  report(BLOCKED);
+  assert.deepEqual([incidents(), critical()], [[], []]);
+
+  cluster.run(INTERRUPTION_MS);
+  assert.deepEqual([incidents(), critical()], [["blocked"], ["resource-degraded"]]);
+});
+
+test("a rule that stops a service during planned work is an incident, unless the work has set it off", () => {
+  const incidentsAfter = (...attributes: [string, string | null][]) => {
+    const { set, setProperty, incidents } = settled();
+    set(1, "pingd", "1");
+    setProperty("note", "1");
+    for (const [name, value] of attributes) set(1, name, value);
+    return incidents();
+  };
+
+  assert.deepEqual(incidentsAfter(["pingd", "0"]), ["rule"]);
+  assert.deepEqual(incidentsAfter(["pingd", null], ["master-db", "5"]), []);
+});
+
+test("a service that a request has stopped becomes critical if it does not come back", () => {
+  const { cluster, set, critical } = settled();
+  for (const node of [1, 2, 3]) set(node, "standby", "on");
+  assert.deepEqual(critical(), []);
+
+  cluster.run(INTERRUPTION_MS);
+  assert.ok(critical().includes("resource-stopped"));
+});
