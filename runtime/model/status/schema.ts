@@ -325,7 +325,11 @@ const StatusBaseSchema = Type.Object({
   readiness: Type.Optional(ReadinessSchema),
   plannedWork: Type.Optional(
     Type.Object(
-      { interrupted: Type.Array(Type.String(), { description: "The primitives that may be down because of it." }) },
+      {
+        interrupted: Type.Immutable(
+          Type.Array(Type.String(), { description: "The primitives that may be down because of it." }),
+        ),
+      },
       { description: "Present while planned work is under way, and nothing has failed." },
     ),
   ),
