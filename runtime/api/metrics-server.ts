@@ -43,7 +43,7 @@ export function observeMetrics(scope: ObserverScope, { config, report, reporting
   const statistics = new Statistics();
   const compute = async (): Promise<string | undefined> => {
     const { cib, ...status } = await report();
-    if (!allowsMetrics(cib)) return undefined;
+    if (!(await allowsMetrics(cib))) return undefined;
 
     statistics.addFences(status.fencingHistory, status.node.startedEpochMs);
     const record = await reporting.availability(status.epochMs - LONGEST_WINDOW_MS).catch(() => undefined);

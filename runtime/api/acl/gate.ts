@@ -1,7 +1,7 @@
 // Enforces ACLs. Every request and every event passes here, after the groups of the socket have allowed it (access.ts).
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { Privileges } from "../../model/acl/privileges.ts";
+import type { Privileges } from "../../model/acl/privileges.ts";
 import { type AclUser, isExempt, METRICS_USER, rulesOf } from "../../model/acl/rules.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { configSection } from "../../model/cib/sections.ts";
@@ -32,8 +32,9 @@ export class AclGate {
   readonly #host: { readonly cib: Element };
   readonly #groups = new Map<string, { readonly groups: Promise<Groups>; readonly sinceMs: number }>();
   readonly #privileges = new WeakMap<Element, Map<string, Privileges>>();
-  /** One promise for all events, so that they keep their order. */
+  /** One promise each for all events, so that they keep their order. */
   #views: Promise<typeof import("./views.ts")> | undefined;
+  #model: Promise<typeof import("../../model/acl/privileges.ts")> | undefined;
 
   constructor(host: { readonly cib: Element }) {
     this.#host = host;
@@ -60,7 +61,7 @@ export class AclGate {
 
     // Most clusters have no limited user.
     const { callLimited } = await import("./policy.ts");
-    const privileges = this.#privilegesOf(user);
+    const privileges = await this.#privilegesOf(user);
     const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
     return await callLimited({ name: user.name, privileges, call: limited }, method, params);
   }
@@ -71,7 +72,7 @@ export class AclGate {
 
     this.#views ??= import("./views.ts");
     const { showsEvent } = await this.#views;
-    return showsEvent(this.#privilegesOf(user), event);
+    return showsEvent(await this.#privilegesOf(user), event);
   }
 
   /** Undefined if the connection is exempt. Only a user who may do everything gets the rights of another. */
@@ -79,7 +80,7 @@ export class AclGate {
     const name = nameOf(caller);
     if (actsAs === undefined || !(isPrivileged(caller) || name === CONSOLE_USER)) {
       const own = { name, ...(await this.#groupsOf(groupIds.join(), async () => groupIds)) };
-      if (actsAs === undefined || !this.#privilegesOf(own).writesAll) return own;
+      if (actsAs === undefined || !(await this.#privilegesOf(own)).writesAll) return own;
     }
     if (isExempt(actsAs)) return undefined;
     return { name: actsAs, ...(await this.#groupsOf(`of ${actsAs}`, () => findGroupIds(actsAs))) };
@@ -102,7 +103,10 @@ export class AclGate {
     return await groups;
   }
 
-  #privilegesOf(user: AclUser): Privileges {
+  async #privilegesOf(user: AclUser): Promise<Privileges> {
+    this.#model ??= import("../../model/acl/privileges.ts");
+    const { Privileges } = await this.#model;
+
     const { cib } = this.#host;
     const byUser = this.#privileges.get(cib) ?? new Map<string, Privileges>();
     this.#privileges.set(cib, byUser);
@@ -116,8 +120,11 @@ export class AclGate {
 }
 
 /** The metrics have no authentication, so an administrator decides by a role whether anybody may read them. */
-export function allowsMetrics(cib: Element): boolean {
-  return !isEnforced(cib) || new Privileges(cib, rulesOf(cib, { name: METRICS_USER, groups: [] })).readsAll;
+export async function allowsMetrics(cib: Element): Promise<boolean> {
+  if (!isEnforced(cib)) return true;
+
+  const { Privileges } = await import("../../model/acl/privileges.ts");
+  return new Privileges(cib, rulesOf(cib, { name: METRICS_USER, groups: [] })).readsAll;
 }
 
 function isEnforced(cib: Element): boolean {

@@ -69,9 +69,9 @@ test("a request that is about no resource needs write access to everything", asy
   }
 });
 
-test("the metrics need a role once ACLs are enforced", () => {
-  assert.equal(allowsMetrics(sampleCib()), false);
-  assert.equal(allowsMetrics(parseXml("<cib><configuration/></cib>")), true);
+test("the metrics need a role once ACLs are enforced", async () => {
+  assert.equal(await allowsMetrics(sampleCib()), false);
+  assert.equal(await allowsMetrics(parseXml("<cib><configuration/></cib>")), true);
 });
 
 const AGENT = 'class="ocf" provider="systole" type="pair"';
