@@ -32,7 +32,7 @@ test("an edit is shown and can be accepted, and a missing include is a fault", {
   assert.deepEqual(await differences(), [`difference ${SITE}`]);
   for (const command of ["compare", "doctor || true", "status", "what-if"])
     assert.ok((await cluster.sh(second, `systole ${command}`)).includes(SITE), command);
-  assert.notEqual(await exitCode("compare web --accept /etc/nginx/typo"), 0);
+  assert.notEqual(await exitCode("compare web --accept /etc/ngnix"), 0);
   for (const changed of [true, false])
     assert.equal(
       JSON.parse(await cluster.sh(first, `systole compare web-clone --accept ${SITE} --json`)).changed,

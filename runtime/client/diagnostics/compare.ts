@@ -62,7 +62,7 @@ export async function compareFiles(connection: Connection, id?: string): Promise
   };
 }
 
-/** Refuses a path without a difference, which is probably a typo. */
+/** Refuses a path that is not compared, which is probably a typo. */
 export async function acceptDifferences(session: Session, id: string, options: IntendedDifferences): Promise<Change> {
   const { accept = [], ignore = [] } = options;
   const wanted = [
@@ -81,7 +81,7 @@ function inTurn<Item>(...args: Parameters<typeof planInTurn<Item>>): EditResult 
   return "refused" in parts ? parts : joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
 }
 
-/** Adds the path to the meta attribute `name` of those primitives in the resource that differ there. */
+/** Adds the path to the meta attribute `name` of those primitives in the resource that use it. */
 function declarationEdits(cib: Element, id: string, name: string, path: string): EditResult {
   if (!/^\/[^,]*$/.test(path))
     return { refused: `"${path}" must be an absolute path without a comma. A directory above the file will do.` };
@@ -103,13 +103,15 @@ function declarationEdits(cib: Element, id: string, name: string, path: string):
     };
   }
 
-  const differing = primitives.filter((resource) => !isDeclared(resource) && differencesOf(resource).length > 0);
-  if (differing.length > 0)
-    return inTurn(cib, differing, (current, resource) =>
+  const users = primitives.filter((resource) => !isDeclared(resource) && comparisons.covers(resource, path));
+  if (users.length > 0)
+    return inTurn(cib, users, (current, resource) =>
       metaEdits(current, resource.id, [[name, [...declaredPaths(resource, name), path].join(",")]]),
     );
   if (primitives.some(isDeclared)) return plan([], `${path} is in ${name} already.`);
-  return { refused: `"${id}" has no difference at ${path}. "${commandLine("compare", id)}" lists the differences.` };
+  return {
+    refused: `${path} is not among the files of "${id}". "${commandLine("compare", id)}" lists the differences.`,
+  };
 }
 
 export const compareOperations = ({ checked, optional, options, text, someTexts }: Binder) => ({

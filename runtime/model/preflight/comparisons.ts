@@ -81,6 +81,12 @@ export class Comparisons {
     return this.#nodes.filter((node) => this.#presencesOn(node).get(resource.id) === wanted);
   }
 
+  /** Whether some node lists the path, a file below it, or a directory above it. */
+  covers(resource: ConfiguredResource, path: string): boolean {
+    const listed = this.#nodes.flatMap((node) => this.#listOf(resource, node)?.entries.map((file) => file.path) ?? []);
+    return isAnyWithin(listed, [path]) || isAnyWithin([path], listed);
+  }
+
   #listOf(resource: ConfiguredResource, node: string): FileList | undefined {
     const files = this.#data.surveyOf(resource, node)?.files;
     return files && { ...files, node };

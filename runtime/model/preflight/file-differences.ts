@@ -5,6 +5,8 @@ import { counted } from "../values/wording.ts";
 import { isAnyWithin } from "./suppliers.ts";
 import { MAX_SURVEYED_FILES, type SurveyedFile, type SurveyedFiles } from "./survey.ts";
 
+const PACKAGE_DIRECTORIES = ["/usr", "/lib", "/opt"];
+
 export interface FileDifference {
   readonly path: string;
   /** `unused`: the node does not list it, and may not need it. `access`: the mode, owner or group. */
@@ -42,6 +44,11 @@ function byPath({ entries }: FileList): ReadonlyMap<string, SurveyedFile> {
   return new Map(entries.map((file) => [file.path, file]));
 }
 
+function hasProgram({ entries }: FileList, path: string): boolean {
+  const file = entries.find((entry) => entry.path === path);
+  return file?.kind === "program" && file.state === "present" && !file.isDirectory;
+}
+
 /** Sorted by path, with at most one for each. The service works on the node of `active`. */
 export function fileDifferences(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
   const isAccepted = (path: string): boolean => isAnyWithin([path], rules.accepted);
@@ -52,11 +59,17 @@ export function fileDifferences(active: FileList, standby: FileList, rules: Comp
   const hasSubstitutes = unlistedFiles(active, standby).length > 0 && unlistedFiles(standby, active).length > 0;
   const mayUseOthers = rules.mayUseOthers || edited.some(({ path }) => hasSubstitutes || !isAccepted(path));
 
+  // Another version of a package brings other files along.
+  const isOtherVersion = changed.some(
+    ({ code, path }) => code === "content" && hasProgram(active, path) && hasProgram(standby, path),
+  );
+  const isNeeded = (path: string): boolean => !isOtherVersion || !isAnyWithin([path], PACKAGE_DIRECTORIES);
+
   // The last one for a path counts.
   const found = [
     ...changed.map(({ kind: _, ...difference }) => difference),
-    ...absentFiles(standby, active, { isNeeded: rules.isSymmetric, mayUseOthers }),
-    ...absentFiles(active, standby, { isNeeded: true, mayUseOthers }),
+    ...absentFiles(standby, active, { isNeeded: (path) => rules.isSymmetric && isNeeded(path), mayUseOthers }),
+    ...absentFiles(active, standby, { isNeeded, mayUseOthers }),
   ];
   return [...new Map(found.map((difference) => [difference.path, difference])).values()]
     .map((difference): FileDifference => {
@@ -99,11 +112,11 @@ function unlistedFiles(source: FileList, target: FileList): SurveyedFile[] {
   return unlisted.filter(({ path }) => !above.some((directory) => isBelow(path, directory.path)));
 }
 
-/** What `source` has and `target` lacks. `isNeeded`: the service works with the files of `source`. */
+/** What `source` has and `target` lacks. `isNeeded`: whether `target` must have a file of `source`. */
 function absentFiles(
   source: FileList,
   target: FileList,
-  { isNeeded, mayUseOthers }: { readonly isNeeded: boolean; readonly mayUseOthers: boolean },
+  { isNeeded, mayUseOthers }: { readonly isNeeded: (path: string) => boolean; readonly mayUseOthers: boolean },
 ): FileDifference[] {
   const { node } = target;
   const others = byPath(target);
@@ -118,11 +131,13 @@ function absentFiles(
     if (other.state === "missing" || (other.state === "unreadable" && file.state !== "unreadable"))
       return absence(file.path, other.state, true);
     if (file.state !== "empty" && other.state === "empty" && !showsContents(source, file))
-      return absence(file.path, "empty", isNeeded);
+      return absence(file.path, "empty", isNeeded(file.path));
 
     const isCounted = (file.summary ?? other.summary) !== undefined && showsContents(target, other);
     const lacking = isCounted ? countIn(source, file) - countIn(target, other) : 0;
-    return lacking > 0 ? absence(file.path, "missing", isNeeded, `lacks ${counted(lacking, "file")} on ${node}`) : [];
+    return lacking > 0
+      ? absence(file.path, "missing", isNeeded(file.path), `lacks ${counted(lacking, "file")} on ${node}`)
+      : [];
   });
 
   // What a lost configuration file refers to is unlisted too, although it may be there.
@@ -135,8 +150,8 @@ function absentFiles(
 
   const directories = target.entries.filter(({ isDirectory }) => isDirectory);
   const unlisted = unlistedFiles(source, target).map(({ path }) => {
-    if (directories.some((directory) => isBelow(path, directory.path))) return absence(path, "missing", isNeeded);
-    if (mayUseOthers || !isNeeded) return absence(path, "unused", false, `is not used on ${node}`);
+    if (directories.some((directory) => isBelow(path, directory.path))) return absence(path, "missing", isNeeded(path));
+    if (mayUseOthers || !isNeeded(path)) return absence(path, "unused", false, `is not used on ${node}`);
     return absence(path, "missing", true, `is missing or not used on ${node}`);
   });
   return [...listed, ...unlisted];

@@ -3,8 +3,10 @@
 import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
 import { carrierAttribute } from "../../../runtime/model/records/carrier.ts";
+import { definitionOn } from "../../../runtime/model/records/preflight.ts";
 import { unfencedEdits } from "../../../runtime/model/unfenced.ts";
-import { LOCAL, riskOf, severityOfEdit } from "../model/preflight/fixtures.ts";
+import { planSurvey } from "../../../runtime/node/survey-plans.ts";
+import { configured, LOCAL, MOMENT, riskOf, severityOfEdit } from "../model/preflight/fixtures.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
 import { GUEST_SCENARIOS } from "./guest-scenarios.ts";
 import { Machines } from "./machines.ts";
@@ -253,6 +255,15 @@ const PLACEMENT: Scenarios = {
     run: (meta) => severityOfEdit(service("db", meta)),
     unset: "difference",
     values: { "/etc/": "none" },
+  },
+  "compare-paths": {
+    run: (meta) => {
+      const { cib, primitives } = configured(service("db", meta));
+      const definitions = [...primitives.values()].map((resource) => definitionOn(cib, resource, "n1", MOMENT));
+      return definitions.flatMap((definition) => planSurvey(definition, cib)?.files.added ?? []).join(" ") || "none";
+    },
+    unset: "none",
+    values: { "/etc/db/, /opt/db": "/etc/db /opt/db" },
   },
   "local-paths": {
     run: (meta) => riskOf(service("db", { ...meta, stateless: "false" }), "", [LOCAL], [LOCAL])?.code ?? "none",

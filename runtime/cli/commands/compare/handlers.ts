@@ -46,6 +46,11 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
     const first = all.find((found) => found.severity === severity);
     return first ? printable(`${condition}: ${commandLine("compare", first.resource, flag, first.path)}`) : [];
   });
+  const lacking = all.find(({ code, severity }) => code === "missing" && severity === "fault");
+  if (lacking !== undefined) {
+    const command = commandLine("compare", lacking.resource, "--ignore", "DIRECTORY");
+    remedies.push(`For a cache or uploads that need not fail over: ${command}`);
+  }
   const skipped = `Not compared (no files, not running, or no standby online): ${abridged(notCompared, MAX_NAMES)}.`;
 
   return [

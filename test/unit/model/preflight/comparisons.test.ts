@@ -22,6 +22,7 @@ const GONE: SurveyedFile = { path: "/etc/main", kind: "configuration", state: "m
 const SITE = file("/etc/site");
 const ROOT: SurveyedFile = { path: "/www", kind: "content", state: "present", isDirectory: true };
 const PAGE = file("/www/page", { kind: "content" });
+const PROGRAM = file("/usr/bin/db", { kind: "program" });
 const tree = (present: number) => ({ ...ROOT, digest: `${present}`, summary: { present } });
 
 type Files = SurveyedFile[];
@@ -39,6 +40,13 @@ const CASES: Record<string, [expected: string, active: Files, standby: Files, ac
   "readable through an ACL": ["", [{ ...MAIN, state: "unreadable" }], [{ ...MAIN, state: "unreadable" }]],
   "the same, and missing": ["fault missing n2 /etc/main", [{ ...MAIN, state: "unreadable" }], [GONE]],
   "a directory that was not entered": ["", [ROOT, PAGE], [ROOT]],
+  "an emptied program": ["fault empty n2 /usr/bin/db", [PROGRAM], [{ ...PROGRAM, state: "empty", digest: "" }]],
+  "a file of the package": ["fault missing n2 /usr/share/db", [PROGRAM, file("/usr/share/db")], [PROGRAM]],
+  "a file of another version": [
+    "fault missing n2 /etc/site, difference content n2 /usr/bin/db, difference unused n2 /usr/share/db",
+    [SITE, PROGRAM, file("/usr/share/db")],
+    [{ ...PROGRAM, digest: "older" }],
+  ],
   "vanished on the active node": ["fault missing n1 /etc/main", [GONE], [MAIN]],
   "only on the standby": ["difference unused n1 /etc/site", [MAIN], [MAIN, SITE]],
   "no match of a pattern": ["fault missing n2 /etc/site", [MAIN, SITE], [MAIN]],
