@@ -42,7 +42,8 @@ function predictLoss(site: Site): Promise<NodeLoss> {
 }
 
 function describeLoss({ verdict, summary, doubts }: NodeLoss): string {
-  return [`${verdict}:`, summary, ...doubts.map(({ text }) => text)].join(" ");
+  const details = doubts.map(({ text }) => text).filter((text) => !summary.includes(text));
+  return [`${verdict}:`, summary, ...details].join(" ");
 }
 
 /** Waits for the replica, so that any later doubt is due to the defect. */

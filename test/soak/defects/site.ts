@@ -62,6 +62,8 @@ export class Site {
       cluster.configure(node, { plugins: [join(cluster.directory, "machine-power.mjs")] });
       const command = `ExecStart=${process.execPath} ${PROGRAM} node ${node.configPath}`;
       cluster.machine(node).unit("systole.service", UNIT.replace(/^ExecStart=.*$/m, command));
+      // A real-time node would preempt the other clusters.
+      cluster.machine(node).unit("systole.service.d/priority.conf", "[Service]\nCapabilityBoundingSet=~CAP_SYS_NICE\n");
     }
     await site.#boot("systemctl enable --now systole");
 
