@@ -1,4 +1,4 @@
-// Finds the running services that a change sends to a node where they cannot start, or would lack their data.
+// Finds the running services that a change sends to a node where they cannot start, or lack data or files.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes } from "../../model/edits/plan.ts";
@@ -33,11 +33,27 @@ async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
   return runToCompletion(data.faults(nodes, 1)).length > 0 ? data : undefined;
 }
 
-/** One warning for each service and node. */
+/** As they are before the change, which may ban the node that the others are compared with. */
+async function missingFiles({ before }: CibPair, nodes: readonly string[]) {
+  if (!nodes.some((node) => hasSurveys(before, node))) return [];
+
+  const { Comparisons, fileFaults } = await import("../../model/preflight/comparisons.ts");
+  const comparisons = runToCompletion(new Comparisons(before, momentNow(), nodes).all());
+  return comparisons.flatMap((pair) => fileFaults([pair]).map((fault) => ({ ...fault, resource: pair.resource })));
+}
+
+function isActivatedOn(snapshot: Snapshot, id: string, target: string): boolean {
+  const { actions } = snapshot.planned(id);
+  return actions.some(
+    ({ operation, node }) => node === target && (CONSEQUENCES.has(operation) || operation === "promote"),
+  );
+}
+
 export async function unreadyTargets(change: CibPair): Promise<string[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
   const data = await dataAtRisk(change, nodes);
-  if (data === undefined && !nodes.some((node) => hasNotReady(change.after, node))) return [];
+  const files = await missingFiles(change, nodes);
+  if (data === undefined && files.length === 0 && !nodes.some((node) => hasNotReady(change.after, node))) return [];
 
   // The scheduler is large.
   const { snapshotOf } = await import("../wait/snapshot.ts");
@@ -45,7 +61,11 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
   const before = snapshotOf(change.before, epochMs);
   const after = snapshotOf(change.after, epochMs);
 
-  return [...after.primitives.keys()].flatMap((id) => {
+  const lacking = files
+    .filter(({ resource, node }) => isActivatedOn(after, resource, node) && !isActivatedOn(before, resource, node))
+    .map(({ text }) => text);
+
+  const unready = [...after.primitives.keys()].flatMap((id) => {
     // What only starts loses nothing.
     const source = after.planned(id).actions.find(({ operation }) => operation === "stop")?.node;
     if (source === undefined) return [];
@@ -61,4 +81,5 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
       return risk === undefined || risk.code === "data-unknown" ? [] : risk.text;
     });
   });
+  return [...unready, ...new Set(lacking)];
 }

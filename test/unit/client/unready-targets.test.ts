@@ -1,0 +1,26 @@
+// A change warns if it sends a service to a node that lacks one of its files.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { unreadyTargets } from "../../../runtime/client/change/unready-targets.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import { addConstraint } from "../../../runtime/model/edits/constraint-add.ts";
+import { orThrow } from "../../../runtime/os/errors.ts";
+import { file, withFiles } from "../model/preflight/fixtures.ts";
+import { location, observedSnapshot, service, settledCluster } from "./what-if/fixtures.ts";
+
+test("only a move to the node without the file is warned of", async () => {
+  const constraints = location("db", "n1", 100) + location("db", "n2", 50);
+  const { cib } = observedSnapshot(settledCluster({ resources: service("db"), constraints })).report;
+  const complete = { entries: [file("/etc/main")] };
+  const lacking = { entries: [file("/etc/main", { state: "missing" })] };
+  const before = withFiles(cib, { n1: complete, n2: lacking, n3: complete });
+
+  const warningsOf = (constraint: string) => {
+    const edited = applyEdits(before, orThrow(addConstraint(before, [constraint])).edits);
+    assert.ok(edited.ok);
+    return unreadyTargets({ before, after: edited.cib });
+  };
+  assert.match((await warningsOf("db avoids n1 INFINITY")).join(), /n2.*\/etc\/main/);
+  assert.deepEqual(await warningsOf("db prefers n3 INFINITY"), []);
+});
