@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
 import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
-import { PATCH_PROPERTY } from "../../../../runtime/model/records/patch-turn.ts";
+import { PATCH_PROPERTY, type PatchTurn } from "../../../../runtime/model/records/patch-turn.ts";
 import { PLANNED_PREFIX } from "../../../../runtime/model/records/planned-work.ts";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
@@ -146,7 +146,15 @@ test("a lease extends the excuse until it expires, but not for a service that do
 test("the turn to be patched excuses the replica of its holder until it is overdue, and no other replica", () => {
   const { cluster, now, set, setProperty, report, pages } = settled();
   const dueEpochMs = now() + 3 * CATCH_UP_MS;
-  const turn = { id: "1", node: "n3", phase: "returning", dueEpochMs, bootId: "", wasStandby: false };
+  const turn: PatchTurn = {
+    id: "1",
+    node: "n3",
+    phase: "returning",
+    dueEpochMs,
+    bootId: "",
+    wasStandby: false,
+    promotable: [],
+  };
   setProperty(PATCH_PROPERTY, JSON.stringify({ turn, waiting: [] }));
   set(3, "standby", "on");
   set(3, "standby", null);
