@@ -4,7 +4,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { partnersOf, prerequisitesOf } from "../../model/dependencies.ts";
-import { activeHosts, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
+import { activeHosts, expiryAt, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { knownFaults } from "../../model/preflight/known-faults.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
@@ -14,13 +14,12 @@ import { isConnection } from "../../model/status/kinds.ts";
 import { moveLeftover } from "../../model/status/left-behind.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { settledCib } from "../change/plan.ts";
-import { endOf } from "../resources/move.ts";
 import { type MoveGoal, unmet } from "../wait/goal.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
 /** Longer than the waits of one step. It matters only if the command is killed. */
-const MOVE_LIFETIME = "20min";
+const MOVE_LIFETIME_MS = 20 * 60_000;
 
 export interface Service {
   /** The outermost resource that gets the move. */
@@ -96,7 +95,7 @@ export function goalOn(service: Service, node: string, resource = service.id): M
 }
 
 export function moveTo(service: Service, node: string): EditPlan {
-  const options = { promoted: goalOn(service, node).promoted, until: endOf(MOVE_LIFETIME) };
+  const options = { promoted: goalOn(service, node).promoted, until: expiryAt(Date.now() + MOVE_LIFETIME_MS) };
   return plan(
     [putConstraint(moveConstraint(service.id, node, "INFINITY", options))],
     `A drill moves "${service.id}" to ${node}.`,

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { activeHosts, clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { activeHosts, clearEdits, expiryAt, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
@@ -78,8 +78,7 @@ async function drill(session: Session, id: string, options?: DrillOptions): Prom
   return (await import("../drill/drill.ts")).planDrill(session, id, options);
 }
 
-/** The expiry, as ISO 8601 in UTC without fractions. */
-export function endOf(lifetime: string): string {
+function endOf(lifetime: string): string {
   const known = lifetime.startsWith("P")
     ? parseIsoDuration(lifetime) !== undefined
     : parseMilliseconds(lifetime) !== undefined;
@@ -90,7 +89,7 @@ export function endOf(lifetime: string): string {
       `"${lifetime}" is not a duration, so nothing was moved. Give one such as 30min or PT1H.`,
     );
   }
-  return new Date(Date.now() + milliseconds).toISOString().replace(/\.\d+Z$/, "Z");
+  return expiryAt(Date.now() + milliseconds);
 }
 
 export const moveOperations = ({ checked, optional, text, texts, integer, flag, strict }: Binder) => ({

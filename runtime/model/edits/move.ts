@@ -36,6 +36,11 @@ export interface MoveOptions {
   readonly until?: string;
 }
 
+/** The value for `until`: ISO 8601 in UTC, without fractions. */
+export function expiryAt(epochMs: number): string {
+  return new Date(epochMs).toISOString().replace(/\.\d+Z$/, "Z");
+}
+
 export function moveConstraints(cib: Element, id: string): readonly Element[] {
   const constraints = configSection(cib, "constraints");
   return childrenNamed(constraints, "rsc_location").filter((location) => {

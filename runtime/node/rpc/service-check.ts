@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { bindingOf, virtualIpsOf } from "../../model/cib/virtual-ips.ts";
+import { nowMs } from "../../os/clock.ts";
 import { refused } from "../../os/errors.ts";
 import { openFilesOf } from "../../os/processes/inspect.ts";
 import { portsAt } from "../../os/processes/listeners.ts";
@@ -41,11 +42,11 @@ async function listenersOf(address: string): Promise<PortListener[]> {
   const ports = (await portsAt(address)).slice(0, MAX_LISTENERS);
   const sockets = new Set(ports.map(({ socket }) => socket));
   const owners = new Map<string, number>();
-  const timeout = AbortSignal.timeout(CHECK_TIMEOUT_MS);
+  const endMs = nowMs() + CHECK_TIMEOUT_MS;
 
   // The service manager holds the sockets of other programs, so it comes last.
   for (const pid of allPids().reverse()) {
-    if (sockets.size === 0 || timeout.aborted) break;
+    if (sockets.size === 0 || nowMs() > endMs) break;
     for (const { link } of await openFilesOf(pid)) if (sockets.delete(link)) owners.set(link, pid);
   }
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
-import { unlessAborted } from "../../os/deadline.ts";
+import { resultWithin } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
 import { type Answer, CHECK_TIMEOUT_MS, type ServiceCheck } from "../../protocol/peer/service-check.ts";
 
@@ -13,6 +13,7 @@ import { type Answer, CHECK_TIMEOUT_MS, type ServiceCheck } from "../../protocol
 const CLIENT = "systole-drill";
 
 const READY: Answer = { state: "serving", text: "ready for clients" };
+const TIMEOUT: Answer = { state: "silent", text: "timeout" };
 const NO_ANSWER: Answer = { state: "silent", text: "no answer in this protocol" };
 
 const failing = (code: string | number): Answer => ({ state: "failing", text: `error ${code}` });
@@ -29,7 +30,6 @@ const DIALOGUES: Record<ServiceCheck["protocol"], (socket: Socket, check: Servic
 /** Never rejects. */
 export async function requestAnswer(check: ServiceCheck): Promise<Answer> {
   const { protocol, address, port, host } = check;
-  const timeout = AbortSignal.timeout(CHECK_TIMEOUT_MS);
   const name = host.replace(/^\[|\]?(:\d+)?$/g, "");
   const socket =
     protocol === "https"
@@ -39,9 +39,9 @@ export async function requestAnswer(check: ServiceCheck): Promise<Answer> {
   socket.on("error", () => {});
 
   try {
-    return await unlessAborted(DIALOGUES[protocol](socket, check), timeout);
+    return (await resultWithin(CHECK_TIMEOUT_MS, DIALOGUES[protocol](socket, check))) ?? TIMEOUT;
   } catch (error) {
-    return { state: "silent", text: timeout.aborted ? "timeout" : systemCode(error) || NO_ANSWER.text };
+    return { state: "silent", text: systemCode(error) || NO_ANSWER.text };
   } finally {
     socket.destroy();
   }
