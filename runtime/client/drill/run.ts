@@ -48,7 +48,10 @@ export function stepText({ node, outcome, gapMs, cause }: DrillStep): string {
 /** Rethrows a bug. */
 function causeOf(error: unknown): string {
   if (!(error instanceof SystoleError)) throw error;
-  return [error.message.replace(/^Failed: /, ""), ...error.details].join("\n").trim();
+
+  // The details of a failed wait advise how to enforce the move.
+  const { problem } = error.data;
+  return typeof problem === "string" ? problem : [error.message, ...error.details].join("\n").trim();
 }
 
 export class Run {
@@ -70,7 +73,7 @@ export class Run {
 
     if (this.#constraint !== undefined) {
       await this.#attempt(`The return to ${service.home} was refused`, () => this.#return());
-      await this.#attempt(`The move stays until it expires`, () => this.#release());
+      await this.#attempt("The move stays until it expires", () => this.#release());
       await this.#attempt("The result was not recorded", () => this.#record());
       await this.#attempt("The service has not settled", () => this.#awaitRest());
     }

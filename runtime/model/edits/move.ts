@@ -14,6 +14,7 @@ import { lockingNodes } from "../records/shutdown-lock.ts";
 import { activitiesIn } from "../status/kinds.ts";
 import type { ClusterStatus, ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
+import { formatInstant } from "../values/iso8601.ts";
 import { isPromotedRole, isTrue } from "../values/text.ts";
 import {
   deleteConstraint,
@@ -38,7 +39,7 @@ export interface MoveOptions {
 
 /** The value for `until`: ISO 8601 in UTC, without fractions. */
 export function expiryAt(epochMs: number): string {
-  return new Date(epochMs).toISOString().replace(/\.\d+Z$/, "Z");
+  return formatInstant(Math.floor(epochMs / 1000)).replace(" ", "T");
 }
 
 export function moveConstraints(cib: Element, id: string): readonly Element[] {
