@@ -5,7 +5,14 @@ import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edit
 import { didYouMean } from "../model/nearest.ts";
 import { RULES_PROPERTY } from "../model/records/quorum.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
-import { ACTIVATION, CLUSTER_SECRET, NEVER_RUN, RECORD_PREFIX, WEB_PREFIX } from "../model/records/safety-state.ts";
+import {
+  ACTIVATION,
+  CLUSTER_SECRET,
+  NEVER_RUN,
+  PROOFS,
+  RECORD_PREFIX,
+  WEB_PREFIX,
+} from "../model/records/safety-state.ts";
 import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,
@@ -30,7 +37,7 @@ export async function getProperties(
     name === ROSTER_PROPERTY ||
     name === KEY_PROPERTY ||
     name.startsWith(RULES_PROPERTY) ||
-    [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name].some((prefix) =>
+    [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name, PROOFS.name].some((prefix) =>
       name.startsWith(prefix),
     );
   return Object.fromEntries(Object.entries(all).filter(([name]) => withRecords || !isRecord(name)));
