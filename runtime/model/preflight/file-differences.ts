@@ -140,10 +140,8 @@ function absentFiles(
       : [];
   });
 
-  // What a lost configuration file refers to is unlisted too, although it may be there.
-  const isCutOff = listed.some(
-    ({ path, severity }) => severity === "fault" && others.get(path)?.kind === "configuration",
-  );
+  // What a lost script or configuration file refers to is unlisted too, although it may be there.
+  const isCutOff = listed.some(({ path, severity }) => severity === "fault" && others.get(path)?.kind !== "content");
   // A gap that both lists have explains no difference between them.
   const hasGap = target.incomplete !== undefined && target.incomplete !== source.incomplete;
   if (isCutOff || hasGap || target.entries.length >= MAX_SURVEYED_FILES) return listed;
