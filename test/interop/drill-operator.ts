@@ -1,0 +1,34 @@
+// Runs drills on a cluster of the lab, and reads what they leave behind.
+
+import assert from "node:assert/strict";
+import type { DrillPlan, DrillResult } from "../../runtime/client/drill/types.ts";
+import { createSession, queryCib } from "../../runtime/client/session.ts";
+import { renewChecks } from "../../runtime/client/what-if/what-if.ts";
+import { idOf } from "../../runtime/model/cib/elements.ts";
+import { moveConstraints } from "../../runtime/model/edits/move.ts";
+import { proofsOf } from "../../runtime/model/records/proofs.ts";
+import { momentNow } from "../../runtime/os/time-zone.ts";
+import type { Cluster } from "../lab/cluster.ts";
+
+export const outcomes = ({ steps }: DrillResult) => steps.map(({ node, outcome }) => `${node} ${outcome}`);
+
+export function operatorOf(cluster: Cluster) {
+  const first = cluster.node("n1");
+  const session = createSession(cluster.client(first), "test");
+  const cib = async () => (await queryCib(session)).cib;
+
+  return {
+    session,
+    sh: (script: string) => cluster.sh(first, script),
+    moves: async (id: string) => moveConstraints(await cib(), id).map(idOf),
+    async proven(id: string) {
+      await renewChecks(session);
+      return proofsOf(await cib(), id, momentNow()).map(({ node }) => node);
+    },
+    async drill(words: string, exitCode: number): Promise<DrillPlan & DrillResult> {
+      const result = await cluster.attempt(first, `systole drill ${words} --yes --json`);
+      assert.equal(result.code, exitCode, JSON.stringify(result));
+      return JSON.parse(result.out);
+    },
+  };
+}

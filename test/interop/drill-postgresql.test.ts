@@ -1,0 +1,49 @@
+// Drills the recipe of PostgreSQL under a writing client.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { planDrill } from "../../runtime/client/drill/drill.ts";
+import { moveResource } from "../../runtime/client/resources/move.ts";
+import { eventually } from "../eventually.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
+import { operatorOf, outcomes } from "./drill-operator.ts";
+import { promotedOn } from "./replicated.ts";
+
+const skip = requires("namespaces", "overlays", {
+  pg_ctlcluster: "postgresql",
+  nft: "nftables",
+  arping: "iputils-arping",
+});
+
+test("a drill of PostgreSQL loses no write", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await promotedOn(cluster, cluster.node("n2"), 3);
+  const { session, sh, proven, drill } = operatorOf(cluster);
+  await eventually(async () => (await planDrill(session, "db")).plan.skipped.length === 0, "both replicas are ready");
+
+  const psql =
+    "PGPASSWORD=my-password /usr/lib/postgresql/15/bin/psql -XAtq 'host=192.0.2.10 user=postgres connect_timeout=2' -c";
+  const flag = `${cluster.directory}/drilled`;
+  await cluster.sh("client", `${psql} 'CREATE TABLE visits (id int)'`);
+  const writes = cluster.sh(
+    "client",
+    `for id in $(seq 600); do [ ! -e ${flag} ] || break; ${psql} "INSERT INTO visits VALUES ($id)" && echo $id; sleep 0.2; done`,
+  );
+
+  const result = await drill("db-ip", 0).finally(() => cluster.sh("client", `touch ${flag}`));
+  assert.deepEqual(outcomes(result), ["n2 proven", "n3 proven", "n1 proven"]);
+  assert.equal(result.checks[0]?.url, "postgresql://192.0.2.10:5432");
+  assert.deepEqual(await proven("db"), ["n1", "n2", "n3"]);
+
+  const acknowledged = (await writes).split("\n");
+  const stored = await cluster.sh("client", `${psql} 'SELECT count(*) FROM visits WHERE id IN (${acknowledged})'`);
+  assert.equal(Number(stored), acknowledged.length);
+
+  await t.test("a move without the role is no success while the primary stays", async () => {
+    await sh("systole constraint add db-ip never-on n2");
+    const applied = await moveResource(session, "db-clone", { to: "n2" }).apply({ forceSwitchover: true });
+    await assert.rejects(applied.settled(), { code: "held" });
+  });
+});
