@@ -38,12 +38,12 @@ test("a clone does not join the services that run with it", () => {
 
 test("a node is skipped if a part of the service could not follow", () => {
   const isSkipped = (score: string) => {
-    const location = `<rsc_location id="l" rsc="app" node="n2" score="${score}"/>`;
+    const location = `<rsc_location id="home" rsc="ip" node="n1" score="100"/><rsc_location id="l" rsc="app" node="n2" score="${score}"/>`;
     const now = stateOf(primitive("app") + primitive("ip"), tie("app", "ip") + location);
     return placementObstacle(now, serviceOf(now, "ip"), "n2") !== undefined;
   };
 
-  assert.deepEqual(["-100", "-INFINITY"].map(isSkipped), [false, true]);
+  assert.deepEqual(["0", "-INFINITY"].map(isSkipped), [false, true]);
 });
 
 test("the ports of other servers prove nothing", () => {
