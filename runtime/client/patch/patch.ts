@@ -132,7 +132,7 @@ async function haltOnFailure(turn: Turn, work: () => Promise<PatchResult>): Prom
 
 async function finish(turn: Turn): Promise<PatchResult> {
   const { node } = turn;
-  const standing = (await turn.finish()) ? "stays in standby, as it was before" : "back in service";
+  const standing = (await turn.finish()) ? "stays in standby, as it was before" : "is back in service";
   return { node, state: "patched", summary: `${node} is patched, and ${standing}.` };
 }
 

@@ -31,8 +31,12 @@ export type PatchRecord = Static<typeof PatchRecord>;
 
 /** Undefined if the record is damaged. */
 export function patchRecordOf(cib: Element): PatchRecord | undefined {
-  const text = recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"];
-  const record = text === undefined ? { waiting: [] } : tryParseJson(text);
+  return parsePatchRecord(recordNamed(cib, PATCH_PROPERTY)?.pair.attributes["value"]);
+}
+
+function parsePatchRecord(text: string | undefined): PatchRecord | undefined {
+  if (text === undefined) return { waiting: [] };
+  const record = tryParseJson(text);
   return Check(PatchRecord, record) ? record : undefined;
 }
 
@@ -40,6 +44,12 @@ export function patchRecordOf(cib: Element): PatchRecord | undefined {
 export function nodeBeingPatched(cib: Element, epochMs: number): string | undefined {
   const turn = patchRecordOf(cib)?.turn;
   return turn !== undefined && turn.halt === undefined && epochMs < turn.dueEpochMs ? turn.node : undefined;
+}
+
+/** The node on which a package may have started a second copy of a service. Takes the cluster properties. */
+export function strayCopyNode(values: ReadonlyMap<string, string>): string | undefined {
+  const turn = parsePatchRecord(values.get(PATCH_PROPERTY))?.turn;
+  return turn?.halt === undefined ? turn?.node : undefined;
 }
 
 export function haltText(node: string, cause: string): string {

@@ -56,11 +56,13 @@ async function runInTurn(
   const ended = new AbortController();
   const end = (): void => ended.abort();
   for (const name of END_SIGNALS) process.once(name, end);
+  io.interrupted().addEventListener("abort", end);
+
   try {
     return await patchNode({
       ...options,
       ...given({ timeoutMs, reboot: flags.reboot && (async () => reboot(io)) }),
-      signal: AbortSignal.any([io.interrupted(), ended.signal]),
+      signal: ended.signal,
       run: () => runCommand(io, program, words, flags.json ? process.stderr : process.stdout),
     });
   } finally {
