@@ -1,6 +1,7 @@
 // The meaning of meta attributes: a resource's settings and a clone's pool, with their defaults.
 
 import { FOLLOW_CARRIER } from "../../../model/records/carrier.ts";
+import { strayCopyNode } from "../../../model/records/patch-turn.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { countOf, INFINITY, parseScore } from "../../../model/values/score.ts";
 import { isTrue, parseBoolean } from "../../../model/values/text.ts";
@@ -56,7 +57,8 @@ export function settingsOf(environment: Environment, meta: Values, traits: Trait
 /** In the unfenced mode, two instances are the normal result of a partition, and one of them must keep serving. */
 function multipleActiveOf({ properties }: Environment, meta: Values): Settings["multipleActive"] {
   if (properties.unfenced) return "stop_unexpected";
-  return choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? "stop_start";
+  const byDefault = strayCopyNode(properties.values) === undefined ? "stop_start" : "stop_unexpected";
+  return choiceOf(MULTIPLE_ACTIVE, meta.get("multiple-active")) ?? byDefault;
 }
 
 function roleLimitOf(meta: Values, { promotable }: Traits): Settings["roleLimit"] {

@@ -2,6 +2,7 @@
 
 import { append, flatMap, groupBy } from "../../../kernel/objects.ts";
 import { isProbe } from "../../../model/history/entries.ts";
+import { strayCopyNode } from "../../../model/records/patch-turn.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import { splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
@@ -176,12 +177,18 @@ function addStandstill({ nodes, instances }: Cluster, terms: Terms, promotionTer
 }
 
 /** Stickiness, failures and locks. */
-function addHistory({ nodes }: Cluster, terms: Terms, instance: Instance): void {
+function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Instance): void {
   const { stickiness, migrationThreshold } = instance.primitive.settings;
   const current = instance.active[0];
   if (current !== undefined && instance.active.length === 1 && stickiness > 0 && instance.frozen === undefined) {
     append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, current.node, stickiness));
   }
+
+  // A copy on a node that is being patched must not cost the working one its place.
+  const stray = instance.multiplyActive ? strayCopyNode(definitions.properties.values) : undefined;
+  const working = stray === undefined ? undefined : instance.active.find(({ node }) => node.name !== stray);
+  if (working !== undefined && instance.frozen === undefined)
+    append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, working.node, Math.max(stickiness, 1)));
 
   if (current !== undefined && instance.frozen !== undefined) {
     append(terms, instance, termOn(nodes, { kind: "frozen", instance }, current.node, INFINITY));
