@@ -10,9 +10,8 @@ import { agentOf } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
 import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
 import { traitValues } from "../model/plugins/traits.ts";
-import { declaredPaths } from "../model/preflight/local-data.ts";
 import { type FilesRequest, type Survey, type SurveyedFiles, surveySchema } from "../model/preflight/survey.ts";
-import { identityOf, type SurveyCall, surveyCall } from "../model/preflight/targets.ts";
+import { declaredPaths, identityOf, type SurveyCall, surveyCall } from "../model/preflight/targets.ts";
 import { type Definition, recordedSurvey } from "../model/records/preflight.ts";
 
 const KEY_BYTES = 32;

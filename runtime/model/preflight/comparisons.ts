@@ -14,10 +14,10 @@ import { type Fault, MISSING_FILE } from "../status/readiness-schema.ts";
 import type { Steps } from "../steps.ts";
 import { abridged, counted } from "../values/wording.ts";
 import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";
-import { cached, declaredPaths, LocalData } from "./local-data.ts";
+import { cached, LocalData } from "./local-data.ts";
 import { couldSupply, isAnyWithin } from "./suppliers.ts";
 import type { SurveyedFile } from "./survey.ts";
-import { isPromotable, presencesIn, targetsOn } from "./targets.ts";
+import { declaredPaths, isPromotable, presencesIn, targetsOn } from "./targets.ts";
 
 export const COMPARE_ACCEPT = "compare-accept";
 export const COMPARE_IGNORE = "compare-ignore";

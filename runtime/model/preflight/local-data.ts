@@ -24,7 +24,7 @@ import type { Steps } from "../steps.ts";
 import { abridged, plural } from "../values/wording.ts";
 import { isAnyWithin, mountPointsOf } from "./suppliers.ts";
 import { type DataLocation, type Survey, surveySchema } from "./survey.ts";
-import { hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "./targets.ts";
+import { declaredPaths, hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "./targets.ts";
 
 const LOCAL_PATHS = "local-paths";
 /** In one message. The others follow when these are dealt with. */
@@ -54,12 +54,6 @@ export function cached<Value>(compute: (key: string) => Value): (key: string) =>
 function ancestorsOf(path: string): string[] {
   const end = path.lastIndexOf("/");
   return end <= 0 ? [path] : [path, ...ancestorsOf(path.slice(0, end))];
-}
-
-/** Those in the meta attribute of that name. */
-export function declaredPaths({ meta }: ConfiguredResource, name: string): string[] {
-  const paths = meta.get(name)?.split(",") ?? [];
-  return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));
 }
 
 export class LocalData {

@@ -215,3 +215,9 @@ export function surveyCall(definition: Definition, cib: Element) {
   };
 }
 export type SurveyCall = NonNullable<ReturnType<typeof surveyCall>>;
+
+/** Those in the meta attribute of that name. */
+export function declaredPaths({ meta }: ConfiguredResource, name: string): string[] {
+  const paths = meta.get(name)?.split(",") ?? [];
+  return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));
+}
