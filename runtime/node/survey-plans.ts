@@ -51,7 +51,7 @@ export function planSurvey(definition: Definition, cib: Element): SurveyPlan | u
 
 /** One for each resource, because a remote node gets the keys of those that it may run. */
 export function digestKey(clusterKey: Uint8Array, resource: string): string {
-  return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole file digests", KEY_BYTES)).toString("hex");
+  return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole-file-digests", KEY_BYTES)).toString("hex");
 }
 
 function outline({ keyId, entries }: SurveyedFiles): string {
