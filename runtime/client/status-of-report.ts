@@ -79,7 +79,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     problems: [
       ...status.problems,
       ...failedFences(status),
-      ...(report.readiness?.faults ?? []).map(({ text }) => text),
+      ...(report.readiness?.faults ?? []).map(({ text }) => text).filter((text) => !status.problems.includes(text)),
     ],
   };
 }

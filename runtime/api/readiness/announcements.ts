@@ -19,7 +19,9 @@ export class Announcements {
     const isPlanned = (fault: Fault) =>
       hasPlannedWork && EXPECTED.has(fault.code) && before.get(keyOf(fault)) !== false;
     const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
-    this.#announced = new Map([...(isComplete ? [] : before), ...present]);
+    // A halt is read from the CIB, so it is never unseen. If it were kept, the next one would not alert.
+    const unseen = isComplete ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
+    this.#announced = new Map([...unseen, ...present]);
 
     const added = faults.filter((fault) => before.get(keyOf(fault)) !== isPlanned(fault));
     if (added.length === 0) {
@@ -37,6 +39,6 @@ export class Announcements {
 }
 
 /** Without the text, which may quote a measurement. */
-function keyOf({ code, node = "" }: Fault): string {
+function keyOf({ code, node = "" }: Pick<Fault, "code" | "node">): string {
   return `${code} ${node}`;
 }
