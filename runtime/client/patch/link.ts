@@ -112,7 +112,7 @@ export class Link {
       const { node } = session.hello;
       const report = await session.call("status", pendingParams(session), { timeoutMs: QUERY_TIMEOUT_MS });
       const input = await quorumInputOf(session, report);
-      if (!input?.report.standing.established) return temporary(`${node} has not joined the cluster yet.`);
+      if (!input?.report.standing.established) return temporary("The cluster is forming.");
 
       return await attempt({ ...input, node, now: new Snapshot(report.cib, statusOfReport(report)) }, session);
     } catch (error) {
