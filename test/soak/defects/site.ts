@@ -112,6 +112,8 @@ export class Site {
   /** Cuts the power of the active node, and runs the client until it is served or the survivor does no more. */
   async failOver(): Promise<Failover> {
     const { cluster, service, active, standby } = this;
+    // The switch unplugs the links first, and the node could still react to that.
+    cluster.signal(active, "SIGKILL");
     await this.#power.cut(cluster.machine(active));
 
     const cutMs = performance.now();
