@@ -64,8 +64,8 @@ export type { ModeChange, ModeOptions, ModeOutlook } from "./cluster/quorum-mode
 export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
-export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
 export type { ComparisonReport, IntendedDifferences } from "./diagnostics/compare.ts";
+export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
 export { abortPatch, finishPatch, type PatchOptions, type PatchResult, patchNode } from "./patch/patch.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
 export type { ParameterChange } from "./plugins/parameter-changes.ts";

@@ -59,10 +59,10 @@ export const AREAS = {
   tickets: { paths: /ticket|booth/, gate: ["interop/booth"] },
   access: { paths: /access|acl|secret|redact|token|hostile/, gate: ["process/acls", "process/api/secrets"] },
   reports: {
-    paths:
-      /observer|availab|readiness|preflight|interop\/compare|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
+    paths: /observer|availab|readiness|preflight|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
+  operation: { paths: /interop\/(compare|drill|patch)|defects/, gate: ["interop/compare"] },
   commands: {
     paths: /cli\/|client|api\/|config|verbs|wait|operations|examples|startup|concurrent-writes/,
     gate: ["process/verbs", "process/client/cluster-setup"],
