@@ -1,13 +1,12 @@
 // Tells whether a change of the CIB can change the assessment. It runs on every change, so it compares by identity
 // where it can.
 
-import { reportedFailover } from "../../client/what-if/candidates.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { isPassiveAttribute } from "../../model/passive-attributes.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
-import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
+import { REPORT_PREFIX, reportedFailover, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
 
 /** Equal on all members. */
 export function viewKey(standing: QuorumState | undefined): string {
