@@ -4,7 +4,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { standbyEdits } from "../../model/edits/cluster.ts";
 import { cloneOf, runnableOn, targetsOn } from "../../model/preflight/targets.ts";
 import { isChecked, preflightOf } from "../../model/records/preflight.ts";
-import { reportAttribute } from "../../model/records/resource-report.ts";
+import { reportAttribute, reportedFailover } from "../../model/records/resource-report.ts";
 import { sentence } from "../../model/status/format.ts";
 import { promotablePrimitives } from "../../model/status/kinds.ts";
 import { degradations, degradationText } from "../../model/status/reports.ts";
@@ -18,7 +18,6 @@ import { departureDangers } from "../nodes/departure.ts";
 import type { Obstacle } from "../resources/rolling-steps.ts";
 import { pendingWork } from "../wait/idle.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
-import { reportedFailover } from "../what-if/candidates.ts";
 import type { QuorumInput } from "../what-if/survivors.ts";
 
 /** The cluster as the node to be patched sees it. */
