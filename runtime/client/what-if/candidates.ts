@@ -5,18 +5,16 @@
 // it names must still run a replica, and is relied on only while that has a positive promotion score, which every stop
 // removes.
 
-import { type FailoverReport, parseFailoverReport } from "../../../sdk/failover-report.ts";
+import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { vetoesIn } from "../../model/preflight/vetoes.ts";
-import { reportAttribute } from "../../model/records/resource-report.ts";
+import { reportAttribute, reportedFailover } from "../../model/records/resource-report.ts";
 import { sharedRecord } from "../../model/records/shared-record.ts";
 import type { Fault } from "../../model/status/readiness-schema.ts";
 import { parseScore } from "../../model/values/score.ts";
-import { tryParseJson } from "../../model/values/text.ts";
 import { attributeEdit, transientAttribute } from "../../services/attributes/edits.ts";
 import type { ServiceChange } from "./changes.ts";
 import type { Service } from "./services.ts";
@@ -32,12 +30,6 @@ export interface Replicated {
   readonly replicas: readonly string[];
   /** Those with a positive promotion score. */
   readonly ready: readonly string[];
-}
-
-/** `attribute`: the value of a report's node attribute. */
-export function reportedFailover(attribute: string | undefined): FailoverReport | undefined {
-  const report = tryParseJson(attribute ?? "");
-  return isRecord(report) ? parseFailoverReport(report["failover"]) : undefined;
 }
 
 /**

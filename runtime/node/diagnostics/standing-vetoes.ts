@@ -2,9 +2,7 @@
 // readiness assessment. See docs/internals/findings.md.
 
 import { randomUUID } from "node:crypto";
-import { parseFailoverReport } from "../../../sdk/failover-report.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { isRecord } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -16,11 +14,10 @@ import { oneLine } from "../../model/one-line.ts";
 import { presencesIn } from "../../model/preflight/targets.ts";
 import type { Veto } from "../../model/preflight/vetoes.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
-import { reportAttribute, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
+import { reportAttribute, reportedFailover, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
 import { withoutOutput } from "../../model/secrets.ts";
 import { MAX_FAULTS } from "../../model/status/readiness-schema.ts";
 import { parseScore } from "../../model/values/score.ts";
-import { tryParseJson } from "../../model/values/text.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { YIELD_AFTER_MS } from "../../services/executor/requests.ts";
 import type { AgentLink } from "../agent-link.ts";
@@ -156,8 +153,7 @@ function possibleSwitchovers({ self, host: { cib }, moment }: VetoDeps): Switcho
     if (placementOn({ id: `${self.id}`, name: self.name }, resource, cib, moment()).isUnmanaged) return [];
 
     // The assessment does not count on the other replicas anyway, such as one that is catching up.
-    const report = tryParseJson(transientAttribute(cib, `${self.id}`, reportAttribute(resource)) ?? "");
-    const failover = isRecord(report) ? parseFailoverReport(report["failover"]) : undefined;
+    const failover = reportedFailover(transientAttribute(cib, `${self.id}`, reportAttribute(resource)));
     return nodes
       .filter(({ presences }) => presences.get(resource) === "running")
       .filter(({ state }) => (parseScore(transientAttribute(cib, idOf(state), `master-${resource}`) ?? "0") ?? 0) > 0)
