@@ -44,6 +44,7 @@ const COMMANDS: Readonly<Record<string, Row>> = {
   "maintenance --node": "maintenance on --node r1 --plan",
   "events --node": "events --node r1",
   "explain --node": "explain --live --node r1",
+  "drill --to": ["drill web --to r1 --plan", /is on r1 already/],
   "what-if node": "what-if r1",
   "simulate --node-up": ["simulate --xml-pipe --node-up r1", /systole what-if r1/],
   "simulate --node-down": ["simulate --xml-pipe --node-down r1", /systole what-if r1/],
@@ -92,6 +93,8 @@ const EXEMPT = [
   ...["cluster init", "cluster join", "migrate", "migrate check", "import"].map((command) => `${command} --node`),
   ...["migrate", "migrate check", "import"].map((command) => `${command} --address`),
   ...["migrate --without", "migrate back --without", "import --peer"],
+  // A number.
+  "cluster wait --nodes",
   // A simulated node, or Node.js.
   ...["agent run --node", "agent run --on", "export fence --node", "export ocf --node"],
 ];
