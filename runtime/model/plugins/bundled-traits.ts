@@ -6,7 +6,7 @@ export const BUNDLED_TRAITS: Readonly<Record<string, KnownTraits>> = {
   "ocf:systole:container": { containerParameter: "name" },
   "ocf:systole:dummy": { stateless: true, passive: true, supplies: "service" },
   "ocf:systole:filesystem": { supplies: "mount", diskParameter: "device", mountParameter: "directory" },
-  "ocf:systole:haproxy": { stateless: true, supplies: "service" },
+  "ocf:systole:haproxy": { stateless: true, supplies: "service", packagedUnits: "haproxy" },
   "ocf:systole:http-check": { stateless: true, passive: true, supplies: "service" },
   "ocf:systole:ip-address": {
     stateless: true,
@@ -16,10 +16,11 @@ export const BUNDLED_TRAITS: Readonly<Record<string, KnownTraits>> = {
   },
   "ocf:systole:mariadb": {
     supplies: "service",
+    packagedUnits: "mariadb",
     siteDefaultsParameter: "siteDefaults",
     defaults: { siteDefaults: "false" },
   },
-  "ocf:systole:nginx": { stateless: true, supplies: "service" },
+  "ocf:systole:nginx": { stateless: true, supplies: "service", packagedUnits: "nginx" },
   "ocf:systole:ping": {
     stateless: true,
     passive: true,
@@ -29,11 +30,13 @@ export const BUNDLED_TRAITS: Readonly<Record<string, KnownTraits>> = {
   },
   "ocf:systole:postgresql": {
     supplies: "service",
+    packagedUnits: "postgresql",
     siteDefaultsParameter: "siteDefaults",
     defaults: { siteDefaults: "false" },
   },
   "ocf:systole:redis": {
     supplies: "service",
+    packagedUnits: "redis-server redis valkey-server valkey",
     siteDefaultsParameter: "siteDefaults",
     defaults: { siteDefaults: "false" },
   },
