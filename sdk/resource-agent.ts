@@ -138,6 +138,10 @@ export interface ResourcePaths {
   readonly data?: readonly string[];
   /** Data that the instances of a clone replicate among themselves. Outside a clone, it counts as `data`. */
   readonly replicated?: readonly string[];
+  /** Data files that the agent has found missing or unusable. Each is a fault of this node, and fails no resource. */
+  readonly damaged?: readonly string[];
+  /** Data that it should have checked for damage, but could not. */
+  readonly unchecked?: readonly string[];
   /** Set if there may be more: one sentence that says why they cannot be listed here. */
   readonly incomplete?: string;
 }

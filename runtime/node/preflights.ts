@@ -16,7 +16,7 @@ import { agentOf, baseId } from "../model/cib/resources.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
 import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
-import type { Survey } from "../model/preflight/survey.ts";
+import { REFRESH_TIMEOUT_MS, type Survey } from "../model/preflight/survey.ts";
 import {
   hasStartParameters,
   identityOf,
@@ -61,8 +61,6 @@ const CONCURRENT_CHECKS = 2;
 const MAX_YIELD_MS = 10_000;
 /** While checks remain, results are published at most this often. */
 const PUBLISH_INTERVAL_MS = 5_000;
-/** Well within the timeout of the health check. */
-const REFRESH_TIMEOUT_MS = 8_000;
 
 const READY: Preflight = { state: "ready" };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };

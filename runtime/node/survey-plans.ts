@@ -55,7 +55,8 @@ export function digestKey(clusterKey: Uint8Array, resource: string): string {
 }
 
 function outline({ keyId, entries }: SurveyedFiles): string {
-  return JSON.stringify([keyId, entries.map(({ path, state, summary }) => [path, state, summary])]);
+  const checked = entries.filter(({ kind }) => kind !== "unchecked");
+  return JSON.stringify([keyId, checked.map(({ path, state, summary }) => [path, state, summary])]);
 }
 
 /** Whether the survey has failed, or may be taken for a fault because another node lists other files. */

@@ -2,6 +2,7 @@
 
 import type {
   ClusterNode,
+  ResourcePaths,
   RunningInstance,
   RunResult,
   TransportConnection,
@@ -199,7 +200,7 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
 }
 
 export interface CheckedPath {
-  readonly kind: "programs" | "individual" | "configuration" | "content" | "optional" | "data" | "replicated";
+  readonly kind: Exclude<keyof ResourcePaths, "user" | "contentUser" | "incomplete">;
   /** As declared, and so comparable between nodes. */
   readonly path: string;
   /** With its links resolved at the time of the check. A reader must follow no link in it. */

@@ -150,7 +150,9 @@ export class TracePrinter {
     if (finding === undefined) return this.end("paths", { rc: 3, status: "done", reason: "" }, "not declared");
 
     for (const { kind, path, realPath } of finding.paths)
-      this.#print([span(`  ${kind} ${path}${realPath === path ? "" : ` -> ${realPath}`}`, "good")]);
+      this.#print([
+        span(`  ${kind} ${path}${realPath === path ? "" : ` -> ${realPath}`}`, kind === "damaged" ? "bad" : "good"),
+      ]);
 
     const rc = finding.problems.length === 0 ? 0 : 1;
     const reason = finding.problems.join(" ");

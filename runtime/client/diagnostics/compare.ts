@@ -49,12 +49,12 @@ function primitivesIn(cib: Element, id: string | undefined): ConfiguredResource[
 
 /** Makes all nodes list their files again first. */
 export async function compareFiles(connection: Connection, id?: string): Promise<ComparisonReport> {
-  await renewChecks(connection);
+  const { isLate } = await renewChecks(connection);
   const report = await joinedReport(connection);
   requireWholeCib(report.cib);
 
   const nodes = [...membersOf(report), ...connectedRemotes(report.cib)].map(({ name }) => name);
-  const comparisons = new Comparisons(report.cib, momentNow(), nodes);
+  const comparisons = new Comparisons(report.cib, momentNow(), nodes, isLate);
   const ids = primitivesIn(report.cib, id).map((resource) => resource.id);
   return {
     comparisons: ids.flatMap((primitive) => comparisons.of(primitive)),

@@ -6,7 +6,7 @@ import { momentAt } from "../../model/cib/moment.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { Comparisons, fileFaults, isEqual } from "../../model/preflight/comparisons.ts";
+import { Comparisons, fileFaults, isEqual, LATE_RENEWAL } from "../../model/preflight/comparisons.ts";
 import { evidenceOf } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
@@ -56,6 +56,8 @@ const ABSENCE: ReadonlySet<string> = new Set(["node-offline", "node-unclean"]);
 export interface Snapshot extends Omit<FenceInput, "moment"> {
   /** Oldest first. */
   readonly events: readonly StatusEvent[];
+  /** See `renewChecks`. */
+  readonly isRenewalLate?: boolean;
 }
 
 interface Baseline extends Situation {
@@ -93,7 +95,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
 
   const online = [...members, ...connectedRemotes(report.cib)];
   const names = online.map(({ name }) => name);
-  const files = new Comparisons(report.cib, input.moment, names);
+  const files = new Comparisons(report.cib, input.moment, names, snapshot.isRenewalLate);
   const comparisons = yield* files.all();
 
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
@@ -130,7 +132,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
       ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
-    notes: notesOf(baseline),
+    notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE_RENEWAL] : [])],
     evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
     missingFiles: fileFaults(comparisons),
   };

@@ -5,7 +5,9 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
+import { REFRESH_TIMEOUT_MS } from "../../model/preflight/survey.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
+import { nowMs } from "../../os/clock.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { hasCode, orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -50,7 +52,7 @@ export async function whatIfAssuming(
   assume: (cib: Element) => Element,
   options: WhatIfOptions = {},
 ): Promise<WhatIfReport> {
-  if (options.readDevices !== false) await renewChecks(connection);
+  const isRenewalLate = options.readDevices !== false && (await renewChecks(connection)).isLate;
 
   const present = await joinedReport(connection);
   requireWholeCib(present.cib);
@@ -64,14 +66,19 @@ export async function whatIfAssuming(
     observationsOf(connection),
     readsDevices ? readFencingBoard(connection) : undefined,
   ]);
-  return runInSlices(predict({ report, events, observations, board }, only));
+  return runInSlices(predict({ report, events, observations, board, isRenewalLate }, only));
 }
 
-/** The health check makes every member repeat its preflight checks, and ask the arbiter. */
-export async function renewChecks(connection: Connection): Promise<void> {
+/**
+ * The health check makes every member repeat its preflight checks, and ask the arbiter. `isLate`: it took so long that
+ * a member may have given up waiting for them.
+ */
+export async function renewChecks(connection: Connection): Promise<{ readonly isLate: boolean }> {
+  const beganMs = nowMs();
   await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
     if (!hasCode(error, "node-too-old")) throw error;
   });
+  return { isLate: nowMs() - beganMs >= REFRESH_TIMEOUT_MS };
 }
 
 export async function joinedReport(connection: Connection): Promise<JoinedReport> {

@@ -22,6 +22,9 @@ import { declaredPaths, isPromotable, presencesIn, targetsOn } from "./targets.t
 export const COMPARE_ACCEPT = "compare-accept";
 export const COMPARE_IGNORE = "compare-ignore";
 
+export const LATE_RENEWAL =
+  "The nodes did not finish their checks in time, so the lists of files may be outdated. Try again in a minute.";
+
 /** In one message. */
 const MAX_PATHS = 3;
 /** Only a file system resource is assumed to supply files here. */
@@ -44,6 +47,7 @@ export class Comparisons {
   readonly #cib: Element;
   readonly #moment: Moment;
   readonly #nodes: readonly string[];
+  readonly #isRenewalLate: boolean;
   readonly #data: LocalData;
   readonly #primitives: ReadonlyMap<string, ConfiguredResource>;
   readonly #presencesOn = cached((node) => presencesIn(findNodeState(this.#cib, node)));
@@ -51,10 +55,11 @@ export class Comparisons {
   readonly #ofPrimitive = cached((id) => this.#compareNodes(id));
 
   /** `nodes`: those that are online. */
-  constructor(cib: Element, moment: Moment, nodes: readonly string[]) {
+  constructor(cib: Element, moment: Moment, nodes: readonly string[], isRenewalLate = false) {
     this.#cib = cib;
     this.#moment = moment;
     this.#nodes = nodes;
+    this.#isRenewalLate = isRenewalLate;
     this.#data = new LocalData(cib, moment);
     this.#primitives = primitivesById(configurationAt(cib, moment));
   }
@@ -125,6 +130,7 @@ export class Comparisons {
     const there = { ...standby, entries: standby.entries.filter(isCompared) };
 
     const limits = limitsOf(here, there);
+    if (this.#isRenewalLate) limits.push(LATE_RENEWAL);
     const hidden = moving.find(({ kind }) => kind === "configuration");
     if (hidden !== undefined)
       limits.push(`${node} cannot see what ${hidden.path} refers to: it moves with the service.`);
@@ -150,7 +156,9 @@ export class Comparisons {
       .filter((supplier) => !this.activeNodes(supplier).includes(node))
       .map((supplier) => definitionOn(this.#cib, supplier, node, this.#moment));
 
-    return entries.filter(({ path, realPath = path, state, isDirectory }) => {
+    return entries.filter(({ path, realPath = path, kind, state, isDirectory }) => {
+      if (kind === "damaged") return false;
+
       const paths = [path, realPath];
       if (isAnyWithin(paths, mountPoints)) return true;
 

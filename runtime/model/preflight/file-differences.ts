@@ -10,7 +10,7 @@ const PACKAGE_DIRECTORIES = ["/usr", "/lib", "/opt"];
 export interface FileDifference {
   readonly path: string;
   /** `unused`: the node does not list it, and may not need it. `access`: the mode, owner or group. */
-  readonly code: "missing" | "empty" | "unreadable" | "unused" | "content" | "access";
+  readonly code: "missing" | "empty" | "unreadable" | "damaged" | "unused" | "content" | "access";
   readonly severity: "fault" | "difference" | "accepted";
   /** The node that lacks the file, or else the standby. */
   readonly node: string;
@@ -49,8 +49,33 @@ function hasProgram({ entries }: FileList, path: string): boolean {
   return file?.kind === "program" && file.state === "present" && !file.isDirectory;
 }
 
-/** Sorted by path, with at most one for each. The service works on the node of `active`. */
+function damagedFiles({ node, entries }: FileList): FileDifference[] {
+  const damaged = entries.filter(({ kind }) => kind === "damaged");
+  return damaged.map(({ path, state, access = "not examined" }) => {
+    const condition = state === "missing" || state === "empty" ? state : `unusable (${access})`;
+    return {
+      path,
+      code: "damaged",
+      severity: "fault",
+      node,
+      text: `is ${condition} on ${node}, whose data is damaged`,
+    };
+  });
+}
+
+/** Damage first, then by path. The service works on the node of `active`. */
 export function fileDifferences(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
+  const damaged = [active, standby].flatMap(damagedFiles);
+  const paths = damaged.map(({ path }) => path);
+  const comparable = (list: FileList): FileList => ({
+    ...list,
+    entries: list.entries.filter(({ kind, path }) => kind !== "unchecked" && !paths.includes(path)),
+  });
+  return [...damaged, ...compareLists(comparable(active), comparable(standby), rules)];
+}
+
+/** At most one for each path. */
+function compareLists(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
   const isAccepted = (path: string): boolean => isAnyWithin([path], rules.accepted);
   const changed = changedFiles(active, standby);
   const edited = changed.filter(({ code, kind }) => code === "content" && kind === "configuration");

@@ -19,6 +19,9 @@ const locationSchema = closed({
 });
 export type DataLocation = Type.Static<typeof locationSchema>;
 
+/** How long a node tries to renew its checks and surveys. Well within the timeout of the health check. */
+export const REFRESH_TIMEOUT_MS = 8_000;
+
 /** Of one resource. */
 export const MAX_SURVEYED_FILES = 256;
 
@@ -27,7 +30,8 @@ const fileSchema = closed({
   path: line,
   /** With its links resolved, if that differs. It tells whether the file is below the mount point of a resource. */
   realPath: Type.Optional(line),
-  kind: Type.Enum(["program", "configuration", "content"]),
+  /** `damaged` and `unchecked` are the agent's findings about its data, and are not compared. */
+  kind: Type.Enum(["program", "configuration", "content", "damaged", "unchecked"]),
   /**
    * `empty`: no bytes or no entries. `unreadable`: the user who needs it may not read it, or not execute a program.
    * `unknown`: it was not examined, as on a file system that hangs.

@@ -50,7 +50,9 @@ export function basisOf(cib: Element, primitives: readonly string[], node: strin
     const local = files.filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], mountPoints));
     return [
       fingerprintOn(cib, resource, node, moment),
-      local.map(({ path, state, digest, access }) => [path, state, digest, access]),
+      local
+        .filter(({ kind }) => kind !== "unchecked")
+        .map(({ path, state, digest, access }) => [path, state, digest, access]),
     ];
   });
   return checksumOf(JSON.stringify(parts));

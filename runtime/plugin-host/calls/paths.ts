@@ -22,7 +22,17 @@ const MAX_PATH_LENGTH = 4_096;
 const MAX_PROBLEMS = 16;
 
 /** If a path is declared twice, the earlier kind counts. */
-const KINDS = ["programs", "individual", "configuration", "content", "optional", "data", "replicated"] as const;
+const KINDS = [
+  "damaged",
+  "programs",
+  "individual",
+  "configuration",
+  "content",
+  "optional",
+  "unchecked",
+  "data",
+  "replicated",
+] as const;
 
 const userName = Type.Optional(Type.String({ maxLength: 256, pattern: "^[^-]" }));
 const pathList = Type.Optional(Type.Array(Type.String({ maxLength: MAX_PATH_LENGTH })));
@@ -37,6 +47,8 @@ const declaration = Compile(
     contentUser: userName,
     data: pathList,
     replicated: pathList,
+    damaged: pathList,
+    unchecked: pathList,
     incomplete: Type.Optional(Type.String()),
   }),
 );

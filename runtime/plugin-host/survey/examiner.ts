@@ -88,7 +88,7 @@ export class Examiner {
     const { path, kind, user, isIndividual } = wanted;
     const named = { path, ...(realPath !== path && { realPath }), kind };
     // An open file would keep a resource from unmounting.
-    if (isAnyWithin([path, realPath], [...this.#request.mountPoints, ...KERNEL_DIRECTORIES]))
+    if (kind === "unchecked" || isAnyWithin([path, realPath], [...this.#request.mountPoints, ...KERNEL_DIRECTORIES]))
       return { entry: { ...named, state: "unknown" } };
 
     const facts = await fileCall("describe", realPath).catch(ifMissing);

@@ -20,6 +20,7 @@ function agentFiles({ paths, user, contentUser = user }: PathsFinding): WantedFi
   return paths.flatMap(({ kind, path, realPath, isRestricted }): WantedFile[] => {
     const file = { path, user, granted: isRestricted ? undefined : realPath };
     if (kind === "data" || kind === "replicated") return [];
+    if (kind === "damaged" || kind === "unchecked") return [{ ...file, kind, isIndividual: true }];
     if (kind === "programs") return [{ ...file, kind: "program" }];
     if (kind === "individual") return [{ ...file, kind: "content", isIndividual: true }];
     if (kind === "content") return [{ ...file, kind, user: contentUser }];

@@ -32,7 +32,7 @@ const LIMITS = {
   max_locks_per_transaction: "max_locks_per_xact",
 } as const;
 /** The line of postmaster.pid that has the server's status. */
-const STATUS_LINE = 7;
+export const STATUS_LINE = 7;
 
 export async function hasFile({ fs, params }: Ctx, name: string): Promise<boolean> {
   return (await fs.readText(`${params.dataDirectory}/${name}`)) !== undefined;

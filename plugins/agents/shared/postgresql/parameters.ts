@@ -156,6 +156,7 @@ export const permissions = {
     "stat -L -c %d:%i /proc/*/cwd {dataDirectory}",
     "rm -f {dataDirectory}/postmaster.pid",
     "find -L {dataDirectory}/pg_tblspc -mindepth 1 -maxdepth 1 ( -type l -o -empty )",
+    "find -L {dataDirectory}/base {dataDirectory}/global {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* -regextype posix-extended ! -regex * -prune -o ! ( -readable -writable ) -print -prune",
     "realpath -m * ...",
     "mountpoint -q *",
     "test -e *",

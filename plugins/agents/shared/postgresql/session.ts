@@ -87,15 +87,21 @@ async function loginTimeoutS(ctx: Ctx): Promise<number> {
   return isSilent ? timeoutS(ctx, 1 / 2, 3 * MAX_TIMEOUT_S) : timeoutS(ctx, 1 / 3, MAX_TIMEOUT_S);
 }
 
-async function psql(ctx: Ctx, connection: string, text: string) {
+async function psql(ctx: Ctx, connection: string, text: string, overrides: readonly string[] = []) {
   const { binaries, user } = ctx.params;
-  const settings = [...PINNED, `statement_timeout=${timeoutS(ctx, 1 / 4, MAX_TIMEOUT_S)}s`];
+  const settings = [...PINNED, `statement_timeout=${timeoutS(ctx, 1 / 4, MAX_TIMEOUT_S)}s`, ...overrides];
   const env = { LC_ALL: "C", PGOPTIONS: settings.map((setting) => `-c ${setting}`).join(" ") };
   const args = ["-XAtq", "-d", connection, "-c", text];
   const { code, stdout, stderr } = await ctx.run(`${binaries}/psql`, args, { user, env, allowFailure: true });
 
   const message = stderr.replace(/^psql: error: /, "").replace(/\s+/g, " ");
   return { code, output: stdout.trim(), message: message.trim() };
+}
+
+/** In any local database. It gives up early, because replay may have to wait for its snapshot. */
+export function briefQuery(ctx: Ctx, database: string, text: string) {
+  const options = `dbname='${database.replace(/['\\]/g, "\\$&")}' connect_timeout=${MIN_TIMEOUT_S}`;
+  return psql(ctx, `${localConnection(ctx)} ${options}`, text, ["statement_timeout=1s", "lock_timeout=50ms"]);
 }
 
 /** The exit code of pg_isready. */

@@ -62,7 +62,7 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
 
 function comparisonLines(comparison: Comparison, screen: RenderOptions): string[] {
   const { resource, active, standby, paths, differences, limits } = comparison;
-  const outcome = paths > 0 && differences.length === 0 ? ", no difference" : "";
+  const outcome = paths > 0 && differences.length + limits.length === 0 ? ", no difference" : "";
   return [
     ...wrap(
       `${resource}, ${active} (active) and ${standby}: ${counted(paths, "path")} compared${outcome}`,

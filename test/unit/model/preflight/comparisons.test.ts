@@ -30,6 +30,7 @@ const CASES: Record<string, [expected: string, active: Files, standby: Files, ac
   equal: ["", [MAIN, ROOT, PAGE], [MAIN, ROOT, PAGE]],
   "missing on both": ["", [GONE], [GONE]],
   "not examined": ["", [MAIN], [{ ...GONE, state: "unknown" }]],
+  "damaged data": ["fault damaged n2 /db/1", [MAIN], [MAIN, file("/db/1", { kind: "damaged" })], ["/db"]],
   edited: ["difference content n2 /etc/main", [MAIN], [EDITED]],
   "another mode": ["difference access n2 /etc/main", [MAIN], [{ ...MAIN, access: "0664 root:root" }]],
   accepted: ["accepted content n2 /etc/main", [MAIN], [EDITED], ["/etc"]],
@@ -107,6 +108,15 @@ test("what a node could not see is a limit, and no difference", () => {
   assert.equal(outcome(db, { n1, n2: { entries: [EDITED, SITE], keyId: "next" } }), "limited");
   assert.equal(outcome(db, { n1, n2: { entries: [GONE], keyId: "next" } }), "fault n2, limited");
   assert.equal(outcome(service("db", { maintenance: "true" }), { n1, n2: { entries: [GONE] } }), "limited");
+});
+
+test("damage is a known fault, and unchecked data or a late renewal is a limit", () => {
+  const lists = (...more: Files) => ({ n1: { entries: [MAIN] }, n2: { entries: [MAIN, ...more] } });
+  const db = service("db");
+  const damaged = comparedCib(db, lists({ path: "/db/1", kind: "damaged", state: "missing" }));
+  assert.equal(knownFaults(damaged, MOMENT, "db", "n2")[0]?.code, "missing-file");
+  assert.equal(outcome(db, lists({ path: "/db", kind: "unchecked", state: "unknown" })), "limited");
+  assert.equal(new Comparisons(comparedCib(db, lists()), MOMENT, ["n1", "n2"], true).of("db")[0]?.limits.length, 1);
 });
 
 test("storage that moves is skipped, with what its configuration files refer to", () => {

@@ -3,6 +3,7 @@
 import type { ResourcePaths } from "systole/sdk";
 import { parentOf, resolvePath } from "../../path-names.ts";
 import { hasData } from "../files.ts";
+import { findDamage } from "../health/damage.ts";
 import { linkedPaths } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { outputOf, readConfiguration } from "./configuration.ts";
@@ -57,6 +58,7 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
     configuration: needed.filter((path) => !optionalFiles.has(path) && !hostCredentials.includes(path)),
     individual: [...needed.filter((path) => hostCredentials.includes(path)), ...fixed],
     optional: [...optionalFiles, ...(await installedFiles(ctx, settings)), ...PASSWORD_FILES],
+    ...(isInitialized && (await findDamage(ctx))),
   };
   if (isInitialized) return { ...listed, replicated: [dataDirectory, ...(await linkedPaths(ctx)).values()] };
 

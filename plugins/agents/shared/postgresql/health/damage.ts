@@ -1,0 +1,95 @@
+// Finds damaged files of a running standby, which replay does not notice. See docs/internals/file-surveys.md.
+
+import { isStandby, STATUS_LINE } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
+import { briefQuery } from "../session.ts";
+
+const MAX_DATABASES = 32;
+/** Of one database. */
+const MAX_RELATIONS = 50_000;
+const MAX_REPORTED = 16;
+/** No query begins later. Two passes then fit into the timeout of `paths`. */
+const PASS_MS = 3_000;
+/** Lets replay finish a transaction that has removed files. */
+const PAUSE_MS = 250;
+
+const DIRECTORIES = ["base", "global", "pg_tblspc", "pg_wal", "pg_xact", "pg_multixact", "pg_subtrans", "pg_commit_ts"];
+/** For find. Other names, such as lost+found, are not the server's. */
+const SERVER_NAMES = ".*/([0-9A-F]+(_fsm|_vm|_init)?([.][0-9]+)?|(PG|pg)_\\w+([.]map)?|base|global|members|offsets)";
+/** It is the same in each language. */
+const PATH_IN_ERROR = /(?<![\w./-])(base|global|pg_tblspc)\/\d[\w./]*\w/;
+
+const sizeOf = (pathSql: string): string => `(pg_stat_file(${pathSql}, true)).size`;
+
+/**
+ * Rows: the directory, a file without which no login may be tried, an emptied catalog that would explain a failed one,
+ * and the name. The map has the file number of pg_class after its OID, 0x4eb.
+ */
+const DATABASES = `SELECT dir, CASE WHEN coalesce(${sizeOf("dir || '/PG_VERSION'")}, 0) = 0 THEN 'PG_VERSION'
+  WHEN class IS NULL THEN 'pg_filenode.map' WHEN coalesce(${sizeOf("dir || '/' || class")}, 0) = 0 THEN class::text END,
+  (SELECT min(n) FROM unnest('{1247,1249,1255,2601,2602,2603,2605,2610,2615,2616,2617}'::int[]) n WHERE ${sizeOf("dir || '/' || n")} = 0),
+  translate(datname, chr(10), ' ')
+FROM pg_database, pg_control_system(), concat(CASE dattablespace WHEN 1663 THEN 'base' ELSE format('pg_tblspc/%s/PG_%s_%s',
+    dattablespace, current_setting('server_version_num')::int / 10000, catalog_version_no) END, '/', oid) dir,
+  pg_read_binary_file(dir || '/pg_filenode.map', 0, 512, true) map, nullif(position(decode('eb040000', 'hex') IN map), 0) start,
+  LATERAL (SELECT sum(get_byte(map, start + 3 + n)::int8 << 8 * n) AS class FROM generate_series(0, 3) n) mapped
+WHERE datallowconn AND datconnlimit <> -2 AND pg_is_in_recovery() ORDER BY oid LIMIT ${MAX_DATABASES + MAX_REPORTED}`;
+
+/** Rows: paths, and "more" beyond the limit. Unlike pg_relation_size, these functions lock no relation. */
+const RELATIONS = `WITH stored AS (SELECT oid, relkind, relam, relpages, pg_relation_filepath(oid) AS path FROM pg_class
+  WHERE relpersistence = 'p' AND relkind IN ('r', 'i', 'S', 't', 'm') LIMIT ${MAX_RELATIONS})
+SELECT path FROM stored, pg_stat_file(path, true) WHERE path IS NOT NULL AND (size IS NULL OR size = 0 AND CASE relkind
+    WHEN 'S' THEN true WHEN 'i' THEN relam < 16384 AND (SELECT indisvalid FROM pg_index WHERE indexrelid = stored.oid)
+    ELSE relpages > 0 AND (oid < 16384 OR ${sizeOf("path || '_vm'")} > 0) END)
+  AND oid NOT IN (SELECT relation FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')
+UNION ALL SELECT 'more' FROM stored HAVING count(*) = ${MAX_RELATIONS} LIMIT ${MAX_REPORTED}`;
+
+type Findings = Record<"damaged" | "unchecked", string[]>;
+
+async function checkAccess({ params, run }: Ctx): Promise<Findings> {
+  const { dataDirectory, user } = params;
+  const tests = `-regextype posix-extended ! -regex ${SERVER_NAMES} -prune -o ! ( -readable -writable ) -print -prune`;
+  const args = ["-L", ...DIRECTORIES.map((name) => `${dataDirectory}/${name}`), ...tests.split(" ")];
+  const result = await run("find", args, { user, allowFailure: true, timeoutMs: PASS_MS }).catch(() => undefined);
+  return { damaged: result?.stdout.match(/^\/.+/gm) ?? [], unchecked: result === undefined ? [dataDirectory] : [] };
+}
+
+async function scan(ctx: Ctx): Promise<Findings> {
+  const reservedMs = ctx.remainingMs() - PASS_MS;
+  const findings = await checkAccess(ctx);
+  const add = (kind: keyof Findings, path: string) => findings[kind].push(`${ctx.params.dataDirectory}/${path}`);
+  const rowsOf = async (database: string, text: string, directory: string, suspect = ""): Promise<string[]> => {
+    const result = await briefQuery(ctx, database, text).catch(() => undefined);
+    if (result?.code === 0) return result.output.match(/.+/g) ?? [];
+
+    const cause = PATH_IN_ERROR.exec(result?.message ?? "")?.[0] ?? (suspect && `${directory}/${suspect}`);
+    add(cause ? "damaged" : "unchecked", cause || directory);
+    return [];
+  };
+
+  for (const [index, row] of (await rowsOf("postgres", DATABASES, "global")).entries()) {
+    const [directory = "", lost, suspect, ...name] = row.split("|");
+    if (lost) add("damaged", `${directory}/${lost}`);
+    else if (index >= MAX_DATABASES || ctx.remainingMs() < reservedMs) add("unchecked", directory);
+    else
+      for (const path of await rowsOf(name.join("|"), RELATIONS, directory, suspect))
+        add(path === "more" ? "unchecked" : "damaged", path === "more" ? directory : path);
+  }
+  return findings;
+}
+
+/** Reports only what two passes find, because replay removes files during a pass. */
+export async function findDamage(ctx: Ctx): Promise<Partial<Findings>> {
+  const lockFile = () => ctx.fs.readText(`${ctx.params.dataDirectory}/postmaster.pid`);
+  const server = await lockFile();
+  if (server?.split("\n")[STATUS_LINE]?.trim() !== "ready" || !(await isStandby(ctx))) return {};
+
+  const first = await scan(ctx);
+  if (first.damaged.length === 0) return first;
+
+  await ctx.sleep(PAUSE_MS);
+  const { damaged, unchecked } = await scan(ctx);
+  const suspects = new Set(first.damaged);
+  const confirmed = [...new Set(damaged)].filter((path) => suspects.has(path)).slice(0, MAX_REPORTED);
+  return server === (await lockFile()) ? { damaged: confirmed, unchecked } : {};
+}
