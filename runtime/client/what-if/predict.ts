@@ -75,6 +75,7 @@ interface Baseline extends Situation {
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
+const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
 const BUSY: Finding = {
   code: "busy",
   text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
@@ -132,7 +133,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
       ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
-    notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE_RENEWAL] : [])],
+    notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
     evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
     missingFiles: fileFaults(comparisons),
   };
