@@ -2,6 +2,7 @@
 // no mark: see docs/internals/replicated-state.md.
 
 import { PLANNED_LEASE_MS, PLANNED_PREFIX } from "../../model/records/planned-work.ts";
+import { withDeadline } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { type Session, sendRequest } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
@@ -31,7 +32,9 @@ export async function asPlannedWork<Result>(
 async function setLease(session: Session, resource: string, value: string | null): Promise<void> {
   const attribute = { node: session.hello.node, name: `${PLANNED_PREFIX}${resource}`, value, dampeningMs: 0 };
   try {
-    await sendRequest(session, { request: "attribute", ...attribute }, AbortSignal.timeout(QUERY_TIMEOUT_MS));
+    await withDeadline(QUERY_TIMEOUT_MS, (signal) =>
+      sendRequest(session, { request: "attribute", ...attribute }, signal),
+    );
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
   }

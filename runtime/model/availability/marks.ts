@@ -6,6 +6,7 @@ import * as Type from "typebox";
 
 export const MAX_MARK_TEXT = 1_000;
 export const MAX_ADDRESSES = 64;
+export const MAX_PREREQUISITES = 16;
 
 const time = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 const name = Type.String({ maxLength: 1_024 });
@@ -37,6 +38,10 @@ export const markSchema = Type.Union([
     operation: Type.Optional(name),
     /** Of a stop: when the change happened that led to it, if one is known. */
     triggerEpochMs: Type.Optional(time),
+    /** Of a stop by a rule: the other node whose attribute has improved, as before a failback. */
+    improvedNode: Type.Optional(name),
+    /** Of a failure: the nearest resources that this one depends on. */
+    prerequisites: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_PREREQUISITES }))),
     /** A blockage that began as planned has lasted too long, or something has failed meanwhile. */
     isOverdue: flag,
     /** A fence device fails like a resource, but is no service. */

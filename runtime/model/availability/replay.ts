@@ -43,6 +43,10 @@ export class Replay {
   readonly absences = new Map<string, Absence>();
   /** The latest incident in which each resource has failed. */
   readonly #failures = new Map<string, GrowingIncident>();
+  /** For each resource, the latest failure of one that depends on it. */
+  readonly #symptoms = new Map<string, MarkOf<"down">>();
+  /** The incident in which a rule has moved services off each node, until one of them is back. */
+  readonly #evictions = new Map<string, GrowingIncident>();
   /** The resources that each incident has taken down. */
   readonly #affected = new Map<GrowingIncident, Set<string>>();
   /** When each resource last began to serve, and the incident whose outage that ended. */
@@ -120,6 +124,7 @@ export class Replay {
     const incident = this.incidents.get(this.outages.up(mark)?.incident ?? "");
     this.#touch(incident, mark);
     this.#moves.delete(mark.resource);
+    if (this.#evictionOf(mark.resource, mark.node)) this.#evictions.delete(mark.node);
     if (!mark.isFound) this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
   }
 
@@ -144,6 +149,7 @@ export class Replay {
       const incident = (): string | undefined => {
         const found = this.#causeOfStop(mark);
         if (found === undefined && cause === "requested") this.#moves.set(resource, mark);
+        if (found !== undefined && cause === "rule" && !mark.improvedNode) this.#evictions.set(node, found);
         return found && this.#blame(found, resource);
       };
       this.outages.down(mark, { ...ending, incident });
@@ -158,7 +164,9 @@ export class Replay {
     const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
     const fault = { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource } as const;
 
-    const incident = this.#add(fault, this.#openIncident(resource) ?? this.#causeOfFailure(mark));
+    const known = this.#openIncident(resource) ?? this.#causeOfFailure(mark) ?? this.#incidentOfDependency(mark);
+    const incident = this.#add(fault, known);
+    for (const id of mark.prerequisites ?? []) this.#symptoms.set(id, mark);
     this.#failures.set(resource, incident);
     return incident;
   }
@@ -183,6 +191,33 @@ export class Replay {
     const blockage = this.#blockage?.faults.at(-1);
     const isMissed = blockage?.kind === "blocked" && blockage.resource === resource && blockage.node !== node;
     return isMissed && epochMs - blockage.epochMs < REACTION_MS ? this.#blockage : undefined;
+  }
+
+  /** A resource fails with what it depends on, and the monitor of either may be the first to notice. */
+  #incidentOfDependency(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, prerequisites = [] } = mark;
+    const sinceEpochMs = Math.max(mark.earliestEpochMs, mark.epochMs - REACTION_MS);
+
+    for (const id of prerequisites) {
+      const ongoing = this.#openIncident(id);
+      if (ongoing !== undefined && mark.epochMs - ongoing.lastEpochMs < REACTION_MS) return ongoing;
+      const start = this.#starts.get(id);
+      if (start?.incident !== undefined && start.epochMs > sinceEpochMs) return start.incident;
+
+      // A clone has no outage when only the instance on this node fails.
+      const fault = this.#failures.get(id)?.faults.findLast((fault) => fault.resource === id);
+      if (fault?.node === node && fault.epochMs > sinceEpochMs) return this.#failures.get(id);
+    }
+
+    const symptom = this.#symptoms.get(resource);
+    if (symptom === undefined || symptom.epochMs < sinceEpochMs || !this.outages.serves(resource, node))
+      return undefined;
+    return this.outages.serves(symptom.resource, symptom.node) ? undefined : this.#failures.get(symptom.resource);
+  }
+
+  #evictionOf(resource: string, node: string): GrowingIncident | undefined {
+    const incident = this.#evictions.get(node);
+    return incident && this.#affected.get(incident)?.has(resource) ? incident : undefined;
   }
 
   /** Commits hang from the loss of a replica on, although monitors may pass until the primary notices it. */
@@ -223,6 +258,8 @@ export class Replay {
     const isConsequence = reacting?.faults.some((fault) => fault.epochMs >= triggerEpochMs) === true;
     if (isConsequence) this.#touch(reacting, mark);
     if (isConsequence || cause === "requested") return isConsequence ? reacting : undefined;
+    if (mark.improvedNode !== undefined) return this.#evictionOf(resource, mark.improvedNode);
+
     const title = `A rule stopped ${resource} on ${node}`;
     return this.#add({ kind: "rule", epochMs, earliestEpochMs, title, text, node, resource }, undefined);
   }

@@ -18,6 +18,9 @@ export interface Trigger {
   readonly isPlanned: boolean;
   /** An attribute is gone, which also happens when the resource that sets it is stopped. */
   readonly isRemoval?: boolean;
+  /** The node whose attribute has changed. */
+  readonly node?: string | undefined;
+  readonly isImprovement?: boolean;
   /** Completes "after ...". */
   readonly text: string;
 }
@@ -46,9 +49,10 @@ export function readChange(before: Element, cib: Element): CibChange {
     return was === state ? [] : readNodeChange(cib, was, state);
   });
 
+  const triggers = changes.flatMap(({ trigger }) => trigger ?? []);
   const request = isRequested(before, cib) ? { isPlanned: true, text: "a change of the configuration" } : undefined;
   return {
-    trigger: request ?? changes.findLast(({ trigger }) => trigger !== undefined)?.trigger,
+    trigger: request ?? triggers.findLast(({ isImprovement }) => !isImprovement) ?? triggers.at(-1),
     hasFailure: changes.some(({ hasFailure }) => hasFailure),
     operations: changes.flatMap(({ operations }) => operations),
   };
@@ -82,11 +86,18 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const failCounts = changed.filter((name) => name.startsWith("fail-count-"));
   const request = changed.find((name) => REQUESTS.has(name)) ?? failCounts.find((name) => !is.has(name));
   const cause = request ?? changed.find((name) => decidesPlacement(cib, name));
+  const hasFailure = failCounts.some((name) => is.has(name));
+  if (cause === undefined) return { ...quiet, hasFailure };
 
   const text = `a change of the attribute ${cause} on ${uname}`;
-  const trigger =
-    cause === undefined ? undefined : { isPlanned: request !== undefined, isRemoval: !is.has(cause), text };
-  return { trigger, hasFailure: failCounts.some((name) => is.has(name)), operations };
+  const isImprovement = request === undefined && rankOf(is.get(cause)) > rankOf(was.get(cause));
+  const trigger = { isPlanned: request !== undefined, isRemoval: !is.has(cause), node: uname, isImprovement, text };
+  return { trigger, hasFailure, operations };
+}
+
+/** Higher is better, for connectivity, carriers and health. Other words give NaN. */
+function rankOf(value = "0"): number {
+  return { down: -2, red: -2, unsteady: -1, yellow: -1, green: 0 }[value] ?? Number(value);
 }
 
 function valuesOf(state: Element | undefined): Map<string, string | undefined> {

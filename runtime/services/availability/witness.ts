@@ -9,7 +9,13 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
-import { instanceKey, MAX_ADDRESSES, type Mark, type MarkOf } from "../../model/availability/marks.ts";
+import {
+  instanceKey,
+  MAX_ADDRESSES,
+  MAX_PREREQUISITES,
+  type Mark,
+  type MarkOf,
+} from "../../model/availability/marks.ts";
 import type { Replayer } from "../../model/availability/replayer.ts";
 import { isWanted } from "../../model/availability/wanted.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -17,7 +23,7 @@ import { lastWritten } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
-import { followersOfClone } from "../../model/dependencies.ts";
+import { followersOfClone, prerequisitesOf } from "../../model/dependencies.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
@@ -62,7 +68,10 @@ interface Instance {
   isExcused?: boolean;
 }
 
-type Cause = Pick<MarkOf<"down">, "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs">;
+type Cause = Pick<
+  MarkOf<"down">,
+  "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs" | "improvedNode"
+>;
 
 export class Witness {
   readonly #config: WitnessConfig;
@@ -296,6 +305,8 @@ export class Witness {
       const earliestEpochMs =
         operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
       const mark = this.#down(instance, epochMs, { cause: "failed", operation, text: failure, earliestEpochMs });
+      const prerequisites = [...prerequisitesOf(this.#state.cib, baseId(resource))].slice(0, MAX_PREREQUISITES);
+      if (prerequisites.length > 0) mark.prerequisites = prerequisites;
       return [{ ...mark, ...given({ isDevice: isDevice || undefined, guest: guestOf(this.#state.cib, resource) }) }];
     }
     if (!instance.hasRole)
@@ -366,7 +377,9 @@ export class Witness {
     if (trigger?.isPlanned) return { ...triggered, cause: "requested" };
 
     const why = trigger === undefined ? "by a date rule, a ticket or an agent" : `after ${trigger.text}`;
-    return { ...triggered, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
+    const isFailback = trigger?.isImprovement && trigger.node !== node;
+    const failback = given({ improvedNode: isFailback ? trigger.node : undefined });
+    return { ...triggered, ...failback, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
   }
 
   #suffices(resource: string, role: Sighting["role"]): boolean {

@@ -170,3 +170,28 @@ test("the symptoms of one fault are one incident, in whichever order they are no
   assert.equal(count(lost("n2", "n1", 100), failed(105, "monitor", "n3")), 2);
   assert.equal(count(failed(100), failed(120)), 2);
 });
+
+test("a dependent's failure joins that of its prerequisite, unless the first to fail had recovered", () => {
+  const app = { resource: "app", node: "n2" };
+  const appFails = (seconds: number) => ({ ...down("failed", seconds, seconds - 10), ...app, prerequisites: ["db"] });
+  const count = (...marks: Mark[]) => recordOf(up(0), up(0, app), down("failed", 100, 90), ...marks).incidents.length;
+
+  assert.deepEqual([count(appFails(108)), count(up(102), appFails(108)), count(appFails(95))], [1, 1, 1]);
+  assert.deepEqual([count(up(102), appFails(115)), count(appFails(95), up(96, app)), count(appFails(900))], [2, 2, 2]);
+});
+
+test("a failback belongs to the incident of the loss, and the next loss does not", () => {
+  const cycle = (seconds: number) => [
+    down("rule", seconds, seconds),
+    up(seconds + 1, { node: "n2" }),
+    { ...down("rule", seconds + 500, seconds + 500), node: "n2", improvedNode: "n1" },
+    up(seconds + 501),
+  ];
+  const { incidents, services } = recordOf(up(0), ...cycle(100), ...cycle(700));
+
+  assert.equal(incidents.length, 2);
+  assert.deepEqual(
+    services[0]?.outages.map(({ incident }) => incident),
+    incidents.flatMap(({ id }) => [id, id]),
+  );
+});

@@ -25,12 +25,13 @@ const CONFIGURATION = `<crm_config/><nodes/>
 </rule></rsc_location></constraints>
 <alerts><alert id="all" path="systole:webhook"/><alert id="pager" path="systole:webhook">
 <meta_attributes id="m"><nvpair id="m-1" name="failures-only" value="true"/></meta_attributes></alert></alerts>`;
+const WEB_AFTER_DB = '<rsc_order id="o" first="db-clone" then="web"/>';
 const BEHIND = { degraded: "behind" };
 const BLOCKED = { degraded: "commits wait", unavailable: "commits wait" };
 
 /** `db` runs everywhere, and `web` on n1, which has a witness. */
-function settled() {
-  const cluster = new Cluster(3, CONFIGURATION);
+function settled(constraint = "") {
+  const cluster = new Cluster(3, CONFIGURATION.replace("<constraints>", `<constraints>${constraint}`));
   const now = () => Math.round(EPOCH_MS + cluster.nowMs);
   cluster.start(1, 2, 3);
 
@@ -61,6 +62,15 @@ function settled() {
     cluster,
     now,
     set,
+    record: () => record.record,
+    failOnce(...ids: string[]): void {
+      const failing = new Set(ids);
+      cluster.onAgentCall = (node, { verb, resource }) =>
+        node === "n1" && verb === "monitor" && failing.delete(resource.id)
+          ? { outcome: "error", code: "generic", reason: "" }
+          : undefined;
+      cluster.run(6_000);
+    },
     report: (report: Report, id = "db", node = 1) => set(node, reportAttribute(id), reportText(report)),
     setProperty(name: string, value: string, who = "root@n1"): void {
       const edits = [clusterRecordEdit(machine.cib, name, value)];
@@ -197,4 +207,30 @@ test("a service that a request has stopped becomes critical if it does not come 
 
   cluster.run(INTERRUPTION_MS);
   assert.ok(critical().includes("resource-stopped"));
+});
+
+test("resources that fail together are one incident only if one depends on the other", () => {
+  const counts = [WEB_AFTER_DB.replace("/>", ' kind="Optional"/>'), ""].map((constraint) => {
+    const { failOnce, record, incidents } = settled(constraint);
+    failOnce("db", "web");
+    return [incidents().length, record().incidents.length];
+  });
+  assert.deepEqual(counts, [
+    [2, 1],
+    [2, 2],
+  ]);
+});
+
+test("a move to a node whose connectivity has risen is no fault, unless the service's node has lost its own", () => {
+  const incidentsAfter = (node: number, value: string) => {
+    const rule =
+      '<rule id="p-1" score-attribute="pingd"><expression id="p-2" attribute="pingd" operation="defined"/></rule>';
+    const { cluster, set, incidents, record } = settled(`<rsc_location id="p" rsc="web">${rule}</rsc_location>`);
+    for (const id of [1, 2]) set(id, "pingd", "2000");
+    cluster.run(CATCH_UP_MS);
+    set(node, "pingd", value);
+    assert.equal(record().services.find(({ id }) => id === "web")?.outages.length, 1);
+    return incidents();
+  };
+  assert.deepEqual([incidentsAfter(2, "4000"), incidentsAfter(1, "1000")], [[], ["rule"]]);
 });
