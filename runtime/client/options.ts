@@ -3,6 +3,7 @@
 import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edits/cluster.ts";
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
+import { PATCH_PROPERTY } from "../model/records/patch-turn.ts";
 import { RULES_PROPERTY } from "../model/records/quorum.ts";
 import { KEY_PROPERTY, ROSTER_PROPERTY } from "../model/records/roster.ts";
 import {
@@ -37,6 +38,7 @@ export async function getProperties(
     name === ROSTER_PROPERTY ||
     name === KEY_PROPERTY ||
     name.startsWith(RULES_PROPERTY) ||
+    name === PATCH_PROPERTY ||
     [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name, PROOFS.name].some((prefix) =>
       name.startsWith(prefix),
     );

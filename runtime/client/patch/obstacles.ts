@@ -125,8 +125,11 @@ function absenceObstacle(state: State, services: readonly string[]): Obstacle | 
 
   const [danger] = departureDangers(state, node);
   const mayGainVote = report.arbiter !== undefined || backendVotes?.device !== undefined;
-  if (danger !== undefined)
-    return { text: danger.text, isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote) };
+  if (danger !== undefined) {
+    const absent = report.nodes.filter(({ id }) => !members.some((member) => member.id === id));
+    const text = [...absent.map(({ name }) => `${name} is offline.`), danger.text].join(" ");
+    return { text, isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote) };
+  }
 
   const stalled = services.find((id) => {
     const remaining = now.observed(id).filter((activity) => !now.isOn(activity, node));

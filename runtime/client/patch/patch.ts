@@ -53,7 +53,10 @@ export async function patchNode(options: PatchOptions): Promise<PatchResult> {
     } catch (error) {
       if (options.signal?.aborted) return withdraw(turn, new SystoleError("interrupted", "It was interrupted."));
       await undrain(turn, options);
-      throw await turn.halt(error);
+      if (hasCode(error, "patch-halted")) throw error;
+
+      // The details of a failed wait would say that the standby stays in force.
+      throw await turn.halt(`The command was not run. ${errorText(error)}`);
     }
 
     return haltOnFailure(turn, async () => {
