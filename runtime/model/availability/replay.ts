@@ -187,6 +187,10 @@ export class Replay {
     }
     if (last !== undefined && epochMs - lastEpochMs < SAME_FAULT_MS) return last;
 
+    // A crash loop: no monitor has seen the restart last, however late this one comes.
+    const uptimeMs = earliestEpochMs - (this.#starts.get(resource)?.epochMs ?? 0);
+    if (last && uptimeMs >= 0 && uptimeMs < SAME_FAULT_MS && epochMs - lastEpochMs < REACTION_MS) return last;
+
     // A primary may miss its replica, and go on without it, before the replica's own monitor fails.
     const blockage = this.#blockage?.faults.at(-1);
     const isMissed = blockage?.kind === "blocked" && blockage.resource === resource && blockage.node !== node;

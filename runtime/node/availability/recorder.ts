@@ -3,6 +3,7 @@
 import { uptime } from "node:os";
 import { MAX_MARK_TEXT, type Mark } from "../../model/availability/marks.ts";
 import type { AvailabilityRecord } from "../../model/availability/record.ts";
+import { SLOW_OPERATIONS } from "../../model/records/planned-work.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { containerBootId } from "../../os/boot-id.ts";
 import { epochMs } from "../../os/clock.ts";
@@ -17,6 +18,7 @@ import type { NodeHost } from "../node-host.ts";
 import type { ObserverScope } from "../observers.ts";
 import { MarkFile } from "./mark-file.ts";
 import { Replica } from "./replica.ts";
+import { watchSlowOperations } from "./slow-operations.ts";
 
 /** The record is read only when no mark has come for this long, so that reading it delays no failover. */
 const REST_MS = 1_000;
@@ -85,11 +87,15 @@ export class Recorder {
     write([this.#started]);
     const witness = new Witness({ ...identityOf(config, this.#started), record: replica.replayer }, host.cib);
 
+    const running = () => witness.work.plannedAmong(machine.pendingResources, now());
+    const watchOperations = watchSlowOperations(scope.timers, running, (ids) => host.attribute(SLOW_OPERATIONS, ids));
+
     let standing: NodeHost["standing"];
     const changed = (): void => {
       if (host.standing !== standing) replica.viewChanged();
       ({ standing } = host);
       write(witness.changed({ cib: host.cib, standing, fencingHistory: machine.fencingHistory }, now()));
+      watchOperations();
       if (cancelRest === undefined) reconcileAtRest();
     };
     scope.listen({

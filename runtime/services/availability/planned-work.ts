@@ -3,8 +3,9 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
+import { prerequisitesOf } from "../../model/dependencies.ts";
 import { nodeBeingPatched } from "../../model/records/patch-turn.ts";
-import { leasedResources } from "../../model/records/planned-work.ts";
+import { leasedResources, ongoingWork, SLOW_POLL_MS } from "../../model/records/planned-work.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { type CibChange, readChange, type Trigger } from "./triggers.ts";
 
@@ -14,6 +15,8 @@ const SETTLED_MS = 10_000;
 export const INTERRUPTION_MS = 30_000;
 /** How long it may be degraded: a replica connects and catches up, and a monitor has to see that. */
 export const CATCH_UP_MS = 60_000;
+/** The limit for a slow operation, a copy of data and a recovery, each of which may hang for hours. */
+export const SLOW_MS = 300_000;
 
 export interface DegradedInstance {
   readonly resource: string;
@@ -29,8 +32,11 @@ export class PlannedWork {
   #activeEpochMs = 0;
   /** A resource has failed or a node was lost since the last request, so nothing is expected. */
   #hasFailed = false;
-  /** The last planned operation of each primitive. `isInterrupted`: it was a stop or demotion, or has followed one. */
-  readonly #affected = new Map<string, { readonly endEpochMs: number; readonly isInterrupted: boolean }>();
+  /** The last planned operation of each primitive. `isInterrupted`: the service may be down because of it. */
+  readonly #affected = new Map<string, { endEpochMs: number; isInterrupted: boolean; copyEpochMs?: number }>();
+  #ongoing: ReturnType<typeof ongoingWork> = { slow: [], copying: [] };
+  /** When each primitive has failed, until it is started again. */
+  readonly #failed = new Map<string, number>();
 
   triggered(trigger: Trigger): void {
     const current = this.triggerAt(trigger.epochMs);
@@ -51,11 +57,15 @@ export class PlannedWork {
     this.#cib = cib;
     if (before === undefined || before === cib) return;
 
-    const { trigger, hasFailure, operations } = readChange(before, cib);
+    const { trigger, failures, operations } = readChange(before, cib);
     if (trigger !== undefined) this.triggered({ ...trigger, epochMs });
     for (const operation of operations) this.#follow(operation);
+    for (const { resource, hasStarted, endEpochMs } of operations)
+      if (hasStarted && endEpochMs > (this.#failed.get(resource) ?? 0)) this.#failed.delete(resource);
+    this.#followOngoing(cib, epochMs);
 
-    this.#hasFailed ||= hasFailure;
+    for (const id of failures.flat()) this.#failed.set(id, epochMs);
+    this.#hasFailed ||= failures.length > 0;
     if (this.#hasFailed) this.#affected.clear();
   }
 
@@ -64,14 +74,28 @@ export class PlannedWork {
     return epochMs - this.#activeEpochMs > SETTLED_MS ? undefined : this.#trigger;
   }
 
+  /** It or a prerequisite has failed and is not back, so a request does not explain what happens to it. */
+  isRecovering(resource: string, epochMs: number): boolean {
+    if (this.#cib === undefined || this.#failed.size === 0) return false;
+    const ids = [baseId(resource), ...prerequisitesOf(this.#cib, baseId(resource))];
+    return ids.some((id) => epochMs - (this.#failed.get(id) ?? Number.NEGATIVE_INFINITY) < SLOW_MS);
+  }
+
+  /** Of the resources with a running operation, the primitives for which it belongs to a request. */
+  plannedAmong(resources: readonly string[], epochMs: number): string[] {
+    const ids = resources.map(baseId).filter((id) => this.#isRequested(id, epochMs));
+    return this.triggerAt(epochMs - 2 * SLOW_POLL_MS) ? ids : ids.filter((id) => this.isCatchingUp(id, epochMs));
+  }
+
   /** No procedure extends this: a service that stays down is a failure, whatever the cause. */
   expectsOutage(resource: string, epochMs: number): boolean {
+    if (this.isRecovering(resource, epochMs)) return false;
     return this.#isInterrupted(baseId(resource), epochMs) || this.#mayBeInProgress(baseId(resource), epochMs);
   }
 
   expectsDegradation({ resource, node, promoted }: DegradedInstance, epochMs: number): boolean {
     const id = baseId(resource);
-    if (this.#mayBeInProgress(id, epochMs) || this.#isCatchingUp(id, epochMs)) return true;
+    if (this.#mayBeInProgress(id, epochMs) || this.isCatchingUp(id, epochMs)) return true;
 
     // A primary misses the replica that is being patched. The other replicas have no such excuse.
     const patched = this.#patchedNode(epochMs);
@@ -82,32 +106,63 @@ export class PlannedWork {
   /** Undefined unless planned work is under way. */
   status(epochMs: number): ClusterStatus["plannedWork"] {
     const ids = [...this.#affected.keys()];
-    const isUnderWay = this.#hasProcedure(epochMs) || ids.some((id) => this.#isCatchingUp(id, epochMs));
+    const isUnderWay = this.#hasProcedure(epochMs) || ids.some((id) => this.isCatchingUp(id, epochMs));
     if (this.#hasFailed || !isUnderWay) return undefined;
 
     return { interrupted: ids.filter((id) => this.#isInterrupted(id, epochMs)) };
   }
 
+  isCatchingUp(id: string, epochMs: number): boolean {
+    const { endEpochMs = Number.NEGATIVE_INFINITY, copyEpochMs = endEpochMs } = this.#affected.get(id) ?? {};
+    const lastEpochMs = this.#ongoing.copying.includes(id) ? epochMs : Math.max(endEpochMs, copyEpochMs);
+    return epochMs - lastEpochMs < CATCH_UP_MS && epochMs - endEpochMs < SLOW_MS;
+  }
+
+  #isRequested(id: string, epochMs: number): boolean {
+    if (this.#hasFailed || !this.#trigger?.isPlanned) return false;
+    return this.#trigger.isRepair === true || !this.isRecovering(id, epochMs);
+  }
+
   #follow({ resource, name, beginEpochMs, endEpochMs }: CibChange["operations"][number]): void {
-    const trigger = this.triggerAt(beginEpochMs);
+    // After a planned start, the election may take a while, and the new primary waits for its first replica.
+    const isElected = name === "promote" && this.isCatchingUp(resource, beginEpochMs);
+    const trigger = isElected ? this.#trigger : this.triggerAt(beginEpochMs);
     if (trigger === undefined || endEpochMs < trigger.epochMs) return;
     this.#activeEpochMs = Math.max(this.#activeEpochMs, endEpochMs);
-    if (!trigger.isPlanned || name === "monitor") return;
+    if (name === "monitor" || !this.#isRequested(resource, endEpochMs)) return;
 
-    const isInterrupted = name === "stop" || name === "demote" || this.#isInterrupted(resource, beginEpochMs);
+    const isDown = isElected || name === "stop" || name === "demote" || this.#isInterrupted(resource, beginEpochMs);
+    const isInterrupted = isDown && !this.isRecovering(resource, endEpochMs);
     const lastEpochMs = Math.max(endEpochMs, this.#affected.get(resource)?.endEpochMs ?? 0);
     this.#affected.set(resource, { endEpochMs: lastEpochMs, isInterrupted });
   }
 
+  /** A slow operation is taken to end at the limit, until it has ended. What was stopped for it has to wait, too. */
+  #followOngoing(cib: Element, epochMs: number): void {
+    const before = this.#ongoing;
+    this.#ongoing = ongoingWork(cib);
+    for (const last of before.copying.flatMap((id) => this.#affected.get(id) ?? [])) last.copyEpochMs = epochMs;
+    if (before.slow.join() === this.#ongoing.slow.join()) return;
+
+    for (const last of this.#affected.values()) last.endEpochMs = Math.min(last.endEpochMs, epochMs);
+    const endEpochMs = (this.#trigger?.epochMs ?? 0) + SLOW_MS;
+    const slow = epochMs < endEpochMs ? this.plannedAmong(this.#ongoing.slow, epochMs) : [];
+    const interrupted = this.status(epochMs)?.interrupted ?? [];
+    const waiting = interrupted.filter((id) => [...prerequisitesOf(cib, id)].some((other) => slow.includes(other)));
+    for (const id of [...slow, ...waiting])
+      this.#affected.set(id, { endEpochMs, isInterrupted: !this.isRecovering(id, epochMs) });
+  }
+
   #forgetFinished(epochMs: number): void {
+    for (const [id, failedEpochMs] of this.#failed) if (epochMs - failedEpochMs >= SLOW_MS) this.#failed.delete(id);
     if (this.#hasProcedure(epochMs)) return;
-    for (const id of this.#affected.keys()) if (!this.#isCatchingUp(id, epochMs)) this.#affected.delete(id);
+    for (const id of this.#affected.keys()) if (!this.isCatchingUp(id, epochMs)) this.#affected.delete(id);
   }
 
   /** The CIB shows an operation only when it has ended, and other instances feel it before. */
   #mayBeInProgress(id: string, epochMs: number): boolean {
     const trigger = this.triggerAt(epochMs);
-    if (this.#hasFailed || !trigger?.isPlanned) return false;
+    if (trigger === undefined || !this.#isRequested(id, epochMs)) return false;
     if ((this.#affected.get(id)?.endEpochMs ?? 0) >= trigger.epochMs) return false;
 
     // A stream of unrelated changes must not excuse a fault for ever.
@@ -117,10 +172,6 @@ export class PlannedWork {
   #isInterrupted(id: string, epochMs: number): boolean {
     const last = this.#affected.get(id);
     return last?.isInterrupted === true && epochMs - last.endEpochMs < INTERRUPTION_MS;
-  }
-
-  #isCatchingUp(id: string, epochMs: number): boolean {
-    return epochMs - (this.#affected.get(id)?.endEpochMs ?? Number.NEGATIVE_INFINITY) < CATCH_UP_MS;
   }
 
   #hasProcedure(epochMs: number): boolean {

@@ -21,6 +21,8 @@ export interface Trigger {
   /** The node whose attribute has changed. */
   readonly node?: string | undefined;
   readonly isImprovement?: boolean;
+  /** A cleanup or the return of a node, which brings back what has failed. */
+  readonly isRepair?: boolean;
   /** Completes "after ...". */
   readonly text: string;
 }
@@ -28,19 +30,20 @@ export interface Trigger {
 interface Operation {
   readonly resource: string;
   readonly name: string;
+  readonly hasStarted: boolean;
   readonly beginEpochMs: number;
   readonly endEpochMs: number;
 }
 
 export interface CibChange {
   readonly trigger: Omit<Trigger, "epochMs"> | undefined;
-  /** A resource has failed, or a node was lost. */
-  readonly hasFailure: boolean;
+  /** For each failure, the primitives that it has hit. A lost node may have had none. */
+  readonly failures: readonly (readonly string[])[];
   /** The last operation in each history that has changed. It may be an old one. */
   readonly operations: readonly Operation[];
 }
 
-export const NODE_RETURN = { isPlanned: true, text: "the return of a node" };
+export const NODE_RETURN = { isPlanned: true, isRepair: true, text: "the return of a node" };
 
 export function readChange(before: Element, cib: Element): CibChange {
   const earlier = new Map(nodeStates(before).map((state) => [state.attributes["id"], state]));
@@ -53,7 +56,7 @@ export function readChange(before: Element, cib: Element): CibChange {
   const request = isRequested(before, cib) ? { isPlanned: true, text: "a change of the configuration" } : undefined;
   return {
     trigger: request ?? triggers.findLast(({ isImprovement }) => !isImprovement) ?? triggers.at(-1),
-    hasFailure: changes.some(({ hasFailure }) => hasFailure),
+    failures: changes.flatMap(({ failures }) => failures),
     operations: changes.flatMap(({ operations }) => operations),
   };
 }
@@ -72,11 +75,15 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const operations = historiesOf(state)
     .filter((history, index) => history !== histories[index])
     .flatMap(lastOperationOf);
-  const quiet = { trigger: undefined, hasFailure: false, operations };
+  const quiet = { trigger: undefined, failures: [], operations };
 
   const { uname, in_ccm: isMember } = state.attributes;
   const wasMember = earlier?.attributes["in_ccm"] === "true";
-  if (isMember !== "true") return { ...quiet, hasFailure: wasMember && state.attributes["expected"] === "member" };
+  if (isMember !== "true") {
+    if (!wasMember || state.attributes["expected"] !== "member") return quiet;
+    const starts = histories.flatMap(lastOperationOf).filter(({ hasStarted }) => hasStarted);
+    return { ...quiet, failures: [starts.map(({ resource }) => resource)] };
+  }
   if (!wasMember) return { ...quiet, trigger: NODE_RETURN };
   if (childNamed(earlier, "transient_attributes") === childNamed(state, "transient_attributes")) return quiet;
 
@@ -86,13 +93,13 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const failCounts = changed.filter((name) => name.startsWith("fail-count-"));
   const request = changed.find((name) => REQUESTS.has(name)) ?? failCounts.find((name) => !is.has(name));
   const cause = request ?? changed.find((name) => decidesPlacement(cib, name));
-  const hasFailure = failCounts.some((name) => is.has(name));
-  if (cause === undefined) return { ...quiet, hasFailure };
+  const failures = failCounts.filter((name) => is.has(name)).map((name) => [name.replace(/^fail-count-|[:#].*/g, "")]);
+  if (cause === undefined) return { ...quiet, failures };
 
   const text = `a change of the attribute ${cause} on ${uname}`;
   const isImprovement = request === undefined && rankOf(is.get(cause)) > rankOf(was.get(cause));
   const trigger = { isPlanned: request !== undefined, isRemoval: !is.has(cause), node: uname, isImprovement, text };
-  return { trigger, hasFailure, operations };
+  return { trigger: { ...trigger, isRepair: failCounts.includes(cause) }, failures, operations };
 }
 
 /** Higher is better, for connectivity, carriers and health. Other words give NaN. */
@@ -127,6 +134,7 @@ function lastOperationOf(history: Element): Operation[] {
   return history.children.filter(isLastOperation).map((entry) => ({
     resource: baseId(history.attributes["id"] ?? ""),
     name: entry.attributes["operation"] ?? "",
+    hasStarted: /^(start|promote)$/.test(entry.attributes["operation"] ?? "") && entry.attributes["rc-code"] === "0",
     beginEpochMs: 1_000 * Number(entry.attributes["last-rc-change"] ?? 0),
     endEpochMs: latestEndEpochMs(entry),
   }));

@@ -76,7 +76,7 @@ type Cause = Pick<
 export class Witness {
   readonly #config: WitnessConfig;
   readonly #members: MemberWitness;
-  readonly #work = new PlannedWork();
+  readonly work = new PlannedWork();
   readonly #remotes = new RemoteHistories();
   readonly #losses = new RemoteLosses();
   readonly #instances = new Map<string, Instance>();
@@ -84,6 +84,8 @@ export class Witness {
   readonly #blocked = new Map<string, string>();
   /** The virtual IPs that serve nobody, with the failed instance of a clone behind each. */
   readonly #failedBackends = new Map<Instance, string>();
+  /** Blockages that were recorded as planned, until the work is seen to touch their resource. */
+  readonly #doubtful = new Set<MarkOf<"down">>();
   /** What served at the start. Reading the record for each first result would delay the start of many resources. */
   readonly #initial: ReadonlySet<string>;
   #state: ClusterState;
@@ -107,13 +109,13 @@ export class Witness {
     const { cib, standing, fencingHistory } = state;
     const isNew = standing !== undefined && standing !== this.#state.standing;
     this.#state = state;
-    this.#work.cibChanged(cib, epochMs);
+    this.work.cibChanged(cib, epochMs);
 
     const ofMembers = isNew ? this.#members.standingChanged(standing, cib, epochMs) : [];
-    if (ofMembers.some(({ kind }) => kind === "joined")) this.#work.triggered({ ...NODE_RETURN, epochMs });
+    if (ofMembers.some(({ kind }) => kind === "joined")) this.work.triggered({ ...NODE_RETURN, epochMs });
     const ofFences = this.#members.fencesChanged(fencingHistory);
     const ofNodes = this.#withGuests([...ofMembers, ...this.#remoteLosses(epochMs)]);
-    return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs)];
+    return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs), ...this.#corrections(epochMs)];
   }
 
   /** Of this node. A result that is sent again counts once. */
@@ -139,13 +141,15 @@ export class Witness {
     if (instance.serves) instance.goodEpochMs = startEpochMs;
     else if (reason !== undefined) {
       instance.blockedEpochMs = startEpochMs;
-      if (instance.isExcused && !this.#work.expectsOutage(resource, epochMs))
-        return [{ ...this.#block(instance, reason, startEpochMs, epochMs), isOverdue: true }];
+      if (instance.isExcused && !this.work.expectsOutage(resource, epochMs)) {
+        const overdue: Mark = { ...this.#block(instance, reason, startEpochMs, epochMs), isOverdue: true };
+        return [...this.#corrections(epochMs), overdue];
+      }
     } else {
       const earliestEpochMs = instance.blockedEpochMs ?? startEpochMs;
       return this.#withAddresses(this.#up(instance, epochMs, { earliestEpochMs }));
     }
-    return [];
+    return this.#corrections(epochMs);
   }
 
   /** An attribute of this node has been set. */
@@ -371,10 +375,12 @@ export class Witness {
     if (!isWanted(this.#configured, resource)) return { ...stop, cause: "disabled" };
     if (this.#isStopping && node === this.#config.name)
       return { ...stop, cause: "requested", triggerEpochMs: startEpochMs };
-    const trigger = this.#work.triggerAt(startEpochMs);
+    const trigger = this.work.triggerAt(startEpochMs);
     const triggered = { ...stop, ...given({ triggerEpochMs: trigger?.epochMs }) };
     if (this.#state.standing?.quorate === false) return { ...triggered, cause: "no-quorum" };
-    if (trigger?.isPlanned) return { ...triggered, cause: "requested" };
+    // Without the time of the request, the stop counts towards an incident that is under way.
+    if (trigger?.isPlanned)
+      return { ...(this.work.isRecovering(resource, startEpochMs) ? stop : triggered), cause: "requested" };
 
     const why = trigger === undefined ? "by a date rule, a ticket or an agent" : `after ${trigger.text}`;
     const isFailback = trigger?.isImprovement && trigger.node !== node;
@@ -405,8 +411,19 @@ export class Witness {
   /** Commits that wait for a replica which is being restarted are planned downtime, as a stop would be. */
   #block(instance: Instance, text: string, earliestEpochMs: number, epochMs: number): MarkOf<"down"> {
     const mark = this.#down(instance, epochMs, { cause: "blocked", text, earliestEpochMs });
-    instance.isExcused = this.#work.expectsOutage(instance.resource, epochMs);
+    instance.isExcused = this.work.expectsOutage(instance.resource, epochMs);
+    if (instance.isExcused) this.#doubtful.add(mark);
     return instance.isExcused ? { ...mark, cause: "requested", triggerEpochMs: earliestEpochMs } : mark;
+  }
+
+  /** If the work has left the resource alone, the true mark is added, just before the one that it overrides. */
+  #corrections(epochMs: number): Mark[] {
+    return [...this.#doubtful].flatMap((mark) => {
+      const isConfirmed = this.work.isCatchingUp(baseId(mark.resource), epochMs);
+      const isRefuted = !isConfirmed && !this.work.expectsOutage(mark.resource, epochMs);
+      if (isRefuted || isConfirmed) this.#doubtful.delete(mark);
+      return isRefuted ? { ...mark, epochMs: mark.epochMs - 1 } : [];
+    });
   }
 
   #down(instance: Instance, epochMs: number, cause: Cause): MarkOf<"down"> {

@@ -5,18 +5,19 @@ import { test } from "node:test";
 import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
 import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
 import { PATCH_PROPERTY, type PatchTurn } from "../../../../runtime/model/records/patch-turn.ts";
-import { PLANNED_PREFIX } from "../../../../runtime/model/records/planned-work.ts";
+import { PLANNED_PREFIX, SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
 import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
-import { CATCH_UP_MS, INTERRUPTION_MS } from "../../../../runtime/services/availability/planned-work.ts";
+import { watchSlowOperations } from "../../../../runtime/node/availability/slow-operations.ts";
+import { CATCH_UP_MS, INTERRUPTION_MS, SLOW_MS } from "../../../../runtime/services/availability/planned-work.ts";
 import { Witness } from "../../../../runtime/services/availability/witness.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster, EPOCH_MS } from "../cluster.ts";
 
 const service = (id: string): string =>
-  `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-m" name="monitor" interval="5s"/></operations></primitive>`;
+  `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-m" name="monitor" interval="5s"/><op id="${id}-s" name="stop" interval="0" timeout="1h"/></operations></primitive>`;
 const CONFIGURATION = `<crm_config/><nodes/>
 <resources><primitive id="power" class="stonith" type="systole:dummy"/><clone id="db-clone">${service("db")}</clone>${service("web")}</resources>
 <constraints><rsc_location id="l" rsc="web" node="n1" score="500"/>
@@ -26,12 +27,16 @@ const CONFIGURATION = `<crm_config/><nodes/>
 <alerts><alert id="all" path="systole:webhook"/><alert id="pager" path="systole:webhook">
 <meta_attributes id="m"><nvpair id="m-1" name="failures-only" value="true"/></meta_attributes></alert></alerts>`;
 const WEB_AFTER_DB = '<rsc_order id="o" first="db-clone" then="web"/>';
+const ONE_DB = CONFIGURATION.replace(/<(.?)clone/g, "<$1group").replace(
+  "</constraints>",
+  '<rsc_location id="d" rsc="db" node="n1" score="500"/></constraints>',
+);
 const BEHIND = { degraded: "behind" };
 const BLOCKED = { degraded: "commits wait", unavailable: "commits wait" };
 
 /** `db` runs everywhere, and `web` on n1, which has a witness. */
-function settled(constraint = "") {
-  const cluster = new Cluster(3, CONFIGURATION.replace("<constraints>", `<constraints>${constraint}`));
+function settled(constraint = "", configuration = CONFIGURATION) {
+  const cluster = new Cluster(3, configuration.replace("<constraints>", `<constraints>${constraint}`));
   const now = () => Math.round(EPOCH_MS + cluster.nowMs);
   cluster.start(1, 2, 3);
 
@@ -40,7 +45,22 @@ function settled(constraint = "") {
   const record = new Replayer(marks);
   const times = { detectionTimeoutMs: 1_000, startedEpochMs: now(), lastRunEpochMs: now() };
   const witness = new Witness({ self: 1, name: "n1", nameOf: (id) => `n${id}`, ...times, record }, machine.cib);
+  const slowWrites: (string | null)[] = [];
+  const watchOperations = watchSlowOperations(
+    {
+      after(delayMs, call) {
+        cluster.after(delayMs, call);
+        return () => {};
+      },
+    },
+    () => witness.work.plannedAmong(machine.pendingResources, now()),
+    (value) => {
+      slowWrites.push(value);
+      cluster.input(1, { type: "attribute", name: SLOW_OPERATIONS, value });
+    },
+  );
   cluster.beforeEffect = (id, effect) => {
+    if (id === 1 && effect.type === "cib") watchOperations();
     const { cib, standing, fencingHistory } = machine;
     if (id === 1 && effect.type === "cib") marks.add(witness.changed({ cib, standing, fencingHistory }, now()));
     if (id === 1 && effect.type === "operation-result") marks.add(witness.result(effect.result));
@@ -62,6 +82,7 @@ function settled(constraint = "") {
     cluster,
     now,
     set,
+    slowWrites,
     record: () => record.record,
     failOnce(...ids: string[]): void {
       const failing = new Set(ids);
@@ -79,8 +100,9 @@ function settled(constraint = "") {
     },
     pages: () => degradations["pager"]?.map(({ sender }) => sender),
     flags: () => degradations["all"]?.map(({ planned }) => planned),
-    incidents(): string[] {
-      marks.add(witness.monitored("db", "started", now(), now()));
+    /** After a successful monitor of this resource. */
+    incidents(id = "db"): string[] {
+      marks.add(witness.monitored(id, "promoted", now(), now()));
       return record.record.incidents.flatMap(({ faults }) => faults.map(({ kind }) => kind));
     },
     critical(): string[] {
@@ -207,6 +229,121 @@ test("a service that a request has stopped becomes critical if it does not come 
 
   cluster.run(INTERRUPTION_MS);
   assert.ok(critical().includes("resource-stopped"));
+});
+
+test("a slow stop pages nobody and is no incident, up to a limit", () => {
+  for (const stopMs of [90_000, 2 * SLOW_MS]) {
+    const { cluster, set, report, pages, incidents, critical } = settled();
+    cluster.agentMs.set("stop db", stopMs);
+    set(3, "standby", "on");
+    for (const node of [1, 2, 3]) report(BLOCKED, "db", node);
+    cluster.run(stopMs - 10_000);
+
+    const expected = stopMs < SLOW_MS ? [[], [], []] : [["n1", "n2", "n3"], ["blocked"], ["resource-degraded"]];
+    assert.deepEqual([pages()?.sort(), incidents(), [...new Set(critical())]], expected);
+  }
+});
+
+test("a slow operation costs two writes and a fast one none, and the excuse ends after it", () => {
+  const { cluster, set, report, pages, slowWrites } = settled();
+  set(2, "standby", "on");
+  cluster.run(CATCH_UP_MS);
+  cluster.agentMs.set("stop db", 60_000);
+  set(3, "standby", "on");
+  report(BLOCKED);
+  cluster.run(62_000 + INTERRUPTION_MS);
+  assert.deepEqual([slowWrites, pages()], [["db", null], ["n1"]]);
+});
+
+test("the slow start and the rewind of a lost node's replica page nobody, up to a limit", () => {
+  for (const rewindMs of [2 * CATCH_UP_MS, SLOW_MS]) {
+    const { cluster, report, pages } = settled();
+    cluster.kill(3);
+    cluster.view([1, 2]);
+    cluster.run(30_000);
+    cluster.agentMs.set("start db", 18_000);
+    cluster.start(3);
+    cluster.view([1, 2, 3]);
+    cluster.run(13_000);
+    report(BEHIND);
+    cluster.run(8_000);
+
+    report({ ...BEHIND, detail: "rewinding" }, "db", 3);
+    cluster.run(rewindMs);
+    report(BEHIND, "db", 3);
+    assert.equal(pages()?.length, rewindMs < SLOW_MS ? 0 : 2);
+    cluster.run(CATCH_UP_MS);
+    assert.equal(pages()?.length, 2);
+  }
+});
+
+test("the first primary may wait for its first replica", () => {
+  const promotable = '<meta_attributes id="c"><nvpair id="c-1" name="promotable" value="true"/></meta_attributes>';
+  const configuration = CONFIGURATION.replace("</clone>", `${promotable}</clone>`).replace("master-db", "unused");
+  const { cluster, set, setProperty, report, pages, flags, incidents, critical } = settled("", configuration);
+  setProperty("stop-all-resources", "true");
+  cluster.run(2 * CATCH_UP_MS);
+  setProperty("stop-all-resources", "false");
+  cluster.run(15_000);
+  set(1, "master-db", "10");
+  report(BLOCKED);
+  cluster.run(18_000);
+  assert.deepEqual([flags(), incidents(), critical()], [[true], [], []]);
+
+  cluster.run(INTERRUPTION_MS);
+  assert.deepEqual([pages(), incidents()], [["n1"], ["blocked"]]);
+});
+
+test("a crash loop is one incident, and a crash after a recovery that has lasted is another", () => {
+  const { cluster, failOnce, record, incidents } = settled();
+  failOnce("web");
+  failOnce("web");
+  assert.equal(record().services.find(({ id }) => id === "web")?.outages.length, 2);
+  assert.equal(incidents().length, 1);
+
+  cluster.run(10_000);
+  incidents("web");
+  failOnce("web");
+  assert.equal(incidents().length, 2);
+});
+
+test("a service may wait for the slow stop of its prerequisite, and the stop after a slow one is planned", () => {
+  for (const slow of ["db", "web"]) {
+    const { cluster, set, incidents, critical } = settled(WEB_AFTER_DB, ONE_DB);
+    cluster.agentMs.set(`stop ${slow}`, 60_000);
+    set(1, "standby", "on");
+    cluster.run(50_000);
+    assert.deepEqual(critical(), [], slow);
+
+    cluster.run(15_000);
+    assert.deepEqual(incidents(), [], slow);
+  }
+});
+
+test("commits that wait briefly after an unrelated change are unplanned from their beginning", () => {
+  const { cluster, setProperty, report, incidents, record } = settled();
+  incidents();
+  setProperty("note", "1");
+  report(BLOCKED);
+  report({ detail: "well" });
+  cluster.run(10_000);
+
+  assert.deepEqual(incidents(), ["blocked"]);
+  assert.deepEqual(
+    record().services.flatMap(({ outages }) => outages.map(({ incident }) => incident !== undefined)),
+    [true],
+  );
+});
+
+test("an unrelated change does not make a recovery planned", () => {
+  const { cluster, now, setProperty, critical } = settled(WEB_AFTER_DB, ONE_DB);
+  cluster.agentMs.set("stop web", 9_000).set("start db", 19_000);
+  cluster.node(1).services.delete("db");
+  cluster.run(6_000);
+  setProperty("note", "1");
+  cluster.run(9_000);
+  assert.deepEqual(critical(), ["resource-failed", "resource-stopped"]);
+  assert.equal(cluster.node(1).machine.plannedWork(now()), undefined);
 });
 
 test("resources that fail together are one incident only if one depends on the other", () => {
