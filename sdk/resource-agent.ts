@@ -237,6 +237,11 @@ export interface ResourceAgentSpec<
    */
   preflight?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /**
+   * Like `preflight`, but called where the service runs: tells whether it would start again with the files as they are
+   * now. It must not disturb the service. Only "not ready" is reported. It has the timeout of `preflight`.
+   */
+  restartCheck?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
+  /**
    * Lists the service's configuration files and data paths, as it resolves them on this node. Called periodically,
    * whether or not the service and its dependencies run. Changes nothing, and a failure does not fail the resource.
    */

@@ -88,6 +88,7 @@ export default defineDaemon({
       () => checkAddresses(fs, binds),
     );
   },
+  restartCheck: ({ params, run }) => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
   async start(ctx, standard) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined) {

@@ -5,7 +5,7 @@ import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } fr
 import { serverHealth } from "./shared/mariadb/health.ts";
 import { type Ctx, parameters, permissions } from "./shared/mariadb/manifest.ts";
 import { paths } from "./shared/mariadb/paths.ts";
-import { checkStart, preflight } from "./shared/mariadb/preflight.ts";
+import { checkStart, preflight, restartCheck } from "./shared/mariadb/preflight.ts";
 import {
   createRuntimeDirectories,
   describeExit,
@@ -53,6 +53,7 @@ export default defineResourceAgent({
   exclusive: { reason: "Two servers would corrupt shared data, or each accept writes that the other lacks." },
   timeouts: { monitor: "30s", start: "15min", stop: "15min" },
   preflight,
+  restartCheck,
   paths,
 
   async monitor(ctx) {

@@ -64,15 +64,17 @@ async function checkConfiguration(
   return args;
 }
 
+function withoutChown(run: Run): Run {
+  return (program, args = [], options = {}) => run("setpriv", [...WITHOUT_CHOWN, program, ...args], options);
+}
+
 /**
  * `nginx -t` gives the temporary directories to the configuration's user. It must not take them from another server
  * that runs here.
  */
 async function testConfiguration(run: Run, params: Parameters): Promise<PreflightResult> {
   const isAlone = (await run("pgrep", FIND_SERVERS, { allowFailure: true })).code === 1;
-  const withoutChown: Run = (program, args = [], options = {}) =>
-    run("setpriv", [...WITHOUT_CHOWN, program, ...args], options);
-  const runTest = isAlone ? run : withoutChown;
+  const runTest = isAlone ? run : withoutChown(run);
 
   const refused = await checkConfiguration(runTest, params, "start").then(() => undefined, refusedConfiguration);
   if (refused === undefined) return await checkPorts(run, nginxBinds((await dumpConfiguration(runTest, params)) ?? ""));
@@ -109,6 +111,14 @@ export default defineDaemon({
   }),
   paths: ({ fs, params }) => nginxPaths(fs, params.configuration),
   preflight: ({ params, run }, standard) => checkAll(standard.preflight, () => testConfiguration(run, params)),
+  async restartCheck({ params, run }) {
+    const refused = await checkConfiguration(withoutChown(run), params, "start").then(
+      () => undefined,
+      refusedConfiguration,
+    );
+    if (refused === undefined) return "ready";
+    return CHOWN_REFUSED.test(refused.notReady) ? { unknown: refused.notReady } : refused;
+  },
   async start(ctx, standard) {
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined)

@@ -23,7 +23,7 @@ import { withFindings } from "./shared/postgresql/health/findings.ts";
 import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
 import { checkManualPromotion } from "./shared/postgresql/manual-promotion.ts";
 import { type Ctx, parameters, permissions } from "./shared/postgresql/parameters.ts";
-import { preflight } from "./shared/postgresql/preflight.ts";
+import { preflight, restartCheck } from "./shared/postgresql/preflight.ts";
 import { monitorPrimary, shutDown } from "./shared/postgresql/primary.ts";
 import { promote, resume } from "./shared/postgresql/promotion.ts";
 import { type Reading, read, readIfReady } from "./shared/postgresql/reading.ts";
@@ -139,6 +139,9 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
 
   if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
   if (identity !== undefined) return await monitorServer(ctx, isRecurring);
+
+  // After "stopped", a demotion would wait for the server until its timeout, and the next promotion with it.
+  if (!isRecurring && ended !== undefined && (await isStartingAfterCleanStop(ctx))) return { failed: ended };
 
   const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
   if (report !== undefined) return report;
@@ -267,6 +270,7 @@ export default defineResourceAgent({
   timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
   monitor: withDefaults(monitor, { mayGuess: true }),
   preflight: withDefaults(preflight, { mayGuess: true }),
+  restartCheck: withDefaults(restartCheck, { mayGuess: true }),
   paths: withDefaults(paths),
   start: withDefaults(start),
   stop: withDefaults(stop, { mayGuess: true }),

@@ -21,7 +21,7 @@ import { checkDisks, paths, recordDirectories } from "./shared/redis/paths.ts";
 import { prepareData, recordPersistence, withFinalPersistence } from "./shared/redis/persistence.ts";
 import { isInPhase, recordPhase } from "./shared/redis/phase.ts";
 import { currentPosition } from "./shared/redis/position.ts";
-import { preflight } from "./shared/redis/preflight.ts";
+import { checkFiles, preflight } from "./shared/redis/preflight.ts";
 import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./shared/redis/primary.ts";
 import { reinit } from "./shared/redis/reinit.ts";
 import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./shared/redis/replica.ts";
@@ -172,6 +172,7 @@ export default defineResourceAgent({
   timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
   monitor: withDefaults(monitor),
   preflight: withDefaults(preflight),
+  restartCheck: withDefaults(checkFiles),
   paths: withDefaults(paths),
   start: withDefaults(async (ctx) => {
     if (!(await isAlive(ctx))) {

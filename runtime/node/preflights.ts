@@ -1,5 +1,6 @@
 // Runs the preflight of the resources that could be placed on this node and do not run here, surveys their data
-// paths and files whether they run or not, and publishes the results.
+// paths and files whether they run or not, and publishes the results. Where one runs, its restart check goes with
+// the survey.
 //
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
 // is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
@@ -118,7 +119,7 @@ function isSame(one: Preflight | undefined, other: Preflight): boolean {
 }
 
 function isUnready({ result }: Entry): boolean {
-  return result !== undefined && result.state !== "ready";
+  return result?.reason !== undefined;
 }
 
 function isRunning(presence: Presence | undefined): boolean {
@@ -130,7 +131,7 @@ function needsSurvey({ plan, isSurveyed }: Entry): boolean {
 }
 
 function needsCheck(entry: Entry): boolean {
-  return isRunning(entry.presence) ? needsSurvey(entry) : entry.presence !== "unsettled";
+  return isRunning(entry.presence) ? needsSurvey(entry) || isUnready(entry) : entry.presence !== "unsettled";
 }
 
 export class Preflights {
@@ -214,7 +215,7 @@ export class Preflights {
   }
 
   #mayWait({ result, target }: Entry): boolean {
-    return result !== undefined && result.state !== "not-ready" && this.#deps.plugins.isIdle(identityOf(target));
+    return (result === READY || result?.state === "unknown") && this.#deps.plugins.isIdle(identityOf(target));
   }
 
   /** Problems go first: somebody may be waiting to see a repair. */
@@ -335,7 +336,7 @@ export class Preflights {
       this.#due.add(id);
       entry.isSurveyed = false;
     }
-    if (isRunning(presence)) this.#record(entry, READY);
+    if (isRunning(presence) && !keepsRunning) this.#record(entry, READY);
     entry.presence = presence;
   }
 
@@ -397,7 +398,7 @@ export class Preflights {
     const before = this.#presences;
 
     this.#checking.add(id);
-    const finding = isRunning(entry.presence) ? undefined : await plugins.preflight({ ...call, meta });
+    const finding = await plugins.preflight({ ...call, meta, ...(isRunning(entry.presence) && { isRunning: true }) });
     const plan = entry.isSurveyed ? undefined : entry.plan;
     // An operation may be about to change the mounts.
     entry.isSurveyed ||= this.#pending().size === 0;
@@ -408,8 +409,9 @@ export class Preflights {
     // An operation that has begun meanwhile may have been mistaken for a problem.
     this.#readCib();
     const pending = this.#pending();
-    if (pending.has(id)) this.#due.add(id);
-    else if (finding && this.#presences.get(id) === before.get(id))
+    const keepsRunning = isRunning(before.get(id)) && isRunning(entry.presence);
+    if (pending.has(id) && !keepsRunning) this.#due.add(id);
+    else if (keepsRunning || this.#presences.get(id) === before.get(id))
       this.#record(entry, this.#resultOf(entry, finding, before));
 
     // Beside operations, one check after the other would take the CPU time that they need.
@@ -418,7 +420,13 @@ export class Preflights {
     else this.#step();
   }
 
-  #resultOf({ target }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {
+  #resultOf({ target, presence }: Entry, finding: PreflightFinding, before: ReadonlyMap<string, Presence>): Preflight {
+    if (isRunning(presence)) {
+      const restart = qualified(finding, []);
+      if (restart.state !== "not-ready" || hasStartParameters(target.resource)) return READY;
+      return { state: "ready", reason: this.#deps.secrets.redact(restart.reason) };
+    }
+
     const isCertain = finding.result === "ready" && finding.paths.length === 0;
     const { id } = implyingBundle(target.resource) ?? target.resource;
     const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(id, before));

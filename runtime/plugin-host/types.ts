@@ -195,6 +195,8 @@ export interface CallInFlight {
 }
 
 export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters" | "meta"> {
+  /** The resource runs here, so the agent's `restartCheck` is called instead. */
+  readonly isRunning?: boolean;
   /** Default: the agent's advice, or 20 s. */
   readonly timeoutMs?: number;
 }

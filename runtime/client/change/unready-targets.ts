@@ -1,7 +1,9 @@
-// Finds the running services that a change sends to a node where they cannot start, or lack data or files.
+// Finds the running services that a change sends to a node where they cannot start, or lack data or files, and
+// those that it stops or demotes where they would not start again.
 
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes } from "../../model/edits/plan.ts";
+import { restartFaults } from "../../model/preflight/restarts.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -49,6 +51,12 @@ function isActivatedOn(snapshot: Snapshot, id: string, target: string): boolean 
   );
 }
 
+/** A demotion may be a restart. */
+function interruptedOn(snapshot: Snapshot, id: string): string[] {
+  const { actions } = snapshot.planned(id);
+  return actions.flatMap(({ operation, node }) => (operation === "stop" || operation === "demote" ? (node ?? []) : []));
+}
+
 export async function unreadyTargets(change: CibPair): Promise<string[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
   const data = await dataAtRisk(change, nodes);
@@ -81,5 +89,10 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
       return risk === undefined || risk.code === "data-unknown" ? [] : risk.text;
     });
   });
-  return [...unready, ...new Set(lacking)];
+
+  const unrestartable = [...after.primitives.keys()].flatMap((id) => {
+    const added = interruptedOn(after, id).filter((node) => !interruptedOn(before, id).includes(node));
+    return restartFaults(change.after, after.moment, added, [id]).map(({ text }) => text);
+  });
+  return [...unready, ...unrestartable, ...new Set(lacking)];
 }

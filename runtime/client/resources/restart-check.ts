@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
+import { restartFaults } from "../../model/preflight/restarts.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { Related } from "../../services/controller/planning/related.ts";
@@ -20,7 +21,10 @@ export function checkRestart(resources: readonly string[], ignoreFailedReload: b
     const ids = after.partsOf(resources).filter((id) => isRestartDue(next, new Set([id])));
     refuseDeferred(now, after, ids, isMeant);
     for (const id of ids) refuseUnstartable(after, id, isMeant);
-    if (!ignoreFailedReload) for (const id of ids) refuseFailedReload(after, id, isMeant);
+    if (ignoreFailedReload) return [];
+
+    for (const id of ids) refuseFailedReload(after, id, isMeant);
+    for (const id of ids) refuseFailedCheck(after, id, isMeant);
     return [];
   };
 }
@@ -62,4 +66,12 @@ function refuseFailedReload(after: Snapshot, id: string, isMeant: IsMeant): void
   if (nodes.length === 0) return;
   const text = `Not restarted: the last reload of ${id} failed on ${nodes.map(({ node }) => node).join(" and ")}, so it may not start again. "systole status" shows the error. Correct it, then reload.`;
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });
+}
+
+function refuseFailedCheck(after: Snapshot, id: string, isMeant: IsMeant): void {
+  const instances = after.running(id).filter(isMeant);
+  const nodes = instances.map(({ node }) => node);
+  const [fault] = restartFaults(after.cib, after.moment, nodes, [id]);
+  if (fault !== undefined)
+    throw refused("unstartable", `Not restarted: ${fault.text} Correct that, and run "systole doctor" to check again.`);
 }

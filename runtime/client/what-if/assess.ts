@@ -58,6 +58,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
+    ...(predicted.restartFaults ?? []),
     ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
     ...(snapshot.observations ?? []).flatMap((one) =>
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),

@@ -9,6 +9,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import { Comparisons, fileFaults, isEqual, LATE_RENEWAL } from "../../model/preflight/comparisons.ts";
 import { evidenceOf } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
+import { restartFaults } from "../../model/preflight/restarts.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
 import { proofsOf } from "../../model/records/proofs.ts";
 import { BLOT } from "../../model/secrets.ts";
@@ -136,6 +137,11 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
     evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
     missingFiles: fileFaults(comparisons),
+    restartFaults: restartFaults(
+      report.cib,
+      input.moment,
+      online.map(({ name }) => name),
+    ),
   };
 }
 

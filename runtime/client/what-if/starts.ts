@@ -45,7 +45,10 @@ export function startRisk(
   if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
 
   const result = preflightOf(cib, primitive.id, node, moment);
-  if (result.state === "ready") return undefined;
+  if (result.state === "ready")
+    return result.reason === undefined
+      ? undefined
+      : { action, service, node, state: "not-ready", reason: result.reason };
 
   const isInReplica = result.state === "unknown" && remoteNodes(cib).get(node)?.kind === "bundle";
   return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };

@@ -128,6 +128,8 @@ export interface WhatIfReport {
   readonly evidence?: Evidence;
   /** The files that nodes lack, whether or not a single loss would move their service there. */
   readonly missingFiles?: readonly Fault[];
+  /** The instances that run, but would not start again. */
+  readonly restartFaults?: readonly Fault[];
 }
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {

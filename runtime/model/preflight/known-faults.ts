@@ -9,8 +9,10 @@ import { preflightOf, primitivesById } from "../records/preflight.ts";
 import type { Fault } from "../status/readiness-schema.ts";
 import { Comparisons, fileFaults } from "./comparisons.ts";
 import { LocalData } from "./local-data.ts";
+import { restartFaults } from "./restarts.ts";
+import { isOnOneNode } from "./targets.ts";
 
-/** Of a primitive, with the codes `preflight`, `local-data`, `mount-not-tied` and `missing-file`. A doubt is none. */
+/** Of a primitive: `preflight`, `restart`, `local-data`, `mount-not-tied` and `missing-file`. A doubt is none. */
 export function knownFaults(cib: Element, moment: Moment, id: string, node: string): Pick<Fault, "code" | "text">[] {
   const resource = primitivesById(configurationAt(cib, moment)).get(baseId(id));
   if (resource === undefined) return [];
@@ -21,9 +23,12 @@ export function knownFaults(cib: Element, moment: Moment, id: string, node: stri
   const risks = comparisons.activeNodes(resource).flatMap((source) => data.risk(id, source, node) ?? []);
   const result = preflightOf(cib, id, node, moment);
   const reasons = result.state === "not-ready" ? [result.reason] : [];
+  // A move stops the active instance, and a demotion may restart it.
+  const sources = isOnOneNode(resource) ? comparisons.activeNodes(resource) : [];
 
   return [
     ...reasons.map((reason) => ({ code: "preflight", text: `${id} would fail to start on ${node}: ${reason}` })),
+    ...restartFaults(cib, moment, [...sources, node], [id]),
     ...risks.filter(({ code }) => code !== "data-unknown"),
     ...fileFaults(comparisons.of(id)).filter((fault) => fault.node === node),
   ];

@@ -36,7 +36,11 @@ export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 
 /** `reason` is one line that names neither the resource nor the node, such as "/usr/sbin/nginx does not exist." */
 export type Preflight =
-  | { readonly state: "ready" }
+  | {
+      readonly state: "ready";
+      /** It runs, but would not start again for this reason. */
+      readonly reason?: string;
+    }
   | {
       readonly state: "not-ready" | "unknown";
       readonly reason: string;
@@ -128,7 +132,7 @@ export function preflightText(
 
   const entries = results.map(([definition, result, survey]) => ({
     survey,
-    result: result.state === "ready" ? result : { ...result, reason: fitted(result.reason) },
+    result: result.reason === undefined ? result : { ...result, reason: fitted(result.reason) },
     fingerprint: fingerprintOf(definition, secretNames),
   }));
   const groups = [...groupBy(entries, ({ result }) => JSON.stringify(result)).values()].map((group) => ({
@@ -171,7 +175,7 @@ function parseResults(text: string | undefined): NodeResults | undefined {
 
   const byFingerprint = new Map<string, Preflight>();
   for (const { state, reason, isContained, resources } of parsed["results"].filter(isRecord)) {
-    const isProblem = (state === "not-ready" || state === "unknown") && typeof reason === "string";
+    const isProblem = (state === "ready" || state === "not-ready" || state === "unknown") && typeof reason === "string";
     if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
     const outlook = isContained === true ? ({ isContained } as const) : {};
     const result: Preflight = isProblem ? { state, reason: oneLine(reason), ...outlook } : { state: "ready" };
@@ -213,9 +217,11 @@ export function fingerprintOn(cib: Element, resource: ConfiguredResource, node: 
   return results && fingerprintOf(definitionOn(cib, resource, node, moment), results.secretNames);
 }
 
-/** Whether the node has any such result. It is much cheaper than asking for each resource. */
+/** Whether any start or restart would fail on the node. It is much cheaper than asking for each resource. */
 export function hasNotReady(cib: Element, node: string): boolean {
-  return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(({ state }) => state === "not-ready");
+  return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(
+    ({ state, reason }) => state !== "unknown" && reason !== undefined,
+  );
 }
 
 export function hasSurveys(cib: Element, node: string): boolean {

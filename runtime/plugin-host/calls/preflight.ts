@@ -171,6 +171,11 @@ export class PreflightCalls {
 
   async #resultOf(call: PreflightCall, signal: AbortSignal): Promise<PreflightResult> {
     const { resource, parameters } = call;
+    if (call.isRunning) {
+      const plugin = isNative(resource) ? await this.#plugins.load("resource-agent", resource.type) : undefined;
+      if (!plugin?.manifest.functions.includes("restartCheck")) return { unknown: "The agent has no restart check." };
+    }
+
     const values = new Map<string, string>();
     for (const [name, found] of await lookUpSecrets(parameters, resource.id, this.#deps.readSecret)) {
       if ("problem" in found) {
@@ -191,7 +196,7 @@ export class PreflightCalls {
   async #askScript(call: PreflightCall, resolved: ResolvedParameters<string>, signal: AbortSignal) {
     if (this.#scripts?.serves(call.resource) !== true)
       throw new AgentError("not-configured", `This node cannot run ${agentName(call.resource)}.`);
-    return await this.#scripts.preflight({ timeoutMs: TIMEOUT_MS, ...call }, resolved, signal);
+    return await this.#scripts.preflight({ timeoutMs: TIMEOUT_MS, isRunning: false, ...call }, resolved, signal);
   }
 
   async #askPlugin(
@@ -211,12 +216,13 @@ export class PreflightCalls {
       wasDenied ||= kind === "denied";
     };
     const instance = bindInstance(manifest, id, resolved, { ...this.#deps, onEvent }, {}, readParameters);
-    if (!manifest.functions.includes("preflight")) return { unknown: `The agent ${type} has no preflight.` };
+    const member = call.isRunning ? "restartCheck" : "preflight";
+    if (!manifest.functions.includes(member)) return { unknown: `The agent ${type} has no preflight.` };
     if (this.#isHung(plugin))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
 
     const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
-    const answer = this.#callReadOnly(plugin, "preflight", instance.caller(signal, performance.now() + timeoutMs));
+    const answer = this.#callReadOnly(plugin, member, instance.caller(signal, performance.now() + timeoutMs));
 
     const invalid = {
       unknown: `The preflight of the agent ${type} gave an invalid answer; this is a bug of the agent.`,

@@ -38,6 +38,7 @@ const ATTEMPT_ENDED = new Error("The call has ended, or its process has exited."
 const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
   "preflight",
+  "restartCheck",
   "paths",
   "stop",
   "promotion.demote",
@@ -201,7 +202,7 @@ export class PluginProcess {
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { signal } = caller;
     const announce = !IDEMPOTENT.has(member);
-    const keepMs = member === "preflight" || member === "paths" ? KEEP_BRIEFLY_MS : KEEP_MS;
+    const keepMs = ["preflight", "restartCheck", "paths"].includes(member) ? KEEP_BRIEFLY_MS : KEEP_MS;
 
     this.#calls += 1;
     try {

@@ -102,7 +102,8 @@ const METHODS = {
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   preflight: {
-    params: { resource: resourceSchema, parameters, meta: parameters },
+    // A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service.
+    params: { resource: resourceSchema, parameters, meta: parameters, isRunning: Type.Optional(Type.Boolean()) },
     result: {
       result: Type.Union([
         Type.Literal("ready"),

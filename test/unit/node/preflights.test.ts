@@ -72,7 +72,8 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
     },
     isIdle: ({ type }) => node.idleAgents.includes(type),
     survey: async ({ resource: { id } }, request) => cluster.survey?.(id, request),
-    async preflight({ resource: { id } }) {
+    async preflight({ resource: { id }, isRunning }) {
+      if (isRunning) return cluster.restartCheck ?? { result: "ready", paths: [] };
       node.checked.push(id);
       atOnce += 1;
       node.mostAtOnce = Math.max(node.mostAtOnce, atOnce);
@@ -396,4 +397,17 @@ test("a resource is checked again when its shared record changes", async () => {
   node.preflights.changed();
   await node.pass();
   assert.deepEqual(node.checked, ["guest", "other", "guest"]);
+});
+
+test("a failed restart check leaves the resource ready, and stays until the next check", async () => {
+  const node = start({ resources: primitive("web"), running: ["web"], restartCheck: lacks("file") });
+  const result = () => preflightOf(node.host.cib, "web", "n1", MOMENT);
+  node.idleAgents.push("process");
+  await node.pass();
+  assert.deepEqual(result(), { state: "ready", reason: "Something is missing." });
+
+  const writes = node.writes.length;
+  node.change({});
+  await node.pass();
+  assert.equal(node.writes.length, writes);
 });

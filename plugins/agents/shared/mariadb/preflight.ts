@@ -89,16 +89,28 @@ function checkSettings(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   );
 }
 
-export async function preflight(ctx: Ctx): Promise<PreflightResult> {
+async function checkInstallation(
+  ctx: Ctx,
+  check: (settings: Settings) => Promise<PreflightResult>,
+): Promise<PreflightResult> {
   const { program, configuration } = await findInstallation(ctx);
   return await checkAll(
     () => checkDaemon(ctx, program, serverArguments(ctx, configuration, FIXED_DEFAULTS), { user: ctx.params.user }),
     () => checkFile(ctx, configuration),
     async () => {
       const settings = await readSettings(ctx).catch((error: AgentError) => error);
-      if (!(settings instanceof Error)) return await checkSettings(ctx, settings);
+      if (!(settings instanceof Error)) return await check(settings);
       if (settings.code !== "not-installed") throw settings;
       return { notReady: settings.message, cause: "file", path: configuration };
     },
   );
+}
+
+export function preflight(ctx: Ctx): Promise<PreflightResult> {
+  return checkInstallation(ctx, (settings) => checkSettings(ctx, settings));
+}
+
+/** Without the test of the options, which may open logs that the running server has locked. */
+export function restartCheck(ctx: Ctx): Promise<PreflightResult> {
+  return checkInstallation(ctx, (settings) => checkAccess(ctx, "read", keyFiles(settings)));
 }

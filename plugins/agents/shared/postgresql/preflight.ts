@@ -3,9 +3,14 @@
 
 import { checkAll, checkDaemon, type PreflightResult } from "systole/sdk";
 import { dataVersion, hasData } from "./files.ts";
+import { isServing } from "./jobs.ts";
 import { canWrite } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { querySetting } from "./server.ts";
+import { briefQuery } from "./session.ts";
+
+/** The view reads the file. A rule that has an error but also a type only never matches. */
+const INVALID_RULE = `SELECT concat_ws(': ', 'line ' || line_number, error) FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1`;
 
 async function checkWritable(ctx: Ctx, path: string): Promise<PreflightResult> {
   if (await canWrite(ctx, path)) return "ready";
@@ -38,5 +43,19 @@ export function preflight(ctx: Ctx): Promise<PreflightResult> {
     () => checkDaemon(ctx, `${binaries}/postgres`, ["-D", dataDirectory, "-p", `${port}`], { user }),
     () => checkWritable(ctx, socket),
     () => checkData(ctx),
+  );
+}
+
+async function checkAuthentication(ctx: Ctx): Promise<PreflightResult> {
+  const { code, output, message } = await briefQuery(ctx, "postgres", INVALID_RULE);
+  if (code !== 0) return { unknown: `pg_hba.conf was not checked: ${message}` };
+  return output === "" ? "ready" : { notReady: `PostgreSQL rejects its pg_hba.conf, ${output}` };
+}
+
+export async function restartCheck(ctx: Ctx): Promise<PreflightResult> {
+  if (!(await isServing(ctx))) return { unknown: "Its server does not run, and its data may be incomplete." };
+  return await checkAll(
+    () => preflight(ctx),
+    () => checkAuthentication(ctx),
   );
 }

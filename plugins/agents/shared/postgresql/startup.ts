@@ -13,7 +13,7 @@ import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";
 import { checkForRestore } from "./restored.ts";
-import { awaitsTargetedRecovery, configuredValue, raisedLimits, startStandby } from "./server.ts";
+import { awaitsTargetedRecovery, configuredValue, querySetting, raisedLimits, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { finishLocalFiles } from "./site/local-files.ts";
@@ -72,7 +72,9 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   await finishLocalFiles(ctx);
 
   try {
-    const report = mayRest && primary === undefined ? await rest(ctx, control, false) : undefined;
+    // With an invalid configuration it would win the election against running standbys, and then fail to start.
+    const isCandidate = mayRest && primary === undefined && (await querySetting(ctx, "port")).code === 0;
+    const report = isCandidate ? await rest(ctx, control, false) : undefined;
     if (report !== undefined) return report;
     await ctx.promotionScore(SCORES.never);
     await (primary === undefined ? publish(ctx, { role: "replica" }) : registerFollower(ctx));

@@ -18,13 +18,19 @@ async function checkNamedFiles(ctx: Ctx): Promise<PreflightResult> {
   return { notReady: `The data directory ${path} does not exist.`, cause: "file", path };
 }
 
-export function preflight(ctx: Ctx): Promise<PreflightResult> {
+export function checkFiles(ctx: Ctx): Promise<PreflightResult> {
   const { program, configuration, tlsCa, user } = ctx.params;
   return checkAll(
     () => checkDaemon(ctx, program, serverArguments(ctx), { user }),
     () => checkFile(ctx, configuration),
     async () => (tlsCa === undefined ? "ready" : await checkFile(ctx, tlsCa)),
     () => checkNamedFiles(ctx),
+  );
+}
+
+export function preflight(ctx: Ctx): Promise<PreflightResult> {
+  return checkAll(
+    () => checkFiles(ctx),
     () => checkPort(ctx),
   );
 }

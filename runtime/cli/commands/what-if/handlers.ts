@@ -35,9 +35,9 @@ export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | u
 }
 
 function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOptions): string[] {
-  const { losses, offlineNodes, alreadyDown, missingFiles = [] } = report;
+  const { losses, offlineNodes, alreadyDown, missingFiles = [], restartFaults = [] } = report;
   const remarks = [
-    ...missingFiles.map(({ text }) => `Fault: ${text}`),
+    ...[...restartFaults, ...missingFiles].map(({ text }) => `Fault: ${text}`),
     ...new Set(losses.flatMap(({ warnings }) => warnings.map(({ text }) => `Warning: ${text}`))),
     ...(offlineNodes.length === 0 ? [] : [`Offline already: ${offlineNodes.join(", ")}.`]),
     ...(alreadyDown.length === 0 ? [] : [`Down already, and not counted: ${someNames(alreadyDown)}.`]),

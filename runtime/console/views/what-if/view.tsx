@@ -43,6 +43,7 @@ export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
       {report !== undefined && (
         <div class={isOutdated ? "page whatif-outdated" : "page"}>
           <Content report={report} node={node} />
+          <Findings tone="warn" title="Would not start again" of={report.restartFaults ?? []} />
           <Findings tone="warn" title="Missing files" of={report.missingFiles ?? []} />
           <Findings
             tone="neutral"
