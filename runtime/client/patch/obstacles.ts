@@ -2,6 +2,7 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { standbyEdits } from "../../model/edits/cluster.ts";
+import { restartFaults } from "../../model/preflight/restarts.ts";
 import { cloneOf, runnableOn, targetsOn } from "../../model/preflight/targets.ts";
 import { isChecked, preflightOf } from "../../model/records/preflight.ts";
 import { reportAttribute, reportedFailover } from "../../model/records/resource-report.ts";
@@ -89,6 +90,9 @@ export async function drainObstacle(state: State): Promise<Obstacle | undefined>
 export function configurationObstacle({ now, node, moment }: State): Obstacle | undefined {
   if (now.status.maintenance) return final("The cluster is in maintenance.");
   if (statusOf(now, node)?.maintenance) return final(`${node} is in maintenance.`);
+
+  const [fault] = restartFaults(now.cib, moment, [node], servicesOn(now, node));
+  if (fault !== undefined) return final(fault.text);
 
   const others = now.status.nodes.flatMap(({ name }) =>
     name === node ? [] : runnableOn(now.cib, name, moment, "lasting"),

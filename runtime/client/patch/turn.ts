@@ -62,6 +62,11 @@ export class Turn {
     let readySinceMs: number | undefined;
     let drain: Applied | undefined;
 
+    // A file may have been broken or repaired since the last checks.
+    await this.#link.until({ timeoutMs, signal: this.#link.options.signal }, (_, session) =>
+      session.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).then(() => undefined),
+    );
+
     await this.#link.until({ timeoutMs, signal: this.#link.options.signal }, async (state, session) => {
       const { cib } = state.now;
       const record = readRecord(cib);

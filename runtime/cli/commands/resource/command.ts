@@ -118,7 +118,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     "only what runs on this node; of a clone, only that instance",
   )
     .option("--rolling", "a clone, one instance at a time: the replicas first, the primary after a switchover")
-    .option("--ignore-failed-reload", "restart although its last reload has failed")
+    .option("--ignore-failed-reload", "restart although its last reload or restart check has failed")
     .option("--no-wait", "do not wait until it runs again")
     .runs(() => import("./restart.ts"), "restartResources"),
   withSelectionFlags(
