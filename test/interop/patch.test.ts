@@ -81,7 +81,7 @@ async function addPager(cluster: Site): Promise<() => string> {
   const file = join(cluster.directory, "pages");
   writeFileSync(file, "");
   chmodSync(file, 0o666);
-  cluster.addProgram("page", `echo "$CRM_alert_node $CRM_alert_rsc $CRM_alert_desc" >> ${file}`);
+  cluster.addProgram("page", `echo "$CRM_alert_node $CRM_alert_rsc $CRM_alert_desc $CRM_alert_text" >> ${file}`);
 
   for (const node of cluster.nodes) await cluster.sh(node, `cp ${cluster.directory}/bin/page /usr/local/bin/`);
   await cluster.sh(cluster.node("n1"), "systole alert add pager /usr/local/bin/page --failures-only");
@@ -140,7 +140,7 @@ test("three machines are patched in turn without a lost write, an incident or a 
 
   // An upgrade restarts Systole, and starts the stock services.
   const upgrade = "nginx; pg_ctlcluster --skip-systemctl-redirect 15 main start";
-  await cluster.sh(primary, `systole patch -- sh -ec 'systemctl restart systole; ${upgrade}'`);
+  await cluster.sh(primary, `systole patch -- sh -ec 'systemctl restart systole; systole cluster wait; ${upgrade}'`);
 
   // The next one breaks nginx, so the node must not return.
   const broken = await cluster.attempt(primary, "systole patch --json -- rm /etc/nginx/mime.types");

@@ -135,6 +135,11 @@ export class Turn {
     // A package's scripts may have started a service. The cluster stops what the probes find.
     const probe = (session: Session) => cleanupResources(session, { node }).then(() => undefined);
     await this.#step((state, session) => workObstacle(state) ?? probe(session));
+
+    // Some agents report such a copy as a failure, which is obsolete once it is stopped.
+    const hasFailedProbe = ({ now }: State): boolean =>
+      now.status.failedOperations.some((failure) => now.isOn(failure, node) && failure.operation === "probe");
+    await this.#step((state, session) => workObstacle(state) ?? (hasFailedProbe(state) ? probe(session) : undefined));
     await this.#awaitPreflights();
 
     await this.#step((_, session) => this.#restoreStandby(session));

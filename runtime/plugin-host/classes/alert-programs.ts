@@ -46,8 +46,10 @@ const STATUS_TEXTS = { timeout: "Timed Out", error: "Error", "not-installed": "N
 
 function factsOf(alert: Alert): Record<string, string> {
   switch (alert.kind) {
-    case "node":
-      return { node: alert.node, nodeid: `${alert.nodeId}`, desc: alert.state };
+    case "node": {
+      const risk = alert.atRisk !== undefined && { at_risk: `${alert.atRisk}`, text: alert.text };
+      return { node: alert.node, nodeid: `${alert.nodeId}`, desc: alert.state, ...risk };
+    }
     case "fencing": {
       const by = alert.by === undefined ? "" : ` by ${alert.by}`;
       const desc = `Operation ${alert.action} of ${alert.node}${by} for systole@${alert.sender}: ${alert.ok ? "OK" : alert.reason}`;
