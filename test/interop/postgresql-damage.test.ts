@@ -1,19 +1,22 @@
-// Damages the data directory of a real, running PostgreSQL standby.
+// Damages the data directory of a running PostgreSQL standby.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { chownSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { test } from "node:test";
-import type { RunOptions } from "systole/sdk";
-import { findDamage } from "../../plugins/agents/shared/postgresql/health/damage.ts";
-import { instance } from "../conformance/postgresql/instance.ts";
+import { compareFiles } from "../../runtime/client/diagnostics/compare.ts";
+import { planDrill } from "../../runtime/client/drill/drill.ts";
+import { eventually } from "../eventually.ts";
+import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
+import { operatorOf } from "./drill-operator.ts";
+import { promotedOn } from "./replicated.ts";
 
-const skip = requires("root", { pg_ctlcluster: "postgresql" });
-const NOBODY = { uid: 65_534, gid: 65_534, encoding: "utf8" } as const;
-const BINARIES = "/usr/lib/postgresql/15/bin";
+const skip = requires("namespaces", "overlays", {
+  pg_ctlcluster: "postgresql",
+  nft: "nftables",
+  arping: "iputils-arping",
+});
+
+const PSQL = "runuser -u postgres -- /usr/lib/postgresql/15/bin/psql -XAtq -v ON_ERROR_STOP=1";
 const SHOP = "it's a|shop";
 const SCHEMA = `CREATE TABLE lost (id int); CREATE TABLE locked (id int PRIMARY KEY); CREATE UNLOGGED TABLE cache (id serial PRIMARY KEY);
 CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY HASH (id); CREATE TABLE emptied AS SELECT 1 id; VACUUM FREEZE emptied;`;
@@ -23,54 +26,53 @@ CREATE DATABASE passing STRATEGY file_copy; DROP DATABASE passing;`;
 /** Each in a database of its own. 1259 is pg_class, 2610 pg_index, and 2662 an index that a login needs. */
 const LOGIN_FILES = { PG_VERSION: "rm", "pg_filenode.map": ": >", 1259: ": >", 2610: ": >", 2662: "rm" };
 
-test("damage on a standby is found, and ordinary work leaves none", { skip }, async (t) => {
-  const root = mkdtempSync(`${tmpdir()}/systole-damage-`);
-  chownSync(root, NOBODY.uid, NOBODY.gid);
-  const env = { PATH: `${BINARIES}:/usr/bin:/bin`, PGHOST: root, PGUSER: "postgres" };
-  const sh = (script: string, input = "") => {
-    const { status, stdout, stderr } = spawnSync("sh", ["-ec", script], { ...NOBODY, cwd: root, env, input });
-    assert.equal(status, 0, stderr);
-    return stdout.trim();
-  };
-  const sql = (text: string, database = "postgres") => sh(`psql -XAtq -v ON_ERROR_STOP=1 -d "${database}"`, text);
-  const start = () => sh(`pg_ctl start -D data -l log -o "-F -h '' -k ${root} --autovacuum=off"`);
-  t.after(() => {
-    sh("pg_ctl stop -D data -m immediate || true");
-    rmSync(root, { recursive: true });
-  });
+test("damaged data is a fault of its standby, and ordinary work is none", { skip }, async (t) => {
+  const cluster = await recipeCluster(t);
+  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await promotedOn(cluster, cluster.node("n2"), 3);
+  const { session } = operatorOf(cluster);
+  const sql = (node: string, text: string, database = "postgres") =>
+    cluster.sh(cluster.node(node), `cd /; ${PSQL} -d "${database}" <<'END'\n${text}\nEND`);
+  const data = await sql("n2", "SHOW data_directory");
+  const inData = (script: string) => cluster.sh(cluster.node("n2"), `cd ${data} && ${script}`);
+  const comparisons = async () => (await compareFiles(session, "db")).comparisons;
+  const differences = async () =>
+    (await comparisons()).flatMap((pair) => pair.differences.map(({ code, node, path }) => `${code} ${node} ${path}`));
 
-  sh("initdb -N -U postgres data");
-  start();
-  for (const name of [SHOP, ...Object.keys(LOGIN_FILES)]) sql(`CREATE DATABASE "${name}" STRATEGY file_copy`);
-  sql(SCHEMA + CHURN, SHOP);
-  sh("pg_ctl stop -D data; touch data/standby.signal");
-  mkdirSync(`${root}/data/pg_wal/lost+found`, 0o700);
-  start();
+  for (const name of [SHOP, ...Object.keys(LOGIN_FILES)])
+    await sql("n1", `CREATE DATABASE "${name}" STRATEGY file_copy`);
+  await sql("n1", SCHEMA, SHOP);
+  await inData("mkdir -m 700 lost+found pg_wal/lost+found && touch pg_wal/ballast");
+  for (let round = 0; round < 3; round += 1)
+    assert.deepEqual((await Promise.all([differences(), sql("n1", CHURN, SHOP)]))[0], []);
 
-  const fake = instance().context();
-  const ctx = {
-    ...fake,
-    params: { ...fake.params, dataDirectory: `${root}/data`, binaries: BINARIES, socket: root, port: 5432 },
-    fs: { ...fake.fs, readText: (path: string) => readFile(path, "utf8") },
-    remainingMs: () => 20_000,
-    async run(program: string, args: readonly string[] = [], options: RunOptions = {}) {
-      const result = spawnSync(program, args, { ...NOBODY, cwd: root, env: { ...env, ...options.env } });
-      if (result.stderr !== "") t.diagnostic(result.stderr);
-      return { ...result, code: result.status ?? 1 };
-    },
-  };
-  assert.deepEqual((await findDamage(ctx)).damaged, []);
+  const position = await sql("n1", "SELECT pg_current_wal_lsn()");
+  await eventually(async () => (await sql("n2", `SELECT pg_last_wal_replay_lsn() >= '${position}'`)) === "t", "replay");
+  await sql("n2", "CHECKPOINT");
 
   const commands = new Map<string, string>();
-  for (const [name, command] of Object.entries({ lost: "rm", locked: "chmod 400", locked_pkey: ": >", emptied: ": >" }))
-    commands.set(sql(`SELECT pg_relation_filepath('${name}')`, SHOP), command);
+  for (const [name, command] of Object.entries({
+    lost: "rm",
+    locked: "chown root",
+    locked_pkey: ": >",
+    emptied: ": >",
+  }))
+    commands.set(await sql("n2", `SELECT pg_relation_filepath('${name}')`, SHOP), command);
   for (const [name, command] of Object.entries(LOGIN_FILES))
-    commands.set(`base/${sql(`SELECT oid FROM pg_database WHERE datname = '${name}'`)}/${name}`, command);
-  // As after a restart. Without this cache, a login with an empty pg_class crashes the server.
-  sh("rm data/base/*/pg_internal.init");
-  for (const [path, command] of commands) sh(`${command} data/${path}`);
+    commands.set(`base/${await sql("n2", `SELECT oid FROM pg_database WHERE datname = '${name}'`)}/${name}`, command);
 
-  const expected = [...commands.keys()].map((path) => `${root}/data/${path}`);
-  assert.deepEqual((await findDamage(ctx)).damaged?.sort(), expected.sort());
-  assert.doesNotMatch(sh("cat log"), /PANIC/);
+  const replayer = () => sql("n2", "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+  const before = await replayer();
+  // As after a restart. Without this cache, a login with an empty pg_class crashes the server.
+  await inData("rm base/*/pg_internal.init");
+  await inData([...commands].map(([path, command]) => `${command} ${path}`).join(" && "));
+
+  const expected = [...commands.keys()].map((path) => `damaged n2 ${data}/${path}`);
+  await eventually(async () => (await comparisons()).every(({ limits }) => limits.length === 0), "all is checked");
+  assert.deepEqual((await differences()).sort(), expected.sort());
+  assert.deepEqual(
+    (await planDrill(session, "db")).plan.skipped.map(({ node }) => node),
+    ["n2"],
+  );
+  assert.equal(await replayer(), before);
 });

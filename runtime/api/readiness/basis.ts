@@ -6,7 +6,8 @@ import type { QuorumState } from "../../kernel/messages.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { isPassiveAttribute } from "../../model/passive-attributes.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
-import { REPORT_PREFIX, reportedFailover, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
+import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
+import { reportedFailover } from "../../protocol/failover-report.ts";
 
 /** Equal on all members. */
 export function viewKey(standing: QuorumState | undefined): string {

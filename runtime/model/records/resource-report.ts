@@ -1,6 +1,6 @@
 // The latest report of a monitor (`ResourceReport` of the SDK), as a transient node attribute: every node can read it.
 
-import { type FailoverReport, parseFailoverReport } from "../../../sdk/failover-report.ts";
+import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { baseId } from "../cib/resources.ts";
 import { oneLine } from "../one-line.ts";
@@ -50,10 +50,4 @@ export function readReport(text: string | undefined): Omit<Report, "failover"> {
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });
-}
-
-/** `attribute`: the value of a report's node attribute. */
-export function reportedFailover(attribute: string | undefined): FailoverReport | undefined {
-  const report = tryParseJson(attribute ?? "");
-  return isRecord(report) ? parseFailoverReport(report["failover"]) : undefined;
 }
