@@ -50,6 +50,7 @@ test("an instance that would not start again is a fault, and can still be promot
   await assert.rejects(async () => (await restartResources(session, "web")).apply(), { code: "unstartable" });
 
   await cluster.sh(cluster.node("n3"), "sed -i /proxy_pas/d /etc/nginx/nginx.conf");
+  await (await restartResources(session, "web")).draft();
   await untilFaults("n1,n2");
 
   // The promotion must not wait for this timeout.

@@ -79,7 +79,7 @@ export async function restartResources(
   const { checkRestart } = await import("./restart-check.ts");
   return new Change(session, {
     edit: (now) => editEach(now, { ids }, (one, id) => restartWithCaution(one, id, moment, node)),
-    check: checkRestart(ids, ignoreFailedReload, node),
+    check: checkRestart(session, ids, ignoreFailedReload, node),
     goal: () => ({ kind: "restarted", resources: ids }),
   });
 }

@@ -9,12 +9,18 @@ import { Related } from "../../services/controller/planning/related.ts";
 import type { Check } from "../change/change.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import { hasFailedReloadByText, unstartableByText } from "../older-texts.ts";
+import { queryCib, type Session } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
 type IsMeant = (instance: { readonly node: string }) => boolean;
 
 /** `node`: only the instances there are restarted. */
-export function checkRestart(resources: readonly string[], ignoreFailedReload: boolean, node?: string): Check {
+export function checkRestart(
+  session: Session,
+  resources: readonly string[],
+  ignoreFailedReload: boolean,
+  node?: string,
+): Check {
   return async (now, next) => {
     const after = new Snapshot(next, clusterStatus(next, undefined, { epochMs: Date.now() }));
     const isMeant: IsMeant = (instance) => node === undefined || after.isOn(instance, node);
@@ -24,7 +30,7 @@ export function checkRestart(resources: readonly string[], ignoreFailedReload: b
     if (ignoreFailedReload) return [];
 
     for (const id of ids) refuseFailedReload(after, id, isMeant);
-    for (const id of ids) refuseFailedCheck(after, id, isMeant);
+    for (const id of ids) await refuseFailedCheck(session, after, id, isMeant);
     return [];
   };
 }
@@ -68,10 +74,19 @@ function refuseFailedReload(after: Snapshot, id: string, isMeant: IsMeant): void
   throw new SystoleError("reload-failed", text, { data: { option: "ignoreFailedReload" } });
 }
 
-function refuseFailedCheck(after: Snapshot, id: string, isMeant: IsMeant): void {
+async function refuseFailedCheck(session: Session, after: Snapshot, id: string, isMeant: IsMeant): Promise<void> {
   const instances = after.running(id).filter(isMeant);
   const nodes = instances.map(({ node }) => node);
-  const [fault] = restartFaults(after.cib, after.moment, nodes, [id]);
-  if (fault !== undefined)
-    throw refused("unstartable", `Not restarted: ${fault.text} Correct that, and run "systole doctor" to check again.`);
+  if (restartFaults(after.cib, after.moment, nodes, [id]).length === 0) return;
+
+  // The file may have just been repaired.
+  const { renewChecks } = await import("../what-if/what-if.ts");
+  await renewChecks(session);
+
+  const [fault] = restartFaults((await queryCib(session)).cib, after.moment, nodes, [id]);
+  if (fault === undefined) return;
+  throw new SystoleError("unstartable", `Not restarted: ${fault.text} Correct that.`, {
+    category: "failed",
+    data: { option: "ignoreFailedReload" },
+  });
 }

@@ -111,7 +111,7 @@ async function planSteps(session: Session, id: string, ignoreFailedReload: boole
 
   const whole = new Change(session, {
     edit: (present) => restartEdits(present, subject.id, new Date().toISOString()),
-    check: checkRestart([subject.id], ignoreFailedReload),
+    check: checkRestart(session, [subject.id], ignoreFailedReload),
   });
   await whole.draft();
   requireNoObstacle(now, subject, []);
@@ -197,7 +197,7 @@ class Run {
       : { kind: "moved", resource: clone, node, place: "absent", promoted: true };
     const change = new Change(this.#session, {
       edit: (cib) => this.#edit(cib, step),
-      check: isRestart ? checkRestart([id], this.#ignoreFailedReload, node) : undefined,
+      check: isRestart ? checkRestart(this.#session, [id], this.#ignoreFailedReload, node) : undefined,
       goal: () => ({ ...goal, otherwise: "No further instance is restarted." }),
     });
 

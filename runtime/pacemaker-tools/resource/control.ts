@@ -51,7 +51,7 @@ export const restart: Handler = async (call) => {
   const moment = new Date().toISOString();
   const change = new Change(session, {
     edit: (now) => restartOn(now, id, node, moment),
-    check: checkRestart([id], call.options.has("force")),
+    check: checkRestart(session, [id], call.options.has("force")),
     goal: () => ({ kind: "restarted", resources: [id] }),
   });
   const { summary, settled } = await change.apply({ reason: "crm_resource" });

@@ -101,7 +101,7 @@ test("maintenance of a node refuses the restart of its instance, but not of anot
   const now = snapshotOf(cluster.cib);
   const check = (node: string) => {
     const { after } = prepareStep(now, subjectOf(now, "web"), { kind: "restart", node });
-    return checkRestart(["web"], false, node)(now.cib, after.cib);
+    return checkRestart(undefined, ["web"], false, node)(now.cib, after.cib);
   };
   await check("n2");
   await assert.rejects(check("n1"), { code: "unmanaged" });
