@@ -1,12 +1,14 @@
 // Runs drills on a cluster of the lab, and reads what they leave behind.
 
 import assert from "node:assert/strict";
+import { listIncidents } from "../../runtime/client/diagnostics/incidents.ts";
 import type { DrillPlan, DrillResult } from "../../runtime/client/drill/types.ts";
 import { createSession, queryCib } from "../../runtime/client/session.ts";
 import { renewChecks } from "../../runtime/client/what-if/what-if.ts";
 import { idOf } from "../../runtime/model/cib/elements.ts";
 import { moveConstraints } from "../../runtime/model/edits/move.ts";
-import { proofsOf } from "../../runtime/model/records/proofs.ts";
+import { allProofs, failedDrills } from "../../runtime/model/preflight/evidence.ts";
+import { runToCompletion } from "../../runtime/model/steps.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
 import type { Cluster } from "../lab/cluster.ts";
 
@@ -21,9 +23,15 @@ export function operatorOf(cluster: Cluster) {
     session,
     sh: (script: string) => cluster.sh(first, script),
     moves: async (id: string) => moveConstraints(await cib(), id).map(idOf),
+    incidents: async (sinceEpochMs = 0) =>
+      (await listIncidents(session)).incidents.filter(({ faults }) =>
+        faults.some(({ epochMs }) => epochMs >= sinceEpochMs),
+      ),
+    failed: async () => failedDrills(await cib(), momentNow()).map(({ fault }) => fault.node),
     async proven(id: string) {
       await renewChecks(session);
-      return proofsOf(await cib(), id, momentNow()).map(({ node }) => node);
+      const proofs = runToCompletion(allProofs(await cib(), momentNow()));
+      return proofs.filter(({ resource }) => resource === id).map(({ node }) => node);
     },
     async drill(words: string, exitCode: number): Promise<DrillPlan & DrillResult> {
       const result = await cluster.attempt(first, `systole drill ${words} --yes --json`);

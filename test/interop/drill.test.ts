@@ -18,7 +18,7 @@ const skip = requires("namespaces", "overlays", {
 test("a drill of an address over a clone of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   await followRecipe(cluster, "docs/agents/nginx.md");
-  const { session, sh, moves, proven, drill } = operatorOf(cluster);
+  const { session, sh, moves, proven, failed, incidents, drill } = operatorOf(cluster);
 
   await t.test("keeps the operator's move, and needs a check that passes beforehand", async () => {
     await sh("systole resource update web-ip --meta resource-stickiness=100; systole resource move web-ip n1 --wait");
@@ -35,6 +35,7 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
     assert.deepEqual(outcomes(result), ["n2 proven", "n3 proven", "n1 proven"]);
     assert.ok(result.steps.every(({ gapMs }) => gapMs !== undefined));
     assert.deepEqual(await proven("web"), ["n1", "n2", "n3"]);
+    assert.deepEqual(await incidents(), []);
     assert.deepEqual(await moves("web-ip"), []);
   });
 
@@ -59,10 +60,19 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
     assert.deepEqual(await moves("web-ip"), ["cli-ban-web-ip-on-n2"]);
   });
 
+  await t.test("leaves a fault, until a drill passes there", async () => {
+    assert.deepEqual(await failed(), ["n3"]);
+    assert.match((await cluster.attempt(cluster.node("n1"), "systole doctor --json")).out, /drill web-ip --plan/);
+
+    await cluster.sh(cluster.node("n3"), "nft delete table ip wall");
+    await drill("web --to n3", 0);
+    assert.deepEqual(await failed(), []);
+  });
+
   await t.test("has proofs that end with a change of a file, or of the definition", async () => {
     await sh("systole resource clear web-ip");
     await cluster.sh(cluster.node("n2"), "echo '# edited' >> /etc/nginx/nginx.conf");
-    assert.deepEqual(await proven("web"), ["n1"]);
+    assert.deepEqual(await proven("web"), ["n1", "n3"]);
 
     await sh("systole resource update web --param revision=2 --wait");
     assert.deepEqual(await proven("web-ip"), []);
@@ -72,7 +82,7 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
 test("a drill of HAProxy on two nodes", { skip }, async (t) => {
   const cluster = await recipeHosts(t);
   await followRecipe(cluster, "docs/agents/haproxy.md", (script) => script.replace(/server app1.*/, "monitor-uri /"));
-  const { session, sh, moves, drill } = operatorOf(cluster);
+  const { session, sh, moves, failed, drill } = operatorOf(cluster);
   const first = await planDrill(session, "balancer");
   // The first drill leaves the service on the other node.
   const standby = cluster.node(first.plan.home);
@@ -96,10 +106,16 @@ test("a drill of HAProxy on two nodes", { skip }, async (t) => {
     const { run } = await planDrill(session, "balancer");
     await cluster.sh(standby, "echo mistake >> /etc/haproxy/haproxy.cfg");
 
-    const result = await run();
+    const kinds = new Set<string>();
+    const result = await run({ onProgress: ({ kind }) => kinds.add(kind) });
+    assert.ok(kinds.has("incident"));
     assert.deepEqual(outcomes(result), [`${standby.name} failed`, `${home} returned`]);
     assert.match(result.steps[0]?.cause ?? "", /mistake/);
     assert.deepEqual(await moves("balancer-ip"), []);
     assert.deepEqual(outcomes(await drill("balancer", 1)), [`${standby.name} skipped`]);
+
+    assert.deepEqual(await failed(), [standby.name]);
+    await sh("systole drill balancer --dismiss");
+    assert.deepEqual(await failed(), []);
   });
 });

@@ -31,20 +31,31 @@ export interface Baseline {
   readonly notes: readonly string[];
 }
 
+export interface Deviation {
+  /** `inconclusive` says nothing about the service. */
+  readonly outcome: "failed" | "inconclusive";
+  readonly cause: string;
+}
+
 function ask(session: Session, { id }: Member, request: RpcParams<"serviceCheck">) {
   return session.call("service-check", { nodeId: id, ...request }, { timeoutMs: QUERY_TIMEOUT_MS });
 }
 
 /** Undefined if all answers are as expected. Never rejects. */
-export async function deviation(session: Session, member: Member, expected: Baseline["expected"]) {
+export async function deviation(
+  session: Session,
+  member: Member,
+  expected: Baseline["expected"],
+): Promise<Deviation | undefined> {
   try {
     const { answers } = await ask(session, member, { checks: expected.map(({ check }) => check) });
-    return expected.flatMap(({ check, answer }, index) => {
+    const [cause] = expected.flatMap(({ check, answer }, index) => {
       const text = answers[index]?.text;
       return text === answer ? [] : `${urlOf(check)} from ${member.name}: ${text} (before: ${answer}).`;
-    })[0];
+    });
+    return cause === undefined ? undefined : { outcome: "failed", cause };
   } catch (error) {
-    return `${member.name} could not run the check: ${errorText(error)}`;
+    return { outcome: "inconclusive", cause: `${member.name} could not run the check: ${errorText(error)}` };
   }
 }
 
@@ -116,19 +127,19 @@ export async function takeBaseline(
 
 /**
  * Runs `check` in rounds during `move`, and then until it passes steadily. Resolves with the longest time between two
- * passes, or with the last problem after `timeoutMs`.
+ * passes, or with the last deviation after `timeoutMs`. Only a recent one is a failure: every move causes some.
  */
 export async function measureGap(
-  check: () => Promise<string | undefined>,
+  check: () => Promise<Deviation | undefined>,
   move: () => Promise<void>,
   timeoutMs: number,
-): Promise<{ readonly gapMs: number } | { readonly problem: string }> {
+): Promise<{ readonly outcome: "proven"; readonly gapMs: number } | Deviation> {
   let passedMs = performance.now();
   let movedMs = Number.POSITIVE_INFINITY;
   let gapMs = 0;
   let pending = 0;
   let steady = 0;
-  let problem = "The check got no answer in time.";
+  let last: Deviation = { outcome: "inconclusive", cause: "The node that runs the check did not respond in time." };
 
   const timer = setInterval(async () => {
     if (pending >= MAX_PENDING_ROUNDS) return;
@@ -138,7 +149,8 @@ export async function measureGap(
     pending -= 1;
 
     if (isAfterMove) steady = found === undefined ? steady + 1 : 0;
-    problem = found ?? problem;
+    const isRecent = performance.now() >= movedMs + timeoutMs / 2;
+    if (isRecent && found !== undefined && (found.outcome === "failed" || last.outcome !== "failed")) last = found;
     if (found !== undefined) return;
 
     gapMs = Math.max(gapMs, performance.now() - passedMs);
@@ -149,7 +161,7 @@ export async function measureGap(
     await move();
     movedMs = performance.now();
     while (steady < STEADY_ROUNDS && performance.now() < movedMs + timeoutMs) await sleep(ROUND_MS);
-    return steady < STEADY_ROUNDS ? { problem } : { gapMs: Math.round(gapMs) };
+    return steady < STEADY_ROUNDS ? last : { outcome: "proven", gapMs: Math.round(gapMs) };
   } finally {
     clearInterval(timer);
   }

@@ -42,7 +42,8 @@ export async function planDrill(session: Session, id: string, options: DrillOpti
     throw usage("The timeout of the check must be a duration between 1s and 5min.");
 
   await requireUpgraded(session, "take part in a drill", FEATURES.drills);
-  await renewChecks(session);
+  // A proof that rests on an outdated list of files would end at once.
+  if ((await renewChecks(session)).isLate) await renewChecks(session);
   const { cib } = await queryCib(session);
   requireWholeCib(cib);
 

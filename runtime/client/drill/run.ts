@@ -5,17 +5,22 @@ import { childNamed, type Element, sameElement } from "../../kernel/cib/element.
 import { given } from "../../kernel/objects.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { deleteConstraint, plan as editPlan } from "../../model/edits/plan.ts";
-import { basisOf, proofEdits } from "../../model/records/proofs.ts";
+import { isBannedByFailure } from "../../model/preflight/evidence.ts";
+import { checkText } from "../../model/status/readiness-evidence.ts";
 import { listed } from "../../model/values/wording.ts";
 import { hasCode, refused, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
 import type { Applied, Progress } from "../change/types.ts";
-import { queryCib, type Session } from "../session.ts";
-import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
+import { queryReport, type Session } from "../session.ts";
+import { statusOfReport } from "../status-of-report.ts";
+import { Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { watch } from "../watch.ts";
-import { type Baseline, deviation, measureGap } from "./checks.ts";
+import { renewChecks } from "../what-if/what-if.ts";
+import { type Baseline, type Deviation, deviation, measureGap } from "./checks.ts";
+import { recordDrill } from "./results.ts";
 import {
   absenceFrom,
+  failuresSince,
   goalOn,
   moveTo,
   nodeOf,
@@ -40,9 +45,9 @@ interface PreparedDrill {
   readonly checkTimeoutMs: number;
 }
 
-export function stepText({ node, outcome, gapMs, cause }: DrillStep): string {
+export function stepText({ node, outcome, cause, ...check }: DrillStep): string {
   if (outcome !== "proven") return `${node}: ${outcome}. ${cause ?? ""}`.trim();
-  return `${node}: proven, ${gapMs === undefined ? "without a check" : `gap ${(gapMs / 1000).toFixed(1)} s`}.`;
+  return `${node}: proven, ${check.gapMs === undefined ? "" : "gap "}${checkText(check)}.`;
 }
 
 /** Rethrows a bug. */
@@ -57,10 +62,11 @@ function causeOf(error: unknown): string {
 export class Run {
   readonly #drill: PreparedDrill;
   readonly #options: DrillRunOptions;
-  readonly #steps: DrillStep[] = [];
+  readonly #steps = new Map<string, DrillStep>();
   readonly #problems: string[] = [];
   /** The constraint of the last move. While it is unchanged, nobody else has moved the service. */
   #constraint: Element | undefined;
+  #waitingText = "";
 
   constructor(drill: PreparedDrill, options: DrillRunOptions) {
     this.#drill = drill;
@@ -72,27 +78,29 @@ export class Run {
     await this.#attempt("The drill has ended early", () => this.#visitStandbys());
 
     if (this.#constraint !== undefined) {
-      await this.#attempt(`The return to ${service.home} was refused`, () => this.#return());
+      await this.#attempt(`The return to ${service.home} is not complete`, () => this.#return());
       await this.#attempt("The move stays until it expires", () => this.#release());
-      await this.#attempt("The result was not recorded", () => this.#record());
       await this.#attempt("The service has not settled", () => this.#awaitRest());
+      await this.#attempt("The result was not recorded", () => this.#record());
     }
 
-    const node = nodeOf(await this.#snapshot(), service.id);
+    const node = nodeOf(await this.#observe(), service.id);
     const proven = this.#nodesWith("proven").filter((name) => name !== service.home);
     const hasFailed = this.#nodesWith("failed").length + this.#problems.length > 0;
-    const verdict = proven.length === 0 ? "No standby was proven." : `Failover is proven on ${listed(proven)}.`;
+    const isConclusive = this.#nodesWith("inconclusive").length === 0;
+    const proof = proven.length === 0 ? "No standby was proven." : `Failover is proven on ${listed(proven)}.`;
+    const verdict = isConclusive ? proof : "The drill is inconclusive.";
     const place = node === undefined ? 'is not active on one node: see "systole status"' : `is on ${node}`;
     return {
-      isProven: proven.length > 0 && !hasFailed,
-      steps: [...plan.skipped, ...this.#steps],
+      isProven: proven.length > 0 && !hasFailed && isConclusive,
+      steps: [...plan.skipped.filter((step) => !this.#steps.has(step.node)), ...this.#steps.values()],
       problems: this.#problems,
       summary: `${hasFailed ? "The drill has failed." : verdict} "${service.id}" ${place}.`,
     };
   }
 
   /** After the first move, an error must not prevent the steps that follow. */
-  async #attempt(label: string, work: () => Promise<void>): Promise<void> {
+  async #attempt(label: string, work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
     } catch (error) {
@@ -103,32 +111,35 @@ export class Run {
 
   async #visitStandbys(): Promise<void> {
     for (const { node } of this.#drill.plan.standbys) {
-      const hasFailed = this.#nodesWith("failed").length > 0;
-      const cause = "The drill ends at its first failure.";
-      this.#report(hasFailed ? { node, outcome: "skipped", cause } : await this.#visit(node));
+      const [last] = this.#nodesWith("failed", "inconclusive");
+      const cause = `The drill ends with the result of ${last}.`;
+      this.#report(last === undefined ? await this.#visit(node) : { node, outcome: "skipped", cause });
     }
   }
 
   async #return(): Promise<void> {
     const { id, home } = this.#drill.service;
-    const isTakeover = this.#nodesWith("failed").length === 0 && nodeOf(await this.#snapshot(), id) !== home;
+    const hasLeft = nodeOf(await this.#observe(), id) !== home;
 
     const step = await this.#visit(home);
     if (step.outcome === "skipped") throw refused("held", step.cause ?? "");
+
+    const isTakeover = hasLeft && this.#nodesWith("failed", "inconclusive").length === 0;
     this.#report(step.outcome === "proven" && !isTakeover ? { node: home, outcome: "returned" } : step);
   }
 
   async #visit(node: string): Promise<DrillStep> {
     const { session, service, baseline, checkTimeoutMs } = this.#drill;
-    const checker = this.#checkerOf(node, await this.#snapshot());
-    const check = async () =>
+    const checker = this.#checkerOf(node, await this.#observe());
+    const check = async (): Promise<Deviation | undefined> =>
       checker === undefined
-        ? "No other node gets the service's answers."
+        ? { outcome: "inconclusive", cause: "No other node gets the service's answers." }
         : deviation(session, checker, baseline.expected);
     const isChecked = baseline.expected.length > 0;
 
     const problem = isChecked && node !== service.home ? await check() : undefined;
-    if (problem !== undefined) throw refused("check-failed", `The check fails before the move to ${node}. ${problem}`);
+    if (problem?.outcome === "inconclusive") return { node, ...problem };
+    if (problem) throw refused("check-failed", `The check fails before the move to ${node}. ${problem.cause}`);
 
     const applied = await this.#move(node);
     if (typeof applied === "string") return { node, outcome: "skipped", cause: applied };
@@ -136,14 +147,20 @@ export class Run {
     try {
       const arrive = () => this.#awaitArrival(applied, node);
       const result = isChecked ? await measureGap(check, arrive, checkTimeoutMs) : await arrive().then(() => undefined);
-      if (result !== undefined && "problem" in result) return { node, outcome: "failed", cause: result.problem };
 
       // The answers may have come from another node.
-      const cause = absenceFrom(await this.#snapshot(), service, node);
-      return cause === undefined ? { node, outcome: "proven", ...result } : { node, outcome: "failed", cause };
+      const absence = absenceFrom(await this.#observe(), service, node);
+      if (absence !== undefined) throw refused("held", absence);
+
+      const isConnectOnly =
+        result?.outcome === "proven" && baseline.expected.every(({ check }) => check.protocol === "tcp");
+      return { node, outcome: "proven", ...result, ...(isConnectOnly && { isConnectOnly }) };
     } catch (error) {
       if (hasCode(error, "connection-lost")) throw error;
-      return { node, outcome: "failed", cause: causeOf(error) };
+
+      const { cib } = await this.#observe();
+      const isAtFault = hasCode(error, "held") && this.#holds(cib) && this.#nodesWith("failed").length === 0;
+      return { node, outcome: isAtFault ? "failed" : "inconclusive", cause: causeOf(error) };
     }
   }
 
@@ -173,8 +190,8 @@ export class Run {
         return applied;
       } catch (error) {
         if (!hasCode(error, "still-working", "vetoed", "veto-unknown")) throw error;
-        if (obstacle === "") onProgress?.({ kind: "waiting", text: `Waiting until ${node} can take over.` });
         obstacle = error.message;
+        this.#reportWait(`Waiting until ${node} can take over: ${obstacle}`);
       }
     }
     return obstacle;
@@ -193,20 +210,32 @@ export class Run {
     if (!isReturn) requireCalm(now);
 
     const obstacle = (isReturn ? placementObstacle : standbyObstacle)(now, service, node);
-    if (obstacle !== undefined) throw refused("still-working", obstacle);
+    const isFinal = isBannedByFailure(now.status, service.primitives, node);
+    if (obstacle !== undefined) throw refused(isFinal ? "held" : "still-working", obstacle);
     return moveTo(service, node);
   }
 
-  /** Not interruptible: in the middle of a switchover, there is no primary that could veto the return. */
+  /** A failure ends the wait, except in a switchover: in its middle, there is no primary that could veto the return. */
   async #awaitArrival(applied: Applied, node: string): Promise<void> {
-    const incidents: string[] = [];
-    const onProgress = ({ kind, text }: Progress): void => {
-      if (kind === "incident") incidents.push(text);
+    const { service } = this.#drill;
+    const isReturn = node === service.home;
+    const failure = new AbortController();
+    const onProgress = (progress: Progress): void => {
+      this.#options.onProgress?.(progress);
+      if (progress.kind === "incident" && !isReturn && !service.moving.some(({ promoted }) => promoted))
+        failure.abort(refused("held", progress.text));
     };
 
-    await applied.settled({ onProgress });
-    if (incidents.length > 0 && this.#nodesWith("failed").length === 0)
-      throw refused("held", `The cluster had to recover during the move to ${node}.`, incidents);
+    try {
+      await applied.settled({ onProgress, signal: failure.signal });
+    } catch (error) {
+      failure.signal.throwIfAborted();
+      if (!isReturn || !hasCode(error, "held")) throw error;
+    }
+
+    // That wait ends at another node's failure, and ignores the resources that were on their way home already.
+    if (!isReturn) return;
+    await this.#awaitNone((now) => (this.#hasFailed(node) ? undefined : absenceFrom(now, service, node)));
   }
 
   async #release(): Promise<void> {
@@ -217,30 +246,35 @@ export class Run {
     await new Change(this.#drill.session, { edit }).apply();
   }
 
-  /** The proofs rest on the state before the drill, so a change during it ends them too. */
   async #record(): Promise<void> {
     const { session, before, service } = this.#drill;
-    const proofs = this.#steps
-      .filter(({ outcome }) => outcome === "proven")
-      .map(({ node, gapMs }) => {
-        const basis = basisOf(before.cib, service.primitives, node, before.moment);
-        return { node, epochMs: Date.now(), basis, ...given({ gapMs }) };
-      });
-
-    const outcome = { ...service, proofs, failedNodes: this.#nodesWith("failed") };
-    const summary = `The result of the drill of "${service.id}" is recorded.`;
-    await new Change(session, { edit: (cib) => editPlan(proofEdits(cib, outcome, before.moment), summary) }).apply();
+    await this.#attempt("The files were not listed again", () => renewChecks(session));
+    await this.#observe();
+    await recordDrill(session, service, before, [...this.#steps.values()]).apply();
   }
 
   /** The former primaries must be replicas again. */
-  async #awaitRest(): Promise<void> {
-    const { session, service } = this.#drill;
+  #awaitRest(): Promise<void> {
+    return this.#awaitNone((now) => unrest(now, this.#drill.service, this.#nodesWith("proven")));
+  }
+
+  async #awaitNone(obstacleIn: (now: Snapshot) => string | undefined): Promise<void> {
     let text: string | undefined;
-    for await (const _ of watch(session, CATCH_UP)) {
-      text = unrest(await this.#snapshot(), service, this.#nodesWith("proven"));
+    for await (const _ of watch(this.#drill.session, CATCH_UP)) {
+      text = obstacleIn(await this.#observe());
       if (text === undefined) return;
+      this.#reportWait(`Waiting: ${text}`);
     }
-    throw refused("still-working", text ?? "");
+    throw refused("held", text ?? "");
+  }
+
+  /** Takes a snapshot, and blames each failure in it on its node, even if that was proven before. */
+  async #observe(): Promise<Snapshot> {
+    const { session, before, service } = this.#drill;
+    const report = await queryReport(session);
+    const now = new Snapshot(report.cib, statusOfReport(report));
+    for (const failure of failuresSince(before, now, service)) this.#report({ ...failure, outcome: "failed" });
+    return now;
   }
 
   #constraintIn(cib: Element): Element | undefined {
@@ -252,16 +286,24 @@ export class Run {
     return present !== undefined && this.#constraint !== undefined && sameElement(present, this.#constraint);
   }
 
+  #reportWait(text: string): void {
+    if (text !== this.#waitingText) this.#options.onProgress?.({ kind: "waiting", text });
+    this.#waitingText = text;
+  }
+
+  /** The first failure of a node is its result. */
   #report(step: DrillStep): void {
-    this.#steps.push(step);
+    if (this.#hasFailed(step.node)) return;
+
+    this.#steps.set(step.node, step);
     this.#options.onProgress?.({ kind: "step", text: stepText(step) });
   }
 
-  #nodesWith(wanted: DrillStep["outcome"]): string[] {
-    return this.#steps.filter(({ outcome }) => outcome === wanted).map(({ node }) => node);
+  #hasFailed(node: string): boolean {
+    return this.#steps.get(node)?.outcome === "failed";
   }
 
-  async #snapshot(): Promise<Snapshot> {
-    return snapshotOf((await queryCib(this.#drill.session)).cib);
+  #nodesWith(...wanted: DrillStep["outcome"][]): string[] {
+    return [...this.#steps.values()].filter(({ outcome }) => wanted.includes(outcome)).map(({ node }) => node);
   }
 }

@@ -4,7 +4,7 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { partnersOf, prerequisitesOf } from "../../model/dependencies.ts";
-import { activeHosts, expiryAt, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
+import { activeHosts, expiryAt, hostOf, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { knownFaults } from "../../model/preflight/known-faults.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
@@ -14,6 +14,7 @@ import { isConnection } from "../../model/status/kinds.ts";
 import { moveLeftover } from "../../model/status/left-behind.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { settledCib } from "../change/plan.ts";
+import { FailureLog, failureText } from "../wait/failures.ts";
 import { type MoveGoal, unmet } from "../wait/goal.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
@@ -118,6 +119,21 @@ export function knownFault({ cib, moment }: Snapshot, { primitives, home }: Serv
   const faults = primitives.flatMap((id) => knownFaults(cib, moment, id, node));
   // Doubt is enough here: clients would write to the wrong copy.
   return (faults[0] ?? primitives.flatMap((id) => data.risk(id, home, node) ?? [])[0])?.text;
+}
+
+/** The operations of the service that have failed since `before`, and the fences, which delete such history. */
+export function failuresSince(before: Snapshot, now: Snapshot, { primitives }: Service) {
+  const operations = new FailureLog(before, before).observe(now, ({ part }) => primitives.includes(part));
+  const fences = now.status.fencingHistory.filter(
+    ({ state, action, epochMs }) => state === "done" && action !== "on" && epochMs > before.status.epochMs,
+  );
+  return [
+    ...operations.map((failure) => ({
+      node: hostOf(now.status, failure.node) ?? failure.node,
+      cause: failureText(failure),
+    })),
+    ...fences.map(({ target, cause }) => ({ node: target, cause: `It was fenced${cause ? `: ${cause.text}` : "."}` })),
+  ];
 }
 
 /** Why the service is not at rest, with healthy instances on these nodes. */

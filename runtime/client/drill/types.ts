@@ -13,11 +13,16 @@ export interface DrillOptions {
 
 export interface DrillStep {
   readonly node: string;
-  /** `returned`: it works at home again after a failure, which proves no takeover. */
-  readonly outcome: "proven" | "failed" | "skipped" | "returned";
+  /**
+   * `returned`: it works at home again after a failure, which proves no takeover.
+   * `inconclusive`: the check could not run, or the move was disturbed from elsewhere. Nothing is recorded.
+   */
+  readonly outcome: "proven" | "failed" | "skipped" | "returned" | "inconclusive";
   /** Of a proof with a check: the longest time without an answer. */
   readonly gapMs?: number;
-  /** Why it has failed, or was skipped. */
+  /** Of a proof: the check has only opened a TCP connection. */
+  readonly isConnectOnly?: boolean;
+  /** Why it is not proven. */
   readonly cause?: string;
 }
 
@@ -36,7 +41,7 @@ export interface DrillPlan {
 export interface DrillResult {
   /** A standby was proven, and nothing has failed. */
   readonly isProven: boolean;
-  /** With the return, if the service has left. */
+  /** One for each node, with the return if the service has left. */
   readonly steps: readonly DrillStep[];
   /** What went wrong besides the steps. */
   readonly problems: readonly string[];

@@ -1,7 +1,6 @@
-// The proofs of `systole drill`: on which nodes a service has worked, when, and after which gap. See
-// docs/internals/drill.md.
+// The results of `systole drill`: on which nodes a service has worked or failed, and when. See docs/internals/drill.md.
 //
-// A proof holds a checksum of the definitions and files that it rests on. So it ends when they change, without a write.
+// A result holds checksums of the definitions and files that it rests on. So it ends when they change, without a write.
 
 import * as Type from "typebox";
 import { Check } from "typebox/schema";
@@ -10,97 +9,123 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { checksumOf } from "../availability/mark-set.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import type { Moment } from "../cib/moment.ts";
-import { baseId } from "../cib/resources.ts";
 import { isAnyWithin, mountPointsOf } from "../preflight/suppliers.ts";
 import { surveySchema } from "../preflight/survey.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 import { definitionOn, fingerprintOn, primitivesById, recordedSurvey } from "./preflight.ts";
 import { clusterRecordEdit, PROOFS, safetyRecords } from "./safety-state.ts";
 
-const proofSchema = Type.Object({
+const basisSchema = Type.Object({
+  definitions: Type.Integer(),
+  files: Type.Integer(),
+  /** What the surveys could not see, and their key. If this differs, `files` may differ without a change. */
+  coverage: Type.Integer(),
+});
+type Basis = Type.Static<typeof basisSchema>;
+
+const resultSchema = Type.Object({
   node: Type.String(),
   epochMs: Type.Integer({ minimum: 0, maximum: 8.64e15 }),
   /** The longest time without an answer. Absent if there was no check: then only its monitors have seen it work. */
   gapMs: Type.Optional(Type.Integer({ minimum: 0 })),
-  basis: Type.Integer(),
+  isConnectOnly: Type.Optional(Type.Boolean()),
+  /** Why the drill has failed there. A result without it is a proof. */
+  failure: Type.Optional(Type.String()),
+  basis: basisSchema,
 });
-export type RecordedProof = Type.Static<typeof proofSchema>;
-export type Proof = Omit<RecordedProof, "basis">;
+export type NodeResult = Type.Static<typeof resultSchema>;
 
 /** Of one service. Open, because a later release may record more. */
-const recordSchema = Type.Object({ primitives: Type.Array(Type.String()), proofs: Type.Array(proofSchema) });
+const recordSchema = Type.Object({ primitives: Type.Array(Type.String()), results: Type.Array(resultSchema) });
 
-function recordsIn(cib: Element) {
+export interface DrillRecord {
+  /** The resource that was moved. */
+  readonly id: string;
+  readonly primitives: readonly string[];
+  readonly results: readonly NodeResult[];
+}
+
+function recordsIn(cib: Element): DrillRecord[] {
   return safetyRecords(cib).flatMap(({ kind, name, pair }) => {
     const record = kind === PROOFS ? tryParseJson(pair.attributes["value"] ?? "") : undefined;
-    return record !== undefined && Check(recordSchema, record) ? { ...record, name } : [];
+    return record !== undefined && Check(recordSchema, record) ? { ...record, id: name.slice(PROOFS.name.length) } : [];
   });
 }
 
-/** The checksum of the definitions of these primitives, and of their files on the node. */
-export function basisOf(cib: Element, primitives: readonly string[], node: string, moment: Moment): number {
+/** Of these primitives on the node. Undefined if the node reports nothing, as when it is offline. */
+export function basisOf(cib: Element, primitives: readonly string[], node: string, moment: Moment): Basis | undefined {
   const configured = primitivesById(configurationAt(cib, moment));
   const resources = primitives.flatMap((id) => configured.get(id) ?? []);
   const mountPoints = resources.flatMap((resource) => mountPointsOf(definitionOn(cib, resource, node, moment)));
 
-  const parts = resources.map((resource) => {
+  const fingerprints = resources.map((resource) => fingerprintOn(cib, resource, node, moment));
+  if (fingerprints.includes(undefined)) return undefined;
+
+  const lists = resources.map((resource) => {
     const survey = recordedSurvey(cib, resource, node, moment);
-    const files = (Check(surveySchema, survey) && survey.files?.entries) || [];
-    // Storage that moves looks different while the service is on the node.
-    const local = files.filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], mountPoints));
-    return [
-      fingerprintOn(cib, resource, node, moment),
-      local
-        .filter(({ kind }) => kind !== "unchecked")
-        .map(({ path, state, digest, access }) => [path, state, digest, access]),
-    ];
+    return Check(surveySchema, survey) ? survey.files : undefined;
   });
-  return checksumOf(JSON.stringify(parts));
+  // These change with the role of the node: findings about data, storage that moves, and whether a directory is empty.
+  const files = lists
+    .flatMap((list) => list?.entries ?? [])
+    .filter(({ kind }) => kind !== "unchecked" && kind !== "damaged")
+    .filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], mountPoints))
+    .map((file) => (file.isDirectory && file.state === "empty" ? { ...file, state: "present" } : file));
+  const unknown = files.filter(({ state }) => state === "unknown");
+
+  return {
+    definitions: checksumOf(JSON.stringify(fingerprints)),
+    files: checksumOf(JSON.stringify(files.map(({ path, state, digest, access }) => [path, state, digest, access]))),
+    coverage: checksumOf(JSON.stringify([unknown, lists.map((list) => [list?.keyId, list?.incomplete])])),
+  };
 }
 
-/** The valid proofs of a primitive: the latest for each node, sorted by node. An offline node has none. */
-export function proofsOf(cib: Element, primitive: string, moment: Moment): Proof[] {
-  const valid = recordsIn(cib)
-    .filter(({ primitives }) => primitives.includes(baseId(primitive)))
-    .flatMap(({ primitives, proofs }) =>
-      proofs.flatMap(({ basis, ...proof }) => (basis === basisOf(cib, primitives, proof.node, moment) ? proof : [])),
-    )
+/** In doubt about the files, a proof does not hold, and a failure does. */
+function holds({ basis, failure }: NodeResult, present: Basis | undefined): boolean {
+  if (basis.definitions !== present?.definitions) return false;
+  return basis.files === present.files || (failure !== undefined && basis.coverage !== present.coverage);
+}
+
+/** The results that still hold, sorted by node and then by time. */
+export function standingResults(cib: Element, moment: Moment) {
+  return recordsIn(cib)
+    .flatMap(({ id, primitives, results }) => results.map((result) => ({ ...result, id, primitives })))
+    .filter((result) => holds(result, basisOf(cib, result.primitives, result.node, moment)))
     .sort((a, b) => compareText(a.node, b.node) || a.epochMs - b.epochMs);
-  return [...new Map(valid.map((proof) => [proof.node, proof])).values()];
 }
 
-/** The primitives that have proofs, valid or not. It is much cheaper than asking for each. */
-export function drilledPrimitives(cib: Element): Set<string> {
-  return new Set(recordsIn(cib).flatMap(({ primitives }) => primitives));
+function recordEdit(cib: Element, { id, primitives }: DrillRecord, results: readonly NodeResult[]): CibEdit {
+  const value = results.length === 0 ? undefined : JSON.stringify({ primitives, results });
+  return clusterRecordEdit(cib, `${PROOFS.name}${id}`, value);
 }
 
-export interface DrillOutcome {
-  /** The resource that was moved. */
-  readonly id: string;
-  readonly primitives: readonly string[];
-  readonly proofs: readonly RecordedProof[];
-  /** These nodes lose their proofs, also those of other services with one of the primitives. */
-  readonly failedNodes: readonly string[];
+function removalEdits(cib: Element, record: DrillRecord, isRemoved: (result: NodeResult) => boolean): CibEdit[] {
+  const kept = record.results.filter((result) => !isRemoved(result));
+  return kept.length === record.results.length ? [] : [recordEdit(cib, record, kept)];
 }
 
-/** They also remove the records of deleted resources. */
-export function proofEdits(cib: Element, outcome: DrillOutcome, moment: Moment): CibEdit[] {
+/** A failure also withdraws the proofs of services that share a primitive. Records of deleted resources are removed. */
+export function resultEdits(cib: Element, drill: DrillRecord, moment: Moment): CibEdit[] {
   const configured = primitivesById(configurationAt(cib, moment));
-  const drilled = `${PROOFS.name}${outcome.id}`;
   const records = recordsIn(cib);
-  const write = (name: string, primitives: readonly string[], proofs: readonly RecordedProof[]) =>
-    clusterRecordEdit(cib, name, proofs.length === 0 ? undefined : JSON.stringify({ primitives, proofs }));
-  const stands = ({ node }: Proof) => !outcome.failedNodes.includes(node);
+  const failedNodes = drill.results.flatMap(({ node, failure }) => (failure === undefined ? [] : node));
+  const isRefuted = ({ node, failure }: NodeResult) => failure === undefined && failedNodes.includes(node);
 
-  const ofOthers = records.flatMap(({ name, primitives, proofs }) => {
-    if (name === drilled) return [];
-    if (!primitives.every((id) => configured.has(id))) return write(name, primitives, []);
-
-    const isRefuted = !proofs.every(stands) && primitives.some((id) => outcome.primitives.includes(id));
-    return isRefuted ? write(name, primitives, proofs.filter(stands)) : [];
+  const ofOthers = records.flatMap((record) => {
+    if (record.id === drill.id) return [];
+    if (!record.primitives.every((id) => configured.has(id))) return recordEdit(cib, record, []);
+    return record.primitives.some((id) => drill.primitives.includes(id)) ? removalEdits(cib, record, isRefuted) : [];
   });
 
-  const earlier = records.find(({ name }) => name === drilled)?.proofs ?? [];
-  const latest = [...new Map([...earlier, ...outcome.proofs].map((proof) => [proof.node, proof])).values()];
-  return latest.length === 0 ? ofOthers : [...ofOthers, write(drilled, outcome.primitives, latest.filter(stands))];
+  const earlier = records.find(({ id }) => id === drill.id)?.results ?? [];
+  const latest = [...new Map([...earlier, ...drill.results].map((result) => [result.node, result])).values()];
+  return latest.length === 0 ? ofOthers : [...ofOthers, recordEdit(cib, drill, latest)];
+}
+
+/** Removes the failures of the services with one of these resources, on one node or on all. */
+export function dismissalEdits(cib: Element, resources: readonly string[], only?: string): CibEdit[] {
+  const isDismissed = ({ node, failure }: NodeResult) => failure !== undefined && node === (only ?? node);
+  return recordsIn(cib)
+    .filter(({ id, primitives }) => [id, ...primitives].some((part) => resources.includes(part)))
+    .flatMap((record) => removalEdits(cib, record, isDismissed));
 }

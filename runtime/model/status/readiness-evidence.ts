@@ -14,12 +14,19 @@ const AGE_UNITS = [
   ["minute", 60_000],
 ] as const;
 
+type Proof = Evidence["proofs"][number];
+
+export function checkText({ gapMs, isConnectOnly }: Pick<Proof, "gapMs" | "isConnectOnly">): string {
+  if (gapMs === undefined) return "without a check";
+  return `${(gapMs / 1_000).toFixed(1)} s${isConnectOnly ? ", by a TCP connect only" : ""}`;
+}
+
 /** "proven on n2, 3 days ago, 0.4 s" */
-function proofText({ node, epochMs, gapMs }: Evidence["proofs"][number], nowEpochMs: number): string {
+function proofText({ node, epochMs, ...check }: Proof, nowEpochMs: number): string {
   const ageMs = nowEpochMs - epochMs;
   const unit = AGE_UNITS.find(([, unitMs]) => ageMs >= unitMs);
   const age = unit === undefined ? "just now" : `${counted(Math.floor(ageMs / unit[1]), unit[0])} ago`;
-  return `proven on ${node}, ${age}, ${gapMs === undefined ? "without a check" : `${(gapMs / 1_000).toFixed(1)} s`}`;
+  return `proven on ${node}, ${age}, ${checkText(check)}`;
 }
 
 /** Resources that were drilled together share a line. */

@@ -24,7 +24,12 @@ const FaultSchema = closed({
 export type Fault = Static<typeof FaultSchema>;
 
 const place = { resource: text, node: text };
-const ProofSchema = closed({ ...place, epochMs: Type.Number(), gapMs: Type.Optional(Type.Number()) });
+const ProofSchema = closed({
+  ...place,
+  epochMs: Type.Number(),
+  gapMs: Type.Optional(Type.Number()),
+  isConnectOnly: Type.Optional(Type.Boolean({ description: "The check has only opened a TCP connection." })),
+});
 const list = <Item extends TSchema>(item: Item, maxItems: number, description: string) =>
   Type.Immutable(Type.Array(item, { maxItems, description }));
 

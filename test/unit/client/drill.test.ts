@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { type Deviation, measureGap } from "../../../runtime/client/drill/checks.ts";
 import { derivedEndpoints, givenEndpoint } from "../../../runtime/client/drill/endpoints.ts";
 import { placementObstacle, serviceOf } from "../../../runtime/client/drill/service.ts";
 import { snapshotOf } from "../../../runtime/client/wait/snapshot.ts";
@@ -73,4 +74,23 @@ test("a given check goes to the virtual IP, or is refused", () => {
 
   for (const text of ["http://192.0.2.11/", "ftp://example.org", "tcp://example.org", "0", "70000", "http://a:b@c/"])
     assert.throws(() => givenEndpoint(text, [ADDRESS], []), { code: "usage" }, text);
+});
+
+test("a checker that falls silent after the move does not fail the standby", async () => {
+  let check = (): Promise<Deviation> => new Promise(() => {});
+  const silent = check;
+  const duringMove = new Promise<void>((resolve) => {
+    check = async () => {
+      check = silent;
+      setImmediate(resolve);
+      return { outcome: "failed", cause: "refused" };
+    };
+  });
+
+  const { outcome } = await measureGap(
+    () => check(),
+    () => duringMove,
+    200,
+  );
+  assert.equal(outcome, "inconclusive");
 });

@@ -10,4 +10,5 @@ export const drillCommand = previewVerb("drill", "move a service to each standby
   .option("--to <node>", "only this standby")
   .option("--check <url...>", "a port or URL at the virtual IP; repeatable (default: the service's TCP ports)")
   .option("--check-timeout <duration>", "how long the service may take to answer after a move (default: 10s)")
+  .option("--dismiss", "move nothing, and clear the fault of a failed drill (with --to: on that node)")
   .runs(() => import("./handlers.ts"), "runDrill");

@@ -2,6 +2,7 @@
 
 import { formatInterruption } from "../../../client/change/downtime.ts";
 import { planDrill } from "../../../client/drill/drill.ts";
+import { dismissDrill } from "../../../client/drill/results.ts";
 import { stepText } from "../../../client/drill/run.ts";
 import type { DrillPlan } from "../../../client/drill/types.ts";
 import { usage } from "../../../client/errors.ts";
@@ -11,10 +12,11 @@ import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { refused } from "../../../os/errors.ts";
 import { askYes } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
-import { applyOptions } from "../../run-change.ts";
+import { applyOptions, runChange } from "../../run-change.ts";
 import { type ChangeOptions, printResult, withClient } from "../../session.ts";
 
 interface DrillFlags extends ChangeOptions {
+  readonly dismiss?: boolean;
   readonly to?: string;
   readonly check?: readonly string[];
   readonly checkTimeout?: string;
@@ -22,6 +24,8 @@ interface DrillFlags extends ChangeOptions {
 
 export async function runDrill(io: CliIo, flags: DrillFlags, id: string): Promise<void> {
   const { to, check: checks, checkTimeout, yes, json } = flags;
+  if (flags.dismiss) return runChange(io, flags, (session) => dismissDrill(session, id, to));
+
   if (!flags.plan && !yes && (json || !io.inIsTerminal))
     throw usage("A drill interrupts the service, and cannot ask here. Preview it with --plan, or add --yes.");
 

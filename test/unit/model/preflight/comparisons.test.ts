@@ -9,7 +9,7 @@ import { Comparisons } from "../../../../runtime/model/preflight/comparisons.ts"
 import { fileDifferences } from "../../../../runtime/model/preflight/file-differences.ts";
 import { knownFaults } from "../../../../runtime/model/preflight/known-faults.ts";
 import type { SurveyedFile } from "../../../../runtime/model/preflight/survey.ts";
-import { basisOf, proofEdits } from "../../../../runtime/model/records/proofs.ts";
+import { basisOf, type NodeResult, resultEdits } from "../../../../runtime/model/records/proofs.ts";
 import { evidenceLines } from "../../../../runtime/model/status/readiness-evidence.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { location, lossOf, observedSnapshot, service, settledCluster } from "../../client/what-if/fixtures.ts";
@@ -164,15 +164,27 @@ test("the verdict says what it rests on, and is not good with a missing file", {
   assert.deepEqual(["n2", "n3"].map(faultsOn), [["missing-file"], []]);
 
   const { cib } = listing(MAIN).report;
-  const proofs = [{ node: "n2", epochMs: 0, gapMs: 400, basis: basisOf(cib, ["db"], "n2", MOMENT) }];
-  const drilled = applyEdits(cib, proofEdits(cib, { id: "db", primitives: ["db"], proofs, failedNodes: [] }, MOMENT));
-  assert.ok(drilled.ok);
-  const proven = listing(MAIN, drilled.cib);
+  const recorded = (result: Partial<NodeResult>, state = cib) => {
+    const basis = basisOf(state, ["db"], "n2", MOMENT) ?? assert.fail();
+    const results = [{ node: "n2", epochMs: 0, basis, ...result }];
+    const edited = applyEdits(cib, resultEdits(cib, { id: "db", primitives: ["db"], results }, MOMENT));
+    return edited.ok ? edited.cib : assert.fail();
+  };
+  const failed = recorded({ failure: "No answer." });
+  assert.deepEqual(judged(listing(MAIN, failed)), ["unknown", undefined, ["drill-failed"], 0]);
+  assert.deepEqual(judged(listing({ ...MAIN, state: "unknown" }, failed))[2], ["drill-failed"]);
+  assert.deepEqual(judged(listing(EDITED, failed)), ["survives", "checked", [], 1]);
+
+  const faulty = listing(GONE, recorded({}, listing(GONE).report.cib));
+  assert.deepEqual(runToCompletion(assess(faulty)).evidence?.proofs, []);
+
+  const drilled = recorded({ gapMs: 400, isConnectOnly: true });
+  const proven = listing(MAIN, drilled);
   assert.deepEqual(judged(proven), ["survives", "proven", [], 0]);
-  assert.deepEqual(judged(listing(EDITED, drilled.cib)), ["survives", "checked", [], 1]);
+  assert.deepEqual(judged(listing(EDITED, drilled)), ["survives", "checked", [], 1]);
 
   const lines = evidenceLines(runToCompletion(assess(proven)).evidence, 3.5 * 86_400_000);
-  assert.equal(lines.at(-1)?.text, "db: proven on n2, 3 days ago, 0.4 s.");
+  assert.equal(lines.at(-1)?.text, "db: proven on n2, 3 days ago, 0.4 s, by a TCP connect only.");
   assert.match(
     await formatMetrics(proven.report),
     /^systole_resource_proven_gap_seconds\{resource="db",node="n2"\} 0.4$/m,
