@@ -9,6 +9,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { failedDrills } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
@@ -65,6 +66,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ),
     ...(yield* dataFaults(snapshot)),
     ...(predicted.missingFiles ?? []),
+    ...failedDrills(snapshot.report.cib, momentAt(predicted.epochMs, localZone)).map(({ fault }) => fault),
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];

@@ -7,13 +7,13 @@ import { isConnected } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { Comparisons, fileFaults, isEqual, LATE_RENEWAL } from "../../model/preflight/comparisons.ts";
-import { evidenceOf } from "../../model/preflight/evidence.ts";
+import { evidenceOf, type FailedDrill, failedDrills } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
 import { restartFaults } from "../../model/preflight/restarts.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
-import { proofsOf } from "../../model/records/proofs.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { withMembers } from "../../model/status/kinds.ts";
+import type { Evidence } from "../../model/status/readiness-schema.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
@@ -65,6 +65,8 @@ interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
   readonly data: LocalData;
   readonly files: Comparisons;
+  readonly evidence: Evidence;
+  readonly failedDrills: readonly FailedDrill[];
   /** What the cluster is about to do anyway, by service. */
   readonly pending: ReadonlyMap<string, ServiceChange>;
   /** Unclean nodes whose fence has failed. Every start waits for them. */
@@ -115,6 +117,8 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     replicated: replicatedServices(report.cib, services.values(), members),
     data: new LocalData(report.cib, input.moment),
     files,
+    evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
+    failedDrills: failedDrills(report.cib, input.moment),
     pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
   };
 
@@ -135,7 +139,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
     notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
-    evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
+    evidence: baseline.evidence,
     missingFiles: fileFaults(comparisons),
     restartFaults: restartFaults(
       report.cib,
@@ -199,7 +203,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     ? [
         ...(baseline.isBusy ? [BUSY] : []),
         ...dataDoubts(baseline.data, changes),
-        ...changes.flatMap((change) => fileDoubts(baseline.files, change)),
+        ...changes.flatMap((change) => targetDoubts(baseline, change)),
         ...survivors.doubts,
         ...fence.doubts,
         ...startDoubts(failover),
@@ -213,7 +217,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     node: node.name,
     verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
     isSurvived,
-    doubts,
+    doubts: [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()],
     summary: [lossSummary(outlooks, canRecover, blockage), ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
     ...outlooks,
     ...given({ downtime: longestDowntime(changes) }),
@@ -268,26 +272,30 @@ function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding
     .map(({ code, text }) => ({ code, text }));
 }
 
-/** Not an outage either: only a start would tell whether the service needs the file. */
-function fileDoubts(files: Comparisons, { service, kind, from, to, running }: ServiceChange): Finding[] {
+/** Not an outage either: only a start would tell whether the service needs a missing file, or fails again. */
+function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Finding[] {
   // The remaining instances of a plain clone take over the work of the lost one.
   const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
   const nodes = kind === "restarted" ? from : [...to, ...remaining];
-  return fileFaults(files.of(service.id))
+  const drills = baseline.failedDrills.filter(({ primitives }) => primitives.includes(baseId(service.id)));
+  return [...fileFaults(baseline.files.of(service.id)), ...drills.map(({ fault }) => fault)]
     .filter(({ node }) => nodes.includes(node))
     .map(({ code, text }) => ({ code, text }));
 }
 
-function basisOf({ report: { cib }, moment, files }: Baseline, change: ServiceChange): Effect["basis"] {
+function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
+  const { report, moment, files, evidence } = baseline;
   const { service, to } = change;
-  if (to.length === 0 || fileDoubts(files, change).length > 0) return undefined;
+  if (to.length === 0 || targetDoubts(baseline, change).length > 0) return undefined;
 
-  const proven = proofsOf(cib, service.id, moment).map(({ node }) => node);
+  const proven = evidence.proofs.filter(({ resource }) => resource === baseId(service.id)).map(({ node }) => node);
   if (to.every((node) => proven.includes(node))) return "proven";
 
   const equal = files.of(service.id).filter(isEqual);
   if (to.every((node) => equal.some(({ standby }) => standby === node))) return "compared";
-  return to.every((node) => preflightOf(cib, service.id, node, moment).state === "ready") ? "checked" : undefined;
+  return to.every((node) => preflightOf(report.cib, service.id, node, moment).state === "ready")
+    ? "checked"
+    : undefined;
 }
 
 function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
