@@ -10,14 +10,26 @@ export interface Group {
   readonly id: number;
 }
 
-/** The entries, split at colons. Empty if nothing is found or the lookup times out. */
-async function lookUp(database: "group" | "passwd" | "initgroups", names: readonly string[]): Promise<string[][]> {
+type Database = "group" | "passwd" | "initgroups";
+
+/** The exit code of getent for an unknown name. */
+const NOT_FOUND = 2;
+
+/** Undefined if it cannot run, or times out. */
+function getent(database: Database, names: readonly string[]) {
   const run = (signal: AbortSignal) =>
     runCommand("getent", [database, ...names], { allowFailure: true }, { signal, childEnvironment: {} });
-  const stdout = await withDeadline(LOOKUP_TIMEOUT_MS, run).then(
-    (result) => result.stdout,
-    () => "",
-  );
+  return withDeadline(LOOKUP_TIMEOUT_MS, run).catch(() => undefined);
+}
+
+/** False if the lookup fails. */
+export async function isUnknownName(database: Database, name: string): Promise<boolean> {
+  return (await getent(database, [name]))?.code === NOT_FOUND;
+}
+
+/** The entries, split at colons. Empty if nothing is found or the lookup times out. */
+async function lookUp(database: Database, names: readonly string[]): Promise<string[][]> {
+  const stdout = (await getent(database, names))?.stdout ?? "";
   return stdout.split("\n").map((line) => line.split(":"));
 }
 

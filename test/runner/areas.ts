@@ -62,7 +62,10 @@ export const AREAS = {
     paths: /observer|availab|readiness|preflight|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
-  operation: { paths: /interop\/(compare|drill|patch|restart-checks)|defects/, gate: ["interop/compare"] },
+  operation: {
+    paths: /interop\/(compare|drill|patch|restart-checks)|process\/patch|defects/,
+    gate: ["interop/compare", "process/patch"],
+  },
   commands: {
     paths: /cli\/|client|api\/|config|verbs|wait|operations|examples|startup|concurrent-writes/,
     gate: ["process/verbs", "process/client/cluster-setup"],

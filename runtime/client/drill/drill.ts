@@ -49,13 +49,13 @@ export async function planDrill(session: Session, id: string, options: DrillOpti
 
   const before = snapshotOf(cib);
   const service = serviceOf(before, id);
+  const nodes = candidatesOf(before, service, to);
   requireCalm(before);
   requireUnmoved(before, service);
   const fault = absenceFrom(before, service, service.home) ?? knownFault(before, service, service.home);
   if (fault !== undefined)
     throw refused("held", `Nothing was moved, because "${id}" might not return to ${service.home}: ${fault}`);
 
-  const nodes = candidatesOf(before, service, to);
   const baseline = await takeBaseline(session, before, service, checks);
   const plan: DrillPlan = {
     resource: service.id,

@@ -2,22 +2,23 @@
 //
 // Sources: systemctl(1), systemd.exec(5), and the output of systemd 252.
 
-import { basename, resolve } from "node:path";
+import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { unitProperty } from "../../../sdk/systemd-unit.ts";
 import type { FilesRequest } from "../../model/preflight/survey.ts";
-import { ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
+import { fileCall, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findInstalled } from "../../os/programs/find-program.ts";
 import { interpreterProblem } from "../../os/programs/interpreter.ts";
 import { runCommand } from "../../os/programs/run.ts";
+import { isUnknownName } from "../../os/system-names.ts";
 import { SYSTEM_PATHS, unitOf } from "../classes/service-common.ts";
 import type { WantedFile } from "./examiner.ts";
 
 const PROPERTIES = [
   "Id,LoadState,FragmentPath,SourcePath,DropInPaths,Environment,EnvironmentFiles,ConfigurationDirectory,User",
-  "WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths",
+  "Group,DynamicUser,WorkingDirectory,RootDirectory,RootImage,BindPaths,BindReadOnlyPaths",
   "ExecCondition,ExecStartPre,ExecStart,ExecStartPost,ExecStop,ExecStopPost",
 ];
 const COMMAND = /^(Exec\w+)=\{ path=(.*?) ; argv\[\]=(.*) ; ignore_errors=(yes|no)/gm;
@@ -30,6 +31,8 @@ const OF_THE_NODE =
   /^\/((var\/)?run\/|etc\/(host(name|s)|mailname|machine-id|resolv\.conf|passwd|group|shadow|[fm]s?tab)$)/;
 const MAX_SCANNED_BYTES = 256 * 1024;
 const MAX_MENTIONED_PATHS = 64;
+/** In an application's own directory, and in a language that imports its neighbours. */
+const APPLICATION_SCRIPT = /(?<!\/s?bin)\/[^/]+\.(py|[cm]?[jt]s|rb|php|lua)$/;
 
 export function showArguments(unit: string): string[] {
   return ["show", `--property=${PROPERTIES.join(",")}`, "--", unit];
@@ -90,6 +93,15 @@ function withMentioned(paths: readonly string[], user?: string): WantedFile[] {
   return [...found].map((path) => ({ path, kind: "configuration", user, isOptional: true, granted: "/" }));
 }
 
+/** The modules beside a script. None in a large directory, of which each node would list another part. */
+async function modulesBeside(script: string): Promise<string[]> {
+  if (!APPLICATION_SCRIPT.test(script) || ownFacts(script)?.type !== "file") return [];
+
+  const entries = await fileCall("list", dirname(script), MAX_MENTIONED_PATHS + 1);
+  if (entries.length > MAX_MENTIONED_PATHS) return [];
+  return entries.flatMap(({ name }) => (extname(name) === extname(script) ? join(dirname(script), name) : [])).sort();
+}
+
 export async function unitFiles(shown: RunResult): Promise<WantedFile[]> {
   const user = unitProperty(shown, "User") || undefined;
   const commands = commandsOf(shown);
@@ -117,6 +129,9 @@ export async function unitFiles(shown: RunResult): Promise<WantedFile[]> {
     ...customaryPaths(basename(unitProperty(shown, "Id"), ".service")),
   ];
 
+  for (const path of new Set([...programs.map((program) => program.path), ...inputs]))
+    inputs.push(...(await modulesBeside(path)));
+
   const settings = readBySystemd.map((file): WantedFile => ({ ...file, kind: "configuration", granted: "/" }));
   return [...programs, ...settings, ...withMentioned(inputs, user)].filter(({ path }) => !OF_THE_NODE.test(path));
 }
@@ -132,6 +147,23 @@ export async function serviceFiles(
   const shown = await showUnit(unitOf(name), signal);
   if (unitProperty(shown, "LoadState") !== "loaded") throw new Error("systemd cannot load it.");
   return await unitFiles(shown);
+}
+
+async function checkAccounts(shown: RunResult): Promise<PreflightResult> {
+  if (unitProperty(shown, "DynamicUser") === "yes") return "ready";
+
+  for (const [property, database] of [
+    ["User", "passwd"],
+    ["Group", "group"],
+  ] as const) {
+    const name = unitProperty(shown, property);
+    if (!/^[a-z_]/i.test(name) || !(await isUnknownName(database, name))) continue;
+    return {
+      notReady: `${unitProperty(shown, "Id")} has ${property}=${name}, which does not exist. Create it.`,
+      cause: "local",
+    };
+  }
+  return "ready";
 }
 
 /** `shown`: the output for `showArguments`. */
@@ -156,5 +188,5 @@ export async function checkUnitFiles(shown: RunResult): Promise<PreflightResult>
     if (problem !== undefined)
       return /^Environment(=.*PATH=|Files=.)/m.test(shown.stdout) ? { unknown: problem } : lacks(problem);
   }
-  return "ready";
+  return await checkAccounts(shown);
 }

@@ -145,6 +145,15 @@ ExecStart={ path=ROOT/app ; argv[]=ROOT/app shop.py $OPTIONS --log=ROOT/shop.log
   assert.ok((await survey([declared("app", "programs")])).entries.some(({ path }) => path.endsWith("/sh")));
   assert.equal(await checkUnitFiles(shown), "ready");
 
+  writeFileSync(at("cart.py"), "pass");
+  writeFileSync(at("shop.py"), "import cart");
+  assert.ok((await unitFiles(shown)).some(({ path }) => path === at("cart.py")));
+
+  const checkWith = (lines: string) => checkUnitFiles({ ...shown, stdout: `${lines}\n${shown.stdout}` });
+  assert.equal((await checkWith("User=no-such-user")).cause, "local");
+  assert.equal((await checkWith("Group=no-such-group")).cause, "local");
+  assert.equal(await checkWith("User=no-such-user\nDynamicUser=yes"), "ready");
+
   const lacking = async () => Reflect.get(Object(await checkUnitFiles(shown)), "path");
   rmSync(at("env"));
   assert.equal(await lacking(), at("env"));

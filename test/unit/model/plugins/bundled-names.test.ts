@@ -16,6 +16,7 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^cli\/(commands\/([\w-]+\/command|project)|selection)\.ts$|\/stonith_admin\.ts$/, "examples in the help"],
   [/^cli\/failover-choices\.ts$/, "advises cheap fence devices"],
   [/^standalone\/fence-agent\/adapters\//, "export a device under the name of a foreign agent"],
+  [/^(client\/drill\/endpoints|protocol\/peer\/service-check)\.ts$/, "protocols and server processes, under any agent"],
   [/^testing\/devices\//, "mocks of the hardware"],
   [/^packaging\//, "names of system packages and of those mocks"],
 ];
