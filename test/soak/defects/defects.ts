@@ -1,6 +1,7 @@
 // `npm run soak -- defects`: judges the assessment and the drill by damaged files on a standby. See
 // docs/internals/soaks.md.
 
+import { availableParallelism } from "node:os";
 import { numberOption, textOption } from "../../bench/options.ts";
 import { SYSTEMD } from "../../lab/machines/systemd.ts";
 import { requires } from "../../lab/requires.ts";
@@ -10,7 +11,7 @@ import { describeTrial, summarize, type Trial } from "./summary.ts";
 import { asError, runTrials, type Settings } from "./trials.ts";
 
 const DEFECTS_PER_SERVICE = 8;
-/** Five clusters share the machine, and a node is slow while it is traced. */
+/** Several clusters share the machine, and a node is slow while it is traced. */
 const DETECTION_MS = 3_000;
 const PROGRAMS = {
   nginx: "nginx-light",
@@ -62,7 +63,7 @@ export async function defects(options: readonly string[]): Promise<boolean> {
     isListing: options.includes("--list"),
   };
   const queue = SERVICES.filter(({ name }) => only.includes(name));
-  const length = numberOption(options, "parallel", queue.length);
+  const length = numberOption(options, "parallel", availableParallelism() + 1);
   const lanes = await withScope((scope) => Promise.all(Array.from({ length }, () => runLane(scope, queue, settings))));
 
   const { hasPassed, text } = summarize(lanes.flat());
