@@ -69,6 +69,23 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
     assert.deepEqual(await failed(), []);
   });
 
+  await t.test("goes back to a proven standby if the service fails at home", async () => {
+    const rule = "add chain ip wall in { type filter hook input priority 0; }; add rule ip wall in tcp dport 80 drop";
+    const { run } = await planDrill(operatorOf(cluster).session, "web", { to: "n3", checkTimeoutMs: 4_000 });
+    let blocking: Promise<string> | undefined;
+    const onProgress = () => {
+      blocking ??= sh(`nft 'add table ip wall; ${rule}'`);
+    };
+
+    assert.deepEqual(outcomes(await run({ onProgress })), ["n3 proven", "n1 failed"]);
+    await blocking;
+    await cluster.sh("client", "curl -fsS --noproxy '*' --max-time 10 http://192.0.2.10/");
+    assert.deepEqual(await failed(), ["n1"]);
+
+    await sh("nft delete table ip wall; systole resource move web-ip n1 --wait; systole resource clear web-ip");
+    await drill("web --to n3", 0);
+  });
+
   await t.test("has proofs that end with a change of a file, or of the definition", async () => {
     await sh("systole resource clear web-ip");
     await cluster.sh(cluster.node("n2"), "echo '# edited' >> /etc/nginx/nginx.conf");

@@ -4,9 +4,11 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { nodeOf } from "../../runtime/client/drill/service.ts";
 import { patchNode } from "../../runtime/client/mod.ts";
 import { readRecord, writeRecord } from "../../runtime/client/patch/record.ts";
 import { createSession, queryCib } from "../../runtime/client/session.ts";
+import { snapshotOf } from "../../runtime/client/wait/snapshot.ts";
 import type { PatchTurn } from "../../runtime/model/records/patch-turn.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";
@@ -81,6 +83,19 @@ test("systole patch", async (t) => {
     assert.equal(await patch(n2, "--", "true"), "patched");
     assert.deepEqual([await record(), await standbys()], [{ waiting: [] }, ["n2"]]);
     await cluster.sh(n2, "systole online");
+  });
+
+  await t.test("a service that exits soon after the drain comes back, and its node is not patched", async () => {
+    const poison = join(cluster.directory, "poison");
+    cluster.addProgram("fragile", `if rm ${poison}; then sleep 3; exit 1; fi; exec sleep 9999`);
+    const settings = `--param program=${cluster.directory}/bin/fragile --meta resource-stickiness=1000`;
+    await cluster.sh(n1, `systole resource create fragile process ${settings} --monitor 1s`);
+    await cluster.sh(n1, `systole resource move fragile n2 --wait; systole resource clear fragile; touch ${poison}`);
+
+    assert.equal(await patch(n2, "--", "touch", marker), "patch-failed");
+    assert.equal(existsSync(marker), false);
+    assert.equal(nodeOf(snapshotOf((await queryCib(session)).cib), "fragile"), "n2");
+    await cluster.sh(n1, "systole patch --abort; systole resource delete fragile --yes");
   });
 
   await t.test("a killed holder keeps the turn, alerts when overdue, and halts after a boot", async () => {

@@ -66,11 +66,14 @@ export class Run {
   readonly #problems: string[] = [];
   /** The constraint of the last move. While it is unchanged, nobody else has moved the service. */
   #constraint: Element | undefined;
+  /** Where the drill is to leave the service. */
+  #destination: string;
   #waitingText = "";
 
   constructor(drill: PreparedDrill, options: DrillRunOptions) {
     this.#drill = drill;
     this.#options = options;
+    this.#destination = drill.service.home;
   }
 
   async perform(): Promise<DrillResult> {
@@ -79,6 +82,7 @@ export class Run {
 
     if (this.#constraint !== undefined) {
       await this.#attempt(`The return to ${service.home} is not complete`, () => this.#return());
+      await this.#attempt(`The service may be down on ${service.home}`, () => this.#leaveFailedHome());
       await this.#attempt("The move stays until it expires", () => this.#release());
       await this.#attempt("The service has not settled", () => this.#awaitRest());
       await this.#attempt("The result was not recorded", () => this.#record());
@@ -128,6 +132,18 @@ export class Run {
     this.#report(step.outcome === "proven" && !isTakeover ? { node: home, outcome: "returned" } : step);
   }
 
+  /** The cluster would keep restarting it there, and never demotes a healthy primary for that. */
+  async #leaveFailedHome(): Promise<void> {
+    const { id, home } = this.#drill.service;
+    const now = await this.#observe();
+    const refuge = this.#nodesWith("proven").at(-1);
+    if (!this.#hasFailed(home) || refuge === undefined || (nodeOf(now, id) ?? home) !== home) return;
+
+    this.#destination = refuge;
+    const step = await this.#visit(refuge);
+    if (step.outcome !== "proven") throw refused("held", step.cause ?? "");
+  }
+
   async #visit(node: string): Promise<DrillStep> {
     const { session, service, baseline, checkTimeoutMs } = this.#drill;
     const checker = this.#checkerOf(node, await this.#observe());
@@ -137,7 +153,7 @@ export class Run {
         : deviation(session, checker, baseline.expected);
     const isChecked = baseline.expected.length > 0;
 
-    const problem = isChecked && node !== service.home ? await check() : undefined;
+    const problem = isChecked && node !== this.#destination ? await check() : undefined;
     if (problem?.outcome === "inconclusive") return { node, ...problem };
     if (problem) throw refused("check-failed", `The check fails before the move to ${node}. ${problem.cause}`);
 
@@ -205,7 +221,7 @@ export class Run {
     if (isFirst ? nodeOf(now, service.id) !== service.home : !this.#holds(now.cib))
       throw refused("stale", `"${service.id}" was moved or cleared meanwhile, so the drill leaves it alone.`);
 
-    const isReturn = node === service.home;
+    const isReturn = node === this.#destination;
     if (!isReturn && this.#options.signal?.aborted) throw new SystoleError("interrupted", "It was interrupted.");
     if (!isReturn) requireCalm(now);
 
@@ -218,7 +234,7 @@ export class Run {
   /** A failure ends the wait, except in a switchover: in its middle, there is no primary that could veto the return. */
   async #awaitArrival(applied: Applied, node: string): Promise<void> {
     const { service } = this.#drill;
-    const isReturn = node === service.home;
+    const isReturn = node === this.#destination;
     const failure = new AbortController();
     const onProgress = (progress: Progress): void => {
       this.#options.onProgress?.(progress);
@@ -239,9 +255,13 @@ export class Run {
   }
 
   async #release(): Promise<void> {
+    const { id, home } = this.#drill.service;
+    if (this.#destination !== home)
+      throw refused("held", `It keeps the service off ${home}. After the repair: systole resource clear ${id}`);
+
     const edit = (cib: Element) => {
       const edits = this.#constraint && this.#holds(cib) ? [deleteConstraint(this.#constraint)] : [];
-      return editPlan(edits, `The drill of "${this.#drill.service.id}" has ended.`);
+      return editPlan(edits, `The drill of "${id}" has ended.`);
     };
     await new Change(this.#drill.session, { edit }).apply();
   }

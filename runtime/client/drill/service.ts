@@ -105,6 +105,11 @@ export function moveTo(service: Service, node: string): EditPlan {
 
 /** Why the whole service is not on the node; undefined if it is. */
 export function absenceFrom(now: Snapshot, service: Service, node: string): string | undefined {
+  const lacking = service.moving.find(
+    ({ resource, promoted }) => promoted && activeHosts(now.status, resource, true).length === 0,
+  );
+  if (lacking !== undefined) return `No instance of "${lacking.resource}" gets promoted. "systole status" says why.`;
+
   return service.moving.flatMap(({ resource }) => unmet(goalOn(service, node, resource), now))[0]?.text;
 }
 

@@ -18,6 +18,7 @@ import { risksOf } from "../change/risks.ts";
 import { unreadyTargets } from "../change/unready-targets.ts";
 import { departureDangers } from "../nodes/departure.ts";
 import type { Obstacle } from "../resources/rolling-steps.ts";
+import { type Failure, FailureLog } from "../wait/failures.ts";
 import { pendingWork } from "../wait/idle.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { QuorumInput } from "../what-if/survivors.ts";
@@ -166,6 +167,13 @@ async function moveObstacle(state: State): Promise<Obstacle | undefined> {
   const isFinal = isWhole(state) && !risks.some(({ code }) => code === "not-promoted");
   const text = risks[0]?.text ?? (await unreadyTargets(change))[0];
   return text === undefined ? undefined : { text: `Without ${node}, ${text}`, isFinal };
+}
+
+/** The new failures, on other nodes, of the services that the node ran before its drain. */
+export function drainFailures(before: Snapshot, now: Snapshot, node: string): Failure[] {
+  const moved = servicesOn(before, node);
+  const isRelevant = (failure: Failure) => moved.includes(failure.resource) && !before.isOn(failure, node);
+  return new FailureLog(before, before).observe(now, isRelevant);
 }
 
 /** Why the drained node must not run the command, or reboot. `before`: the cluster before the drain. */

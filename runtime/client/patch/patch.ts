@@ -9,9 +9,11 @@ import type { Applied } from "../change/types.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { usage } from "../errors.ts";
 import { requireUpgraded } from "../older-nodes.ts";
+import { snapshotOf } from "../wait/snapshot.ts";
 import { Link, type LinkOptions } from "./link.ts";
 import { temporary } from "./obstacles.ts";
 import { readRecord, writeRecord } from "./record.ts";
+import { retreat } from "./retreat.ts";
 import { PHASE_MS, Turn, WRITE_TIMEOUT_MS } from "./turn.ts";
 
 /** A night's maintenance window. */
@@ -56,7 +58,9 @@ export async function patchNode(options: PatchOptions): Promise<PatchResult> {
       if (hasCode(error, "patch-halted")) throw error;
 
       // The details of a failed wait would say that the standby stays in force.
-      throw await turn.halt(`The command was not run. ${errorText(error)}`);
+      const failure = await turn.halt(`The command was not run. ${errorText(error)}`);
+      await retreat(link, snapshotOf(drain.before), node);
+      throw failure;
     }
 
     return haltOnFailure(turn, async () => {

@@ -16,11 +16,13 @@ import { standby } from "../nodes/nodes.ts";
 import { cleanupResources } from "../resources/control.ts";
 import { queryCib, type Session } from "../session.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
+import { failureText } from "../wait/failures.ts";
 import { snapshotOf } from "../wait/snapshot.ts";
 import type { Attempt, Link } from "./link.ts";
 import {
   configurationObstacle,
   drainedObstacle,
+  drainFailures,
   drainObstacle,
   loadsOf,
   preflightObstacle,
@@ -42,6 +44,8 @@ const GRACE_MS = 12_000;
 const RECHECK_MS = 5_000;
 /** A node delays the report of a monitor by up to a second, and until then its instance looks healthy. */
 const HEALTHY_MS = 2_000;
+/** A service that an update has broken often starts, and exits moments later. */
+const PROBATION_MS = 5_000;
 const MAX_HALT_CHARACTERS = 600;
 
 export class Turn {
@@ -123,6 +127,13 @@ export class Turn {
     const { signal, onProgress } = this.#link.options;
     onProgress?.({ kind: "step", text: `${this.node} has the turn. Draining it.` });
     await drain.settled({ timeoutMs: PHASE_MS, ...given({ signal, onProgress }) });
+
+    const before = snapshotOf(drain.before);
+    const requireNoFailure = ({ now }: State): undefined => {
+      const [failure] = drainFailures(before, now, this.node);
+      if (failure !== undefined) throw refused("held", `Failed: ${failureText(failure)}`);
+    };
+    await this.#step(requireNoFailure, loadsOf(before).get(this.node) === 0 ? 0 : PROBATION_MS);
   }
 
   /** Begins a phase once the cluster is seen to do without the node. */

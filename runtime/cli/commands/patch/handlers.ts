@@ -55,7 +55,8 @@ async function runInTurn(
 
   const ended = new AbortController();
   const end = (): void => ended.abort();
-  for (const name of END_SIGNALS) process.once(name, end);
+  // Not once: timeout(1) signals the process, and then its group.
+  for (const name of END_SIGNALS) process.on(name, end);
   io.interrupted().addEventListener("abort", end);
 
   try {
