@@ -1,6 +1,6 @@
 // Connects a command to its node, and prints its result as text or JSON.
 
-import { type Connection, connectApi } from "../client/connection.ts";
+import { connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
 import { readExitReason } from "../os/exit-reason.ts";
@@ -46,22 +46,19 @@ export async function withClient<T>(
     throw new SystoleError("not-running", `No node is running here. The last one ended with: ${reason}`);
   });
   try {
-    const result = await work(createSession(connection, callerOf(io)));
-    if (options.awaitsIdle) await requireIdle(io, connection);
+    const session = createSession(connection, callerOf(io));
+    if (!options.awaitsIdle) return await work(session);
+
+    const { watchConsequences } = await import("../client/wait/consequences.ts");
+    const settled = await watchConsequences(session);
+    const result = await work(session);
+    await settled(io.interrupted());
     return result;
   } catch (error) {
     throw withFlagHint(error);
   } finally {
     connection.close();
   }
-}
-
-async function requireIdle(io: CliIo, connection: Connection): Promise<void> {
-  const { awaitIdle } = await import("../client/wait/idle.ts");
-  const { WAIT_TIMEOUT_MS } = await import("../client/wait/await-goal.ts");
-  const details = await awaitIdle(connection, WAIT_TIMEOUT_MS, io.interrupted());
-  if (details.length > 0)
-    throw new SystoleError("still-working", "The change is made, but the cluster is still working on:", { details });
 }
 
 /** The result of --if-missing for an object that exists. */

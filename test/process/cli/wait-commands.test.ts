@@ -44,6 +44,16 @@ const CASES: Readonly<Record<string, Case>> = {
   "resource ban": { words: "web n1", fault: "start" },
   "resource debug-start": { setup: ["resource stop web"], words: "web", fault: "start" },
   "resource clear": { setup: ["resource move web n2 --no-wait"], words: "web", fault: "start" },
+  "resource unclone": { setup: ["resource clone web"], words: "web", fault: "stop" },
+  "attribute set": { words: "n1 standby on", fault: "start" },
+  "attribute delete": { setup: ["standby n1"], words: "n1 standby", fault: "start" },
+  "tag add": { setup: ["tag add shop db", "constraint add shop never-on n1"], words: "shop web", fault: "start" },
+  "tag remove": {
+    setup: ["tag add shop db web", "constraint add shop never-on n1"],
+    words: "shop web",
+    fault: "start",
+  },
+  "fence-device update": { setup: [`${DEVICE} --no-wait`], words: "rack --param directory=/run/pdu", fault: "device" },
   standby: { words: "n1", fault: "start" },
   online: { setup: ["standby n1"], words: "n1", fault: "start" },
   maintenance: { setup: ["maintenance on", "standby n1"], words: "off", fault: "start" },
@@ -74,14 +84,32 @@ const CASES: Readonly<Record<string, Case>> = {
   "config apply": { file: ["config export", "cluster.ts", "prefers n1", "prefers n2"], words: "--yes", fault: "start" },
 };
 
+/** They start and stop nothing. */
+const WITHOUT_OPERATIONS = /^(acl|alert|fence level) |^(resource unmanage|cluster unfenced|plugin rename.*)$/;
+
+/** A hidden flag has no effect. The commands without a goal share one wait, which has its own test below. */
 function waitingCommands(command: Command, path: readonly string[] = []): string[] {
-  const waits = command.options.some(({ long }) => long === "--wait" || long === "--no-wait");
+  const waits = command.options.some(({ long, hidden, implied }) => /^--(no-)?wait$/.test(long) && !hidden && !implied);
   const below = command.commands.flatMap((one) => waitingCommands(one, [...path, one.name()]));
   return waits ? [path.join(" "), ...below] : below;
 }
 
 test("each command that has --wait has a case", async () => {
-  assert.deepEqual(waitingCommands(await createProgram(SILENT)).sort(), Object.keys(CASES).sort());
+  const commands = waitingCommands(await createProgram(SILENT)).filter((name) => !WITHOUT_OPERATIONS.test(name));
+  assert.deepEqual([...commands, "resource debug-start"].sort(), Object.keys(CASES).sort());
+});
+
+test("a cleanup with --wait fails if the service fails again", async (t) => {
+  const cluster = new FaultyCluster(RESOURCES, CONSTRAINTS);
+  const run = await serve(t, cluster);
+  cluster.faults.add("start");
+  await run("resource restart web");
+  cluster.run(5_000);
+  assert.equal(JSON.parse((await run("resource cleanup web --wait --json")).out).error?.code, "held");
+
+  cluster.faults.clear();
+  assert.equal((await run("resource cleanup web --wait")).code, 0);
+  assert.deepEqual(cluster.where("web"), ["n1"]);
 });
 
 describe("with --wait, exit code 1 and the failed operation", { concurrency: 8 }, () => {
