@@ -40,7 +40,7 @@ export interface LinkOptions extends Pick<WaitOptions, "signal" | "onProgress"> 
   readonly who?: string;
 }
 
-export interface Patience {
+export interface RetryOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** How long a final obstacle must last. */
@@ -80,7 +80,7 @@ export class Link {
    * Repeats the attempt until it meets no obstacle.
    * @throws SystoleError `not-spared` at a final obstacle, `still-working` at the timeout, `interrupted`
    */
-  async until({ timeoutMs, signal, graceMs = 0, stableMs = 0 }: Patience, attempt: Attempt): Promise<void> {
+  async until({ timeoutMs, signal, graceMs = 0, stableMs = 0 }: RetryOptions, attempt: Attempt): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
     let last: { readonly isFinal: boolean | undefined; readonly sinceMs: number } | undefined;
 

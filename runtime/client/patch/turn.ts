@@ -232,8 +232,8 @@ export class Turn {
   }
 
   #step(attempt: Attempt, stableMs = 0): Promise<void> {
-    const patience = { timeoutMs: PHASE_MS, graceMs: GRACE_MS, stableMs, signal: this.#link.options.signal };
-    return this.#link.until(patience, (state, session) => {
+    const options = { timeoutMs: PHASE_MS, graceMs: GRACE_MS, stableMs, signal: this.#link.options.signal };
+    return this.#link.until(options, (state, session) => {
       this.#require(state.now.cib);
       return attempt(state, session);
     });
