@@ -33,8 +33,10 @@ export const DESCRIPTION = [
 /** It duplicates the binary of the platform package. */
 const DUPLICATE_PACKAGE = "deno";
 
-/** The project files that are installed besides the npm packages. */
-const PROGRAM = ["dist", "templates", "docs", "package.json", "CHANGELOG.md", "NOTICE"];
+const manifest: { readonly files: readonly string[] } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+
+/** The project files that are installed besides the dependencies: the same as in the npm package. */
+const PROGRAM = ["package.json", ...manifest.files.filter((pattern) => !pattern.startsWith("!"))];
 
 /**
  * Our source maps, the code caches of the Node.js that ran the build, libraries for another libc, and npm's link to

@@ -26,14 +26,15 @@ function anchorsOf(text: string): Set<string> {
   );
 }
 
-test("each link leads to a file, and to a heading in it", () => {
+test("each link leads to a file that the packages contain, and to a heading in it", () => {
+  const { files } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   const broken: string[] = [];
   for (const page of pages) {
     for (const [, link = ""] of prose(page).matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^[a-z]+:/.test(link)) continue;
       const [path = "", anchor] = link.split("#");
       const file = path === "" ? page.path : normalize(join(dirname(page.path), path));
-      const isThere = existsSync(join(ROOT, file));
+      const isThere = existsSync(join(ROOT, file)) && files.includes(file.split("/")[0]);
       if (!isThere || (anchor !== undefined && !anchorsOf(readFileSync(join(ROOT, file), "utf8")).has(anchor)))
         broken.push(`${page.path}: ${link}`);
     }
