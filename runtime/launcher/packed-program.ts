@@ -52,7 +52,8 @@ export class PackedProgram {
     if (known !== undefined) return known;
     const source = this.sources.read(name);
     if (source === undefined) throw new Error(`${this.#path} lacks ${name}. Install Systole again.`);
-    const filename = this.#path + name.slice(1);
+    // The cache stores this name, so it must not contain the directory of the build.
+    const filename = this.#path.slice(this.#path.lastIndexOf("/") + 1) + name.slice(1);
     const script = new vm.Script(source.toString(), { filename, cachedData: this.#cache?.read(name) });
     this.#scripts.set(name, script);
     return script;
