@@ -136,7 +136,14 @@ async function measure(pair: Pair, resource: HarnessResource, directory: string,
   const names = `${pair.ours.padEnd(12)} ${own.toFixed(2).padStart(6)} ms   ${pair.theirs.padEnd(12)} ${shell.toFixed(1).padStart(6)} ms`;
   process.stdout.write(`  ${names}   ${(shell / own).toFixed(0)} times as much\n`);
   const name = `Monitor of ${pair.ours}, CPU time`;
-  reportComparison({ name, peer: `OCF agent ${pair.theirs}`, ours: own, theirs: shell, unit: "ms" });
+  reportComparison({
+    name,
+    peer: `OCF agent ${pair.theirs}`,
+    ours: own,
+    theirs: shell,
+    unit: "ms",
+    runs: theirs.length,
+  });
 }
 
 async function inside(rounds: number): Promise<void> {

@@ -64,7 +64,8 @@ async function compare(commands: readonly Command[], rounds: number): Promise<vo
   );
   for (const { name, peer, labels } of PAIRS) {
     const [ours, theirs] = labels.map((label) => medians.get(label));
-    if (ours !== undefined && theirs !== undefined) reportComparison({ name, peer, ours, theirs, unit: "ms" });
+    if (ours !== undefined && theirs !== undefined)
+      reportComparison({ name, peer, ours, theirs, unit: "ms", runs: rounds });
   }
 }
 

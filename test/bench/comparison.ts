@@ -17,6 +17,8 @@ export interface Comparison {
   readonly theirs: number;
   /** Less is better, so a rate is given as the time for one. */
   readonly unit: string;
+  /** The number of runs of which each figure is the median. The default is 1. */
+  readonly runs?: number;
   /** The peer had not finished after `theirs`. */
   readonly isPeerUnfinished?: boolean;
 }
@@ -50,6 +52,7 @@ export function mergeRuns(comparisons: readonly Comparison[]): Comparison[] {
       ...first,
       ours: median(runs.map(({ ours }) => ours)),
       theirs: median(runs.map(({ theirs }) => theirs)),
+      runs: runs.reduce((sum, run) => sum + (run.runs ?? 1), 0),
       isPeerUnfinished: runs.some(({ isPeerUnfinished }) => isPeerUnfinished),
     })),
   );

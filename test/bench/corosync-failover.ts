@@ -106,7 +106,14 @@ export async function benchCorosyncFailover(runs: number): Promise<void> {
     }
     const middle = (who: Manager): number => Math.round(median(times.map((time) => time[who])));
     const name = "Failover on the same Corosync daemons";
-    reportComparison({ name, peer: "Pacemaker", ours: middle("systole"), theirs: middle("pacemaker"), unit: "ms" });
+    reportComparison({
+      name,
+      peer: "Pacemaker",
+      ours: middle("systole"),
+      theirs: middle("pacemaker"),
+      unit: "ms",
+      runs,
+    });
     process.stdout.write(
       `medians of ${runs} runs, token ${TOKEN_MS} ms: Systole ${middle("systole")} ms, Pacemaker ${middle("pacemaker")} ms\n`,
     );

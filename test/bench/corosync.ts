@@ -83,6 +83,7 @@ function benchMessages(rounds: number): void {
         ours: median(ours.map(pick)),
         theirs: median(beside.map(pick)),
         unit: "µs",
+        runs: beside.length,
       });
     report("Corosync: time per message in a stream", ({ perSecond }) => 1e6 / perSecond);
     report("Corosync: round trip of a message", ({ medianUs }) => medianUs);

@@ -128,7 +128,7 @@ async function measure(rival: Rival, rounds: number): Promise<string[]> {
     }
     const { status, reboot: rebooted, ran, theirStatus, theirReboot } = times;
     const about = { name: `Power status: ${rival.label}`, peer: basename(theirs[0]), unit: "ms" };
-    reportComparison({ ...about, ours: median(status), theirs: median(theirStatus) });
+    reportComparison({ ...about, ours: median(status), theirs: median(theirStatus), runs: theirStatus.length });
     return [status, rebooted, ran, theirStatus, theirReboot].map((all) => median(all).toFixed(1));
   } finally {
     await harness.close();

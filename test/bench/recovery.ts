@@ -108,7 +108,8 @@ function report(fault: Fault, gapsMs: ReadonlyMap<string, readonly number[]>): v
 
   for (const [peer, product] of Object.entries({ Pacemaker: IN_GROUP, keepalived: AS_CLONE })) {
     const [ours, theirs] = [median(gapsMs.get(product) ?? []), median(gapsMs.get(peer) ?? [Infinity])];
-    if (Number.isFinite(theirs)) reportComparison({ name: fault.name, peer, ours, theirs, unit: "ms" });
+    const runs = gapsMs.get(peer)?.length ?? 0;
+    if (Number.isFinite(theirs)) reportComparison({ name: fault.name, peer, ours, theirs, unit: "ms", runs });
   }
 }
 

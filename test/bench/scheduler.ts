@@ -125,7 +125,7 @@ async function compareWithTheirs(
       () => passMs(systole, path),
       () => passMs(THEIRS, path),
     );
-    reportComparison({ name, peer: "Pacemaker", ours, theirs, unit: "ms" });
+    reportComparison({ name, peer: "Pacemaker", ours, theirs, unit: "ms", runs: rounds });
   };
   against("Plan for 16 nodes, 1,000 resources", failedNode, LIMITS.failedNode);
   if (!existsSync(CASES)) {

@@ -13,6 +13,7 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { nodeRelease } from "../../../runtime/packaging/node-release.ts";
 import { mergeRuns, readComparisons } from "../comparison.ts";
+import { handicapOf } from "./handicaps.ts";
 import { describeCommit, describeMachine, machineBusy, machineMissing, PROJECT } from "./machine.ts";
 import { ratioChart, ratioTable } from "./ratios.ts";
 import { runStep } from "./run-step.ts";
@@ -78,9 +79,10 @@ function summarize(directory: string, machine: string): string {
   });
   const leftOut = Object.entries(LEFT_OUT).map(([name, reason]) => `- ${name}: left out (${reason})\n`);
   const comparisons = STEPS.flatMap(({ name }) => mergeRuns(readComparisons(join(directory, `${name}.jsonl`))));
-  const summary = `${machine}\n\n${[...outcomes, ...leftOut].join("")}\n${ratioTable(comparisons)}`;
+  const rows = comparisons.map((comparison) => ({ ...comparison, handicap: handicapOf(comparison) }));
+  const summary = `${machine}\n\n${[...outcomes, ...leftOut].join("")}\n${ratioTable(rows)}`;
   writeFileSync(join(directory, "summary.md"), summary);
-  writeFileSync(join(directory, "performance.svg"), ratioChart(comparisons));
+  writeFileSync(join(directory, "performance.svg"), ratioChart(rows));
   return summary;
 }
 

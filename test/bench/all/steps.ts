@@ -1,5 +1,5 @@
-// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first. A figure
-// that the README repeats has three runs.
+// The benchmarks of `npm run bench -- all`, with their sizes. Those that matter most come first. A comparison
+// with a peer has at least three runs.
 
 export interface Step {
   readonly name: string;
@@ -14,15 +14,15 @@ export interface Step {
 
 export const STEPS: readonly Step[] = [
   { name: "takeover", options: "", expectedSeconds: 295, compares: true },
-  { name: "recovery", options: "--runs 1", expectedSeconds: 145, compares: true },
-  { name: "live", options: "--runs 3,1", expectedSeconds: 680, compares: true },
+  { name: "recovery", options: "--runs 3", expectedSeconds: 300, compares: true },
+  { name: "live", options: "--runs 3,3,1", expectedSeconds: 860, compares: true },
   { name: "footprint", options: "--runs 3", expectedSeconds: 510, compares: true, isOnShippedNode: true },
   { name: "commands", options: "", expectedSeconds: 95, compares: true, isOnShippedNode: true },
-  { name: "postgresql", options: "--runs 1", expectedSeconds: 150, compares: true },
-  { name: "scheduler", options: "--runs 1 --no-growth", expectedSeconds: 85, compares: true },
-  { name: "fence", options: "--rounds 10", expectedSeconds: 20, compares: true },
-  { name: "agents", options: "--rounds 1", expectedSeconds: 42, compares: true },
-  { name: "corosync", options: "--rounds 1 --runs 1", expectedSeconds: 55, compares: true },
+  { name: "postgresql", options: "--runs 3", expectedSeconds: 360, compares: true },
+  { name: "scheduler", options: "--runs 3 --no-growth", expectedSeconds: 200, compares: true },
+  { name: "fence", options: "--rounds 15", expectedSeconds: 30, compares: true },
+  { name: "agents", options: "--rounds 3", expectedSeconds: 110, compares: true },
+  { name: "corosync", options: "--rounds 3 --runs 3", expectedSeconds: 140, compares: true },
   { name: "failover", options: "--runs 2", expectedSeconds: 55, compares: false },
   // Pacemaker's figure there is that of a command, and ours that of a connected client: they give no ratio.
   { name: "cib", options: "--rounds 2 --seconds 1 --alone", expectedSeconds: 25, compares: false },

@@ -49,7 +49,14 @@ export async function benchPostgresql(options: readonly string[]): Promise<void>
   if (ours === undefined || theirs === undefined) return;
   for (const event of ["crash", "switchover"] as const) {
     const name = `PostgreSQL: gap in writes at a ${event}`;
-    reportComparison({ name, peer: "Patroni", ours: median(ours[event]), theirs: median(theirs[event]), unit: "ms" });
+    reportComparison({
+      name,
+      peer: "Patroni",
+      ours: median(ours[event]),
+      theirs: median(theirs[event]),
+      unit: "ms",
+      runs,
+    });
   }
 }
 

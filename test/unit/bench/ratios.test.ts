@@ -6,10 +6,12 @@ import { SaxesParser } from "saxes";
 import { ratioChart, ratioTable } from "../../bench/all/ratios.ts";
 import { type Comparison, mergeRuns } from "../../bench/comparison.ts";
 
-const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}): Comparison => ({
+const compared = (ours: number, theirs: number, more: Partial<Comparison> = {}) => ({
   name: "Start",
   peer: "Other",
   unit: "ms",
+  runs: 3,
+  handicap: "It polls.",
   ours,
   theirs,
   ...more,
@@ -32,20 +34,27 @@ test("the table has both figures, and says which is better by how much", () => {
   const unfinished = compared(12, 60, { isPeerUnfinished: true });
   const table = ratioTable([compared(1326.4, 13_859), compared(0.1734, 0.1), compared(100, 103), unfinished]);
   assert.deepEqual(table.trimEnd().split("\n").slice(2), [
-    "| Start | 1,326 ms | Other | 13,859 ms | 10× better |",
-    "| Start | 0.173 ms | Other | 0.1 ms | 1.7× worse |",
-    "| Start | 100 ms | Other | 103 ms | equal |",
-    "| Start | 12 ms | Other | over 60 ms | over 5.0× better |",
+    "| Start | 1,326 ms | Other | 13,859 ms | 3 | 10× better | It polls. |",
+    "| Start | 0.173 ms | Other | 0.1 ms | 3 | 1.7× worse | It polls. |",
+    "| Start | 100 ms | Other | 103 ms | 3 | equal | It polls. |",
+    "| Start | 12 ms | Other | over 60 ms | 3 | over 5.0× better | It polls. |",
   ]);
 });
 
 test("the runs of one measurement make one row, with the medians", () => {
   const unfinished = compared(2, 60, { isPeerUnfinished: true });
   const runs = [compared(9, 20), compared(1, 1, { peer: "Third" }), compared(1, 10), unfinished];
-  assert.deepEqual(ratioTable(mergeRuns(runs)).trimEnd().split("\n").slice(2), [
-    "| Start | 2 ms | Other | over 20 ms | over 10× better |",
-    "| Start | 1 ms | Third | 1 ms | equal |",
+  const merged = mergeRuns(runs).map((comparison) => ({ ...comparison, handicap: "It polls." }));
+  assert.deepEqual(ratioTable(merged).trimEnd().split("\n").slice(2), [
+    "| Start | 2 ms | Other | over 20 ms | 9 | over 10× better | It polls. |",
+    "| Start | 1 ms | Third | 1 ms | 3 | equal | It polls. |",
   ]);
+});
+
+test("fewer than three runs give no ratio and no bar", () => {
+  const rows = [compared(1, 10, { runs: 2 })];
+  assert.doesNotMatch(ratioTable(rows), /×/);
+  assert.deepEqual(read(ratioChart(rows)).bars, []);
 });
 
 test("a peer that did not finish is never called better", () => {
@@ -65,6 +74,6 @@ test("bars are logarithmic, and a loss is as long as a win of the same factor", 
 test("the chart says in words what its bars show, and names stay text", () => {
   const { texts } = read(ratioChart([compared(3, 2, { name: "<b> & co" })]));
   assert.ok(texts.includes("<b> & co, compared with Other: 1.5× worse."));
-  assert.ok(texts.includes("<b> & co") && texts.includes("1.5× worse"));
+  assert.ok(texts.includes("<b> & co") && texts.includes("1.5× worse") && texts.includes("It polls."));
   assert.deepEqual(read(ratioChart([])).bars, []);
 });
