@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { PROGRAM } from "../lab/cluster.ts";
 import { runInPairs } from "./against.ts";
 import { numberOption, textOption } from "./options.ts";
+import { reportingStolenTime } from "./stolen-time.ts";
 
 interface Benchmark {
   readonly summary: string;
@@ -112,7 +113,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   takeover: {
     summary:
-      "the gap in a client's requests to a virtual IP with nginx after a power cut; Pacemaker and keepalived beside it (Debian: keepalived) [--runs N] [--detection MS] [--settle S] [--alone]",
+      "the gap in a client's requests to a virtual IP with nginx at a power cut and at a planned move; Pacemaker and keepalived beside it (Debian: keepalived) [--only cut|move] [--runs N] [--detection MS] [--settle S] [--alone]",
     run: async (options) => (await import("./takeover.ts")).benchTakeover(options),
   },
   web: {
@@ -151,5 +152,5 @@ if (chosen === undefined || (against !== undefined && !PAIRED.includes(name))) {
 } else if (against !== undefined) {
   runInPairs(against, numberOption(options, "pairs", 1), [name, ...options.toSpliced(options.indexOf("--against"), 2)]);
 } else {
-  await chosen.run(options);
+  await reportingStolenTime(() => chosen.run(options));
 }

@@ -20,6 +20,9 @@ export interface Contender {
   readonly events?: readonly ClusterEvent[];
   /** Powers the victim on again, and waits until the cluster is idle. */
   repair(): Promise<void>;
+  /** Moves the service off the victim, as an operator would. */
+  moveAway(): Promise<unknown>;
+  moveBack(): Promise<unknown>;
 }
 
 /** Where the clients reach the service. */
@@ -40,6 +43,10 @@ const DEFAULT_TOKEN_MS = 3_000;
 const VRRP_PRIORITIES = { n1: 100, n2: 50, n3: 150 } as const;
 /** A backup waits for three advertisements and its skew time (RFC 5798, 6.1). */
 const VRRP_INTERVALS = 3 + (256 - VRRP_PRIORITIES.n1) / 256;
+/** keepalived.conf(5) adds the number in this file to the priority. */
+const PRIORITY_FILE = "/run/keepalived-priority";
+/** Puts the victim below the first backup, which then takes over while the victim still serves. */
+const MOVE_PRIORITY = VRRP_PRIORITIES.n1 - VRRP_PRIORITIES.n3 - 10;
 
 const NGINX_SITE = `server { listen ${PORT}; access_log off; return 200 $hostname; }`;
 
@@ -90,6 +97,7 @@ async function manage(scope: Scope, lab: Testbed, layout: Layout, primitives: Pr
 <rsc_location id="address-on-victim" rsc="address" node="${VICTIM}" score="INFINITY"/>
 <rsc_location id="bmc-off-victim" rsc="bmc" node="${VICTIM}" score="-INFINITY"/></constraints></configuration>`;
   const idle = () => lab.sh("n1", "crm_resource --wait");
+  const moved = `--resource ${layout === "group" ? "site" : "address"} --node ${VICTIM}`;
   await lab.rejoin();
   await lab.sh("n1", `cibadmin --modify --allow-create --scope configuration --xml-text '${configuration}'`);
   await idle();
@@ -100,6 +108,8 @@ async function manage(scope: Scope, lab: Testbed, layout: Layout, primitives: Pr
       await lab.rejoin();
       await idle();
     },
+    moveAway: () => lab.sh("n1", `crm_resource --ban ${moved}`),
+    moveBack: () => lab.sh("n1", `crm_resource --clear ${moved}`).then(idle),
   };
 }
 
@@ -163,12 +173,19 @@ export async function startKeepalived(scope: Scope, detectionMs?: number, site =
   const timing =
     detectionMs === undefined ? "" : `version 3\nadvert_int ${(detectionMs / VRRP_INTERVALS / 1_000).toFixed(2)}`;
   const launch = async (node: (typeof NODES)[number]): Promise<void> => {
-    const configuration = `${script}vrrp_instance site {
+    const configuration = `${script}track_file operator {
+file ${PRIORITY_FILE}
+init_file 0
+}
+vrrp_instance site {
 interface ${site.device}
 virtual_router_id 1
 priority ${VRRP_PRIORITIES[node]}
 ${timing}
 ${script && "track_script {\nweb\n}"}
+track_file {
+operator
+}
 virtual_ipaddress {
 ${site.address}/24
 }
@@ -184,5 +201,7 @@ ${site.address}/24
       await lab.control("start", VICTIM);
       await launch(VICTIM);
     },
+    moveAway: () => lab.sh(VICTIM, `echo ${MOVE_PRIORITY} >${PRIORITY_FILE}`),
+    moveBack: () => lab.sh(VICTIM, `echo 0 >${PRIORITY_FILE}`),
   };
 }
