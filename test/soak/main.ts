@@ -112,7 +112,7 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     run: async (options) => (await import("./chaos/chaos.ts")).chaos(options, PROGRAM),
   },
   endurance: {
-    options: "[--minutes N] [--seed N] [--detection-ms N] [--keep]",
+    options: "[--minutes N] [--warm-up MINUTES] [--slowdown N] [--seed N] [--detection-ms N] [--snapshots] [--keep]",
     run: async (options) => (await import("./endurance/endurance.ts")).endurance(options),
   },
   databases: {

@@ -1,22 +1,23 @@
-// The verdict of the endurance soak tells a leak from warm-up, noise and growth within a bound.
+// The verdict of the endurance soak tells a leak from noise and growth within a bound.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judge, passes, type Sample, type Usage } from "../soak/endurance/verdict.ts";
 
 function samples(usageAt: (minute: number) => Usage, minutes = 120, node = "n1"): Sample[] {
-  return Array.from({ length: minutes }, (_, minute) => ({ node, resources: 20 * minute, usage: usageAt(minute) }));
+  return Array.from({ length: minutes }, (_, minute) => ({
+    node,
+    minute,
+    resources: 20 * minute,
+    usage: usageAt(minute),
+  }));
 }
 
 function verdicts(usageAt: (minute: number) => Usage, minutes?: number): string[] {
   return judge(samples(usageAt, minutes)).map(({ verdict }) => verdict);
 }
 
-test("warm-up, garbage collection and a spike are no leak", () => {
-  assert.deepEqual(
-    verdicts((minute) => ({ "memory MiB": 100 + Math.min(minute, 60) })),
-    ["level"],
-  );
+test("garbage collection and a spike are no leak", () => {
   assert.deepEqual(
     verdicts((minute) => ({ "memory MiB": 100 + 5 * (minute % 10) })),
     ["level"],
@@ -29,7 +30,7 @@ test("warm-up, garbage collection and a spike are no leak", () => {
 
 test("a return to an earlier level is no leak", () => {
   assert.deepEqual(
-    verdicts((minute) => ({ "memory MiB": minute >= 60 && minute < 90 ? 80 : 100 })),
+    verdicts((minute) => ({ descriptors: minute >= 60 && minute < 90 ? 80 : 100 })),
     ["level"],
   );
 });
@@ -68,10 +69,21 @@ test("what has a bound may grow up to it, and never beyond", () => {
   );
 });
 
-test("the availability record explains some growth of memory, but not any", () => {
-  const record = (minute: number) => ({ "availability KiB": 20 * minute });
-  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 3, ...record(minute) }))[0], "level");
-  assert.equal(verdicts((minute) => ({ "memory MiB": 100 + minute / 2, ...record(minute) }))[0], "GROWS");
+test("resident memory may swing, but not rise by a few MiB an hour", () => {
+  const swing = (minute: number) => ({ "memory MiB": minute % 20 < 10 ? 100 : 120 });
+  const rise = (minute: number) => ({ "memory MiB": 100 + minute / 20 });
+  assert.deepEqual([...verdicts(swing), ...verdicts(rise)], ["level", "GROWS"]);
+});
+
+test("the live heaps of the lasting threads together must grow by less than 1 MiB an hour", () => {
+  const verdictAt = (mibPerHour: number) => {
+    const measured = samples(() => ({})).map((sample) => {
+      const heap = 30 + (mibPerHour * sample.minute) / 60;
+      return { ...sample, heaps: { main: heap, pulse: heap, ...(sample.minute < 30 && { planner: 20 }) } };
+    });
+    return judge(measured)[0]?.verdict;
+  };
+  assert.deepEqual([0.45, 0.55].map(verdictAt), ["level", "GROWS"]);
 });
 
 test("each node is judged by itself, and a short run does not pass", () => {

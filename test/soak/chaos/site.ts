@@ -11,6 +11,7 @@ import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { EXIT } from "../../../runtime/os/errors.ts";
 import { eventually } from "../../eventually.ts";
 import type { Cluster, ClusterNode } from "../../lab/cluster.ts";
+import type { Environment } from "../../lab/machine.ts";
 import type { Container } from "../../lab/machines/container.ts";
 import { PowerSwitch } from "../../lab/power.ts";
 import type { ConnectionOptions, RemoteNodes } from "../../lab/remote-nodes.ts";
@@ -43,6 +44,8 @@ export interface SiteOptions {
   readonly connection: ConnectionOptions;
   /** The pause between two writes to the journal. */
   readonly clientPauseMs: number;
+  /** Of the daemons. */
+  readonly environment?: Environment;
   readonly lyingFence?: boolean;
 }
 
@@ -84,7 +87,9 @@ export class Site {
       directory: join(directory, "power"),
       machines,
       start: ({ node }) =>
-        nodes.includes(node) ? cluster.start(node, {}, options.program) : remotes.powerOn(node, {}, options.program),
+        nodes.includes(node)
+          ? cluster.start(node, options.environment, options.program)
+          : remotes.powerOn(node, options.environment, options.program),
       note: (text) => this.timeline.note("power", text),
       lies: options.lyingFence ?? false,
     });

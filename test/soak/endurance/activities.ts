@@ -85,6 +85,12 @@ export class Activities {
     await this.#systole(`secret set ${PASSWORD} <<<${randomUUID()}`);
   }
 
+  /** Has the members load the code that a rare query would otherwise load in the judged time. */
+  async askEverything(): Promise<void> {
+    for (const member of this.#entries)
+      for (const query of QUERIES) await this.#site.cluster.attempt(member, `systole ${query}`);
+  }
+
   /** Each is repeated independently of the others. */
   all(): Activity[] {
     const { tenants } = this;

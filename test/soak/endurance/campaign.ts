@@ -8,15 +8,20 @@ import { errorText } from "../../../runtime/os/errors.ts";
 import { Random } from "../../../runtime/sim/random.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
 import { runSync, WAIT_MS } from "../../lab/command.ts";
+import type { Container } from "../../lab/machines/container.ts";
 import { onStopRequest } from "../../lab/namespaces.ts";
 import { addRemoteNodes, createRig } from "../chaos/rig.ts";
 import { Site } from "../chaos/site.ts";
 import { Activities, type Activity, installOcfAgent, VICTIM } from "./activities.ts";
 import type { EnduranceOptions } from "./endurance.ts";
+import { Heaps } from "./heaps.ts";
+import { fillRecords, writePast } from "./old-age.ts";
 import { cibUsage, diskUsage, processUsage, RUN_DIRECTORY } from "./usage.ts";
 import { formatTable, judge, passes, type Sample } from "./verdict.ts";
 
 const SAMPLE_MS = 10_000;
+/** The heaps are measured in one of so many samples, since each time takes a full garbage collection. */
+const SAMPLES_PER_HEAP = 6;
 /** A request may fail while a node does. An activity that fails more often has not tested what it should. */
 const MAX_FAILED_SHARE = 0.5;
 const SITE = { program: PROGRAM, recoveryMs: WAIT_MS, connection: { interval: "10s" }, clientPauseMs: 500 };
@@ -30,15 +35,17 @@ interface Tally {
 class Campaign {
   readonly #options: EnduranceOptions;
   readonly #site: Site;
+  readonly #heaps: Heaps;
   readonly #random: Random;
   readonly #activities: Activities;
   readonly #tallies: Tally[] = [];
   readonly #samples: Sample[] = [];
   #isOver = false;
 
-  constructor(options: EnduranceOptions, site: Site) {
+  constructor(options: EnduranceOptions, site: Site, heaps: Heaps) {
     this.#options = options;
     this.#site = site;
+    this.#heaps = heaps;
     this.#random = new Random(`endurance/${options.seed}`);
     this.#activities = new Activities(site, this.#random);
   }
@@ -48,10 +55,19 @@ class Campaign {
     await site.begin();
     await site.waitForRecovery();
     await this.#activities.prepare();
-    site.timeline.tell(`the samples go to ${this.#samplesPath}`);
+    await fillRecords(this.#activities.tenants);
+    await this.#activities.askEverything();
+    site.timeline.tell(`the records are full, and the samples go to ${this.#samplesPath}`);
 
     for (const activity of this.#activities.all()) void this.#repeat(activity);
-    await this.#sampleUntil(performance.now() + this.#options.minutes * 60_000);
+    const survivors = [...site.cluster.machines, ...site.remotes.machines].filter(({ node }) => node.name !== VICTIM);
+    const pids = new Map(survivors.map((machine) => [machine, machine.daemonPid]));
+    await this.#sample(pids, this.#options.warmUpMinutes, []);
+
+    await this.#writeSnapshots(survivors, "before");
+    site.timeline.tell("the warm-up is over");
+    await this.#sample(pids, this.#options.minutes, this.#samples);
+    await this.#writeSnapshots(survivors, "after");
   }
 
   /** Judges what has been sampled, also after an interruption. */
@@ -68,8 +84,8 @@ class Campaign {
       site.found(`${node} ${measure}: ${verdict}`);
     await site.close(this.#options.keep);
 
-    const { minutes, seed } = this.#options;
-    const about = `${minutes} minutes${site.interrupted ? " (interrupted)" : ""}, seed ${seed}`;
+    const { minutes, seed, slowdown } = this.#options;
+    const about = `${minutes} minutes${site.interrupted ? " (interrupted)" : ""}, seed ${seed}, slowdown ${slowdown}`;
     const counts = this.#tallies.map(
       ({ name, done, failed }) => `${done} ${name}${failed > 0 ? ` (${failed} failed)` : ""}`,
     );
@@ -88,7 +104,7 @@ class Campaign {
     this.#tallies.push(tally);
 
     for (;;) {
-      await wait(random.between(pauseMs / 2, (3 * pauseMs) / 2));
+      await wait(this.#options.slowdown * random.between(pauseMs / 2, (3 * pauseMs) / 2));
       if (this.#isOver) return;
       try {
         await run();
@@ -100,19 +116,25 @@ class Campaign {
     }
   }
 
-  async #sampleUntil(endMs: number): Promise<void> {
-    const { cluster, remotes } = this.#site;
-    const survivors = [...cluster.machines, ...remotes.machines].filter(({ node }) => node.name !== VICTIM);
-    const pids = survivors.map(({ daemonPid }) => daemonPid);
+  async #writeSnapshots(machines: readonly Container[], label: string): Promise<void> {
+    if (!this.#options.snapshots) return;
+    for (const { node } of machines) await this.#heaps.measure(node.name, label);
+  }
 
-    while (performance.now() < endMs) {
-      for (const [at, { node, daemonPid }] of survivors.entries()) {
-        if (daemonPid === undefined || daemonPid !== pids[at]) throw new Error(`${node.name} has not survived`);
+  async #sample(pids: ReadonlyMap<Container, number | undefined>, minutes: number, samples: Sample[]): Promise<void> {
+    const endMs = performance.now() + minutes * 60_000;
 
-        const cib = cluster.nodes.includes(node) ? await cibUsage(node) : {};
+    for (let round = 0; performance.now() < endMs; round += 1) {
+      for (const [{ node, daemonPid }, firstPid] of pids) {
+        if (daemonPid === undefined || daemonPid !== firstPid) throw new Error(`${node.name} has not survived`);
+
+        const cib = this.#site.cluster.nodes.includes(node) ? await cibUsage(node) : {};
         const usage = { ...processUsage(daemonPid), ...diskUsage(node), ...cib };
-        const sample = { node: node.name, resources: this.#activities.tenants.created, usage };
-        this.#samples.push(sample);
+        const heaps = round % SAMPLES_PER_HEAP === 0 ? { heaps: await this.#heaps.measure(node.name) } : {};
+        const progress = { minute: performance.now() / 60_000, resources: this.#activities.tenants.created };
+
+        const sample = { node: node.name, ...progress, usage, ...heaps };
+        samples.push(sample);
         appendFileSync(this.#samplesPath, `${JSON.stringify(sample)}\n`);
       }
       await wait(SAMPLE_MS);
@@ -128,9 +150,13 @@ const config = { agentFolders: [installOcfAgent(options.folder)] };
 const cluster = await createRig(options.folder, PROGRAM, 3, {
   ...config,
   detectionTimeoutMs: options.detectionTimeoutMs,
+  persistTimeoutMs: options.detectionTimeoutMs,
 });
-const site = new Site(SITE, cluster, await addRemoteNodes(cluster, 1, config));
-const campaign = new Campaign(options, site);
+writePast(cluster.nodes);
+
+const heaps = new Heaps(options.folder);
+const site = new Site({ ...SITE, environment: heaps.environment }, cluster, await addRemoteNodes(cluster, 1, config));
+const campaign = new Campaign(options, site, heaps);
 
 onStopRequest(() => site.interrupt());
 await Promise.race([campaign.run().catch((error) => site.found(`the campaign failed: ${error}`)), site.over]);

@@ -3,11 +3,16 @@
 // because a command for each would take most of the CPU time.
 
 import { randomUUID } from "node:crypto";
+import { setTimeout as wait } from "node:timers/promises";
 import { change } from "../../../runtime/cli/demo/operator.ts";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../runtime/kernel/messages.ts";
+import { idOf } from "../../../runtime/model/cib/elements.ts";
+import { nodeStates } from "../../../runtime/model/cib/status-section.ts";
+import { historiesOf } from "../../../runtime/model/history/entries.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
+import { eventually } from "../../eventually.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";
 import { WAIT_MS } from "../../lab/command.ts";
 import { pairs } from "../../lab/configuration.ts";
@@ -17,6 +22,9 @@ const POPULATION = 8;
 const WHO = "endurance";
 const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
 const CONSTRAINTS = [{ name: "configuration" }, { name: "constraints" }];
+const FIRST_NODE = [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: "1" }];
+const RACKS = [...FIRST_NODE, { name: "instance_attributes", id: "racks" }];
+const PROBE_POLL_MS = 500;
 
 /** The secret that the installed agent is given. */
 export const PASSWORD = "password";
@@ -91,8 +99,7 @@ export class Tenants {
 
   async replacePermanentAttribute(): Promise<void> {
     const name = this.newName("rack");
-    const node = [{ name: "configuration" }, { name: "nodes" }, { name: "node", id: "1" }];
-    const pathOf = (id: string) => [...node, { name: "instance_attributes", id: "racks" }, { name: "nvpair", id }];
+    const pathOf = (id: string) => [...RACKS, { name: "nvpair", id }];
     const edits: CibEdit[] = [{ edit: "set", path: pathOf(name), attributes: { name, value: "1" } }];
     const leaving = this.#permanent.at(-POPULATION);
     if (leaving !== undefined) edits.push({ edit: "delete", path: pathOf(leaving) });
@@ -100,6 +107,36 @@ export class Tenants {
     await this.#connected((client) => change(client, edits, `set ${name}`));
     this.#permanent.push(name);
     if (leaving !== undefined) this.#permanent.shift();
+  }
+
+  /** Changes the configuration so many times at once. */
+  async countUp(changes: number): Promise<void> {
+    const path = [...RACKS, { name: "nvpair", id: "counter" }];
+    const values = Array.from({ length: changes }, () => this.newName("count"));
+    const editOf = (value: string): CibEdit => ({ edit: "set", path, attributes: { name: "counter", value } });
+    await this.#connected((client) => Promise.all(values.map((value) => change(client, [editOf(value)], "count"))));
+  }
+
+  /** Creates disabled resources, and deletes them when every node has probed them. */
+  async probeAndDelete(count: number): Promise<void> {
+    const ids = Array.from({ length: count }, () => this.newName("visitor"));
+    const primitives = ids.map((id) =>
+      parseXml(`<primitive id="${id}" class="ocf" provider="systole" type="dummy">
+<meta_attributes id="${id}-meta">${pairs(id, { "target-role": "Stopped" })}</meta_attributes></primitive>`),
+    );
+    const puts = primitives.map((element): CibEdit => ({ edit: "put", parent: RESOURCES, element }));
+    const deletes = ids.map((id): CibEdit => ({ edit: "delete", path: [...RESOURCES, { name: "primitive", id }] }));
+
+    await this.#connected(async (client) => {
+      await change(client, puts, "create visitors");
+      await eventually(async () => {
+        await wait(PROBE_POLL_MS);
+        const { element } = await client.call("cib-query", {}, { timeoutMs: WAIT_MS });
+        const histories = element ? nodeStates(element).flatMap(historiesOf) : [];
+        return histories.filter((history) => ids.includes(idOf(history))).length === count * this.#options.nodes.length;
+      }, "the visitors are probed");
+      await change(client, deletes, "delete visitors");
+    });
   }
 
   #primitive(id: string): string {
