@@ -68,6 +68,7 @@ export class AddressAnnouncer {
   #announce(resource: string, addresses: readonly string[]): void {
     const { announce, warn, timers } = this.#deps;
     const send = (isLast: boolean): void => {
+      if (isLast) this.#repeats.delete(resource);
       for (const address of addresses) {
         const problem = announce(address);
         if (problem !== undefined && isLast)

@@ -69,8 +69,9 @@ export class Entitlements {
     const { call, operation } = message;
     const { id } = call.resource;
     const isProbe = call.verb === "monitor" && call.intervalMs === 0 && call.isPartOfStart !== true;
+    // The monitor that verifies a stop looks like a probe.
     if (operation?.action === "stop") this.#stops.set(id, operation.transitionKey);
-    else this.#stops.delete(id);
+    else if (!isProbe) this.#stops.delete(id);
 
     const isPlacing = call.isPartOfStart === true || PLACING_OPERATIONS.has(operation?.action ?? "");
     if (isPlacing || (!isProbe && this.covers(id))) {

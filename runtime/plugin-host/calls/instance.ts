@@ -19,7 +19,7 @@ import type { InstanceLimits, Limits } from "../capabilities/limits.ts";
 import { ownedState, type StateStore } from "../capabilities/state.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters } from "../catalogue/parameters.ts";
-import { redact } from "../catalogue/redact.ts";
+import { redacting } from "../catalogue/redact.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
 import type { PluginError } from "../plugin-error.ts";
 import type { NodeAccess, PluginLogLine } from "../types.ts";
@@ -160,7 +160,7 @@ export function bindInstance(
   const path = pluginPath(plugin.kind, name);
   const { values, secrets: marked } = read(plugin.parameters, resolved.given, describeInstance(plugin, resource));
   const secrets = [...marked, ...resolved.secrets];
-  const clean = (text: string): string => redact(text, secrets);
+  const clean = redacting(secrets);
 
   const onDenied = throttleDenials((text, code) =>
     deps.onEvent({ kind: "denied", code, text: clean(text), severity: "error", resource }),
@@ -195,7 +195,7 @@ export function bindInstance(
     permissions,
     isStrict: plugin.strict,
     grants: createGrants(path, resource, permissions, placeholders, onDenied, onUse, plugin.asked),
-    redact: clean,
+    secrets,
     log: taggedLog(deps.log, path, resource, clean),
     state: ownedState(deps.states.of(resource), path),
     daemons: deps.daemons,

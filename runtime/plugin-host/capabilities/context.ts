@@ -34,6 +34,7 @@ import { withDeadline } from "../../os/deadline.ts";
 import { bootId, findProcesses, signalProcess } from "../../os/processes/find.ts";
 import { keepMemoryReader } from "../../os/processes/memory-files.ts";
 import { runCommand } from "../../os/programs/run.ts";
+import { redacting } from "../catalogue/redact.ts";
 import type { ClusterReader, PluginHostOptions } from "../types.ts";
 import { grantedAttributes } from "./attributes.ts";
 import type { TraceCall } from "./call-trace.ts";
@@ -54,7 +55,7 @@ import { HOST_KEYS, type InstanceState } from "./state.ts";
 
 /** The host's side of `ctx`. The manifest decides which capabilities exist. */
 export interface HostContext extends BaseContext<Readonly<Record<string, unknown>>> {
-  readonly redact: (text: string) => string;
+  readonly secrets: readonly string[];
   readonly isStrict?: boolean | undefined;
   readonly run?: Run;
   readonly daemon?: Required<Daemon>;
@@ -103,7 +104,7 @@ export interface ContextParts extends Pick<PluginHostOptions, "replaceRecord" | 
   readonly isStrict?: boolean | undefined;
   readonly grants: InstanceGrants;
   readonly log: Log;
-  readonly redact: (text: string) => string;
+  readonly secrets: readonly string[];
   readonly state: InstanceState;
   readonly daemons: Pick<Daemons, "of">;
   readonly limits: InstanceLimits;
@@ -137,7 +138,7 @@ export function createContext(shared: ContextParts, call: CallParts): HostContex
     placement: call.placement,
     signal,
     log: parts.log,
-    redact: parts.redact,
+    secrets: parts.secrets,
     isStrict: parts.isStrict,
     traceCall: call.traceCall,
     refuseWithheld: (kind, example) => grants.checkKind(kind, example),
@@ -243,7 +244,7 @@ function checkScore(score: number | undefined): number | null {
 function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallParts, guard: Guard): Required<Daemon> {
   const { grants, limits, log } = parts;
   const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
-  const daemon = parts.daemons.of(parts.resource, signal, parts.redact, parts.forResource);
+  const daemon = parts.daemons.of(parts.resource, signal, redacting(parts.secrets), parts.forResource);
   const stopCall = () => deadlineMs && { endsMs: deadlineMs(), log };
   const stoppable = new Set<string>();
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {

@@ -181,3 +181,8 @@ const redactorOf = memoize((secrets: readonly string[]) => {
 export function redact(text: string, secrets: readonly string[]): string {
   return text === "" || secrets.length === 0 ? text : redactorOf(secrets).redact(text);
 }
+
+/** Unlike a closure that the caller makes, the result retains nothing but the secrets. */
+export function redacting(secrets: readonly string[]): (text: string) => string {
+  return (text) => redact(text, secrets);
+}

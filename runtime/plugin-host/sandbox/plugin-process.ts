@@ -17,6 +17,7 @@ import { setBounded } from "../bounded-map.ts";
 import type { Caller } from "../capabilities/context.ts";
 import { API_VERSIONS } from "../catalogue/api-version.ts";
 import { checkManifest, type Manifest } from "../catalogue/manifest.ts";
+import { redact } from "../catalogue/redact.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { PluginError } from "../plugin-error.ts";
 import { IdleExit, type IdleExitDeps, KEEP_BRIEFLY_MS, KEEP_MS } from "./idle-exit.ts";
@@ -74,8 +75,8 @@ export interface PluginProcessDeps {
   readonly fullTrust?: true;
 }
 
-/** Instances whose secrets are redacted from `console` output. */
-const MAX_REDACTORS = 1_000;
+/** The different sets of secrets that are redacted from `console` output. */
+const MAX_SECRET_SETS = 1_000;
 /** Used until the manifest is known. */
 const FIRST_LIMIT_MIB = 128;
 /** A debugger retains objects too. */
@@ -102,7 +103,7 @@ export class PluginProcess {
   #hasFailedToResume = false;
   #exiting: Promise<void> | undefined;
   #resuming: Promise<void> | undefined;
-  readonly #redactors = new Map<string, (text: string) => string>();
+  readonly #secretSets = new Map<string, readonly string[]>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
   #change = withResolvers();
@@ -216,10 +217,10 @@ export class PluginProcess {
         // Everything that an attempt has started ends with it.
         const attempt = createController(signal);
         const context = caller.contextOf(attempt.signal);
-        const { params, node, resource, placement } = context;
+        const { params, node, resource, placement, secrets } = context;
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
-        setBounded(this.#redactors, resource, context.redact, MAX_REDACTORS);
+        setBounded(this.#secretSets, JSON.stringify(secrets), secrets, MAX_SECRET_SETS);
 
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
@@ -248,7 +249,7 @@ export class PluginProcess {
   /** `console` output belongs to no call, so the secrets of every instance are redacted. */
   #log(level: LogLevel, text: string): void {
     let clean = text;
-    for (const redact of this.#redactors.values()) clean = redact(clean);
+    for (const secrets of this.#secretSets.values()) clean = redact(clean, secrets);
     this.#deps.log(level, clean);
   }
 

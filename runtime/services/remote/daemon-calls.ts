@@ -6,6 +6,9 @@ import { ACTIVATIONS } from "../executor/rules.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
+/** An owner also sends a pong unasked, when its timeout changes. So one pong does not prove what it has received. */
+const SPARE_PONGS = 8;
+
 export interface DaemonCallsDeps {
   perform(effect: PluginCall<"resource-agent"> | PluginAbort<"resource-agent">): void;
   /** Drops the message unless an owner is attached. */
@@ -22,6 +25,8 @@ interface Call {
   ownerId: number | undefined;
   outcome: AgentOutcome | undefined;
   isAborted?: true;
+  /** The number of pings before its outcome was last sent. */
+  pingsBefore?: number;
 }
 
 export class DaemonCalls {
@@ -35,6 +40,8 @@ export class DaemonCalls {
   /** By resource: the last call that changed its state, until the result of its operation is committed. */
   readonly #unsettled = new Map<string, Call>();
   #lastId = 0;
+  #pings = 0;
+  #answeredPings = 0;
 
   constructor(deps: DaemonCallsDeps) {
     this.#deps = deps;
@@ -122,6 +129,24 @@ export class DaemonCalls {
     if (this.#unsettled.get(resource)?.operation?.transitionKey === transitionKey) this.#unsettled.delete(resource);
   }
 
+  /** The pings of the last link get no answer. The owner repeats its open calls before its first pong. */
+  attached(): void {
+    this.#answeredPings = this.#pings;
+  }
+
+  pingSent(): void {
+    this.#pings += 1;
+  }
+
+  /** Forgets the outcomes that the owner has received: a link keeps the order of its messages. */
+  pongReceived(): void {
+    this.#answeredPings = Math.min(this.#pings, this.#answeredPings + 1);
+
+    // An owner without quorum repeats an activation only later. The resource's next call replaces it.
+    for (const [resource, { call, pingsBefore = 0 }] of this.#ended)
+      if (pingsBefore + SPARE_PONGS < this.#answeredPings && !ACTIVATIONS.has(call.verb)) this.#ended.delete(resource);
+  }
+
   #startWaiting(): void {
     const abandoned = [...this.#running.values()].filter(
       ({ ownerId, isAborted }) => ownerId === undefined || isAborted,
@@ -146,6 +171,7 @@ export class DaemonCalls {
   #report(ended: Call, outcome: AgentOutcome): void {
     if (ended.ownerId === undefined) return;
 
+    ended.pingsBefore = this.#pings;
     this.#ended.set(ended.call.resource.id, ended);
     this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
   }

@@ -169,6 +169,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
     link.isAttached = true;
     this.#isExpected = true;
+    this.#calls.attached();
     this.#effects.push({ type: "owner-link", link: link.id });
     this.#log("info", "remote-connected", `${this.#ownership?.owner} runs the operations of ${this.#config.name}.`);
 
@@ -196,6 +197,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
         break;
       case "pong":
         link.pingIntervalMs = message.pingIntervalMs;
+        this.#calls.pongReceived();
         break;
       case "keep-services":
         if (link.restart !== undefined) link.restart = "confirmed";
@@ -213,8 +215,14 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
   #setAttribute({ name, value, dampeningMs }: RemoteAttribute): void {
     const attribute = { name, value, dampeningMs };
-    if (this.#attributes.has(name) || this.#attributes.size < MAX_ATTRIBUTES) this.#attributes.set(name, attribute);
     this.#send({ type: "attribute", ...attribute });
+    this.#attributes.delete(name);
+    this.#attributes.set(name, attribute);
+    if (this.#attributes.size <= MAX_ATTRIBUTES) return;
+
+    // The removals of deleted resources must not crowd out new values.
+    const oldestRemoval = [...this.#attributes.values()].find((known) => known.value === null);
+    this.#attributes.delete(oldestRemoval?.name ?? name);
   }
 
   #ping(nowMs: number): void {
@@ -223,6 +231,7 @@ export class RemoteDaemon implements Machine<DaemonInput, DaemonEffect> {
 
     link.pingedMs = nowMs;
     this.#send({ type: "ping" });
+    this.#calls.pingSent();
     // The coordinator forgets the request if it records an attach after it.
     if (this.#shutdown?.keepsServices === false) this.#send({ type: "leaving" });
   }

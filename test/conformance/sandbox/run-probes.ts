@@ -118,7 +118,7 @@ export function quietContext(params: Readonly<Record<string, unknown>>, signal: 
     resource: "r",
     signal,
     crypto: hostCrypto,
-    redact: (text: string) => text,
+    secrets: [],
     refuseWithheld: () => undefined,
     io: () => assert.fail("no files or streams here"),
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },

@@ -16,7 +16,7 @@ function open(permissions: Permissions, signal: AbortSignal) {
     params: {},
     permissions,
     childEnvironment: {},
-    redact: String,
+    secrets: [],
     grants: createGrants("comms/x", "r", permissions, { self: ["127.0.0.1"], peers: ["127.0.0.1"] }, quiet),
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     state: { get: () => undefined, set: quiet, remove: quiet },

@@ -147,6 +147,7 @@ test("a resource that was banned or deleted keeps its secrets until its stop is 
     world.cib = changed;
 
     assert.match(call("stop"), /in-the-clear/);
+    assert.match(call("monitor"), /in-the-clear/);
     assert.equal(await secret("db-token", "db"), "value of db-token");
     session.send({ type: "noted", resource: "db", transitionKey: "stop" });
     assert.equal(await secret("db-token", "db"), undefined);

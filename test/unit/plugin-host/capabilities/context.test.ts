@@ -33,7 +33,7 @@ async function effectiveStop(options: DaemonStop, endsMs: number | undefined) {
       params: {},
       permissions,
       childEnvironment: {},
-      redact: (text) => text,
+      secrets: [],
       grants: createGrants("agents/x", "r", permissions, {}, quiet),
       log: { debug: quiet, info: quiet, warn: (text) => warnings.push(text), error: quiet },
       state: { get: () => undefined, set: quiet, remove: quiet },

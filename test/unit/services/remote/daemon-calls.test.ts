@@ -33,3 +33,27 @@ test("a call waits until the aborted call of its resource has ended, and those o
   calls.ended(begun[0]?.id ?? assert.fail("no call has begun"), { outcome: "unknown", reason: "aborted" });
   assert.deepEqual(texts(), ["monitor web", "stop db", "stop web"]);
 });
+
+test("an outcome is kept until later pings are answered, and that of a start beyond", () => {
+  const calls = new DaemonCalls({ perform: () => {}, send: () => {}, allowsActivation: () => true });
+  const repeat = (act: () => void) => Array.from({ length: 50 }, act);
+  repeat(() => calls.pingSent());
+
+  const ended = (["stop", "start"] as const).map((verb, at) => {
+    const resource = { id: verb, class: "ocf", type: "dummy" };
+    const call = { id: at + 1, resource, verb, parameters: {}, meta: {}, timeoutMs: 1_000, intervalMs: 0 };
+    calls.begin({ type: "call", call });
+    calls.ended(call.id, { outcome: "done" });
+    return call;
+  });
+  const kept = () => ended.filter((call) => calls.repeatOutcome(call)).map(({ verb }) => verb);
+
+  repeat(() => calls.pingSent());
+  repeat(() => calls.pongReceived());
+  assert.deepEqual(kept(), ["stop", "start"]);
+
+  calls.attached();
+  repeat(() => calls.pingSent());
+  repeat(() => calls.pongReceived());
+  assert.deepEqual(kept(), ["start"]);
+});
