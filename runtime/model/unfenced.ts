@@ -9,7 +9,7 @@ import { remoteNodes } from "./cib/remote-nodes.ts";
 import { agentOf, type ConfiguredResource, fenceDevicesOf, isDisabled, readPrimitives } from "./cib/resources.ts";
 import { constraintsOf } from "./cib/sections.ts";
 import { FORCE, UNFENCED, unfencedMode } from "./cib/unfenced-mode.ts";
-import { propertiesEdits } from "./edits/cluster.ts";
+import { propertiesEdits } from "./edits/options.ts";
 import { type EditResult, plan, withCautions } from "./edits/plan.ts";
 import { traitsOf } from "./plugins/traits.ts";
 import { isTrue, parseBoolean } from "./values/text.ts";

@@ -2,34 +2,25 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { lastWritten } from "../cib/moment.ts";
-import { propertiesOf, propertyNames } from "../cib/properties.ts";
+import { propertiesOf } from "../cib/properties.ts";
 import { isConnected, remoteNodes } from "../cib/remote-nodes.ts";
-import { CRM_CONFIG, configSection, NODES } from "../cib/sections.ts";
+import { NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
-import { activationEdit, dormantSetting } from "../records/activation.ts";
-import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import { INTEGER } from "../validate/values.ts";
 import { isTrue } from "../values/text.ts";
 import {
   competingSets,
   deleteOption,
   type OptionTarget,
+  propertyTarget,
   readOption,
   readOptions,
-  refusedOption,
   setOption,
 } from "./options.ts";
-import {
-  type AnyNode,
-  type EditResult,
-  findAnyNode,
-  joinPlans,
-  nodeEntry,
-  nodeEntryEdits,
-  plan,
-  planInTurn,
-} from "./plan.ts";
+import { type AnyNode, type EditResult, findAnyNode, nodeEntry, nodeEntryEdits, plan } from "./plan.ts";
+
+export { clusterProperties, propertiesEdits, propertyEdits } from "./options.ts";
 
 function nodeTarget(node: AnyNode, kind: NodePairs = "attribute"): OptionTarget {
   const path = [...NODES, { name: "node", id: node.id }];
@@ -40,11 +31,6 @@ function nodeTarget(node: AnyNode, kind: NodePairs = "attribute"): OptionTarget 
 
 /** Node attributes, or utilization capacities. */
 export type NodePairs = "attribute" | "capacity";
-
-function propertyTarget(cib: Element): OptionTarget {
-  const owner = configSection(cib, "crm_config");
-  return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: "cib-bootstrap-options" };
-}
 
 /** `state` completes "NODE is now …". */
 function nodeFlag(cib: Element, name: string, flag: string, wanted: boolean, state: string): EditResult {
@@ -178,40 +164,4 @@ export function nodeAttributeEdits(
   return {
     refused: `${node.name} has no ${kind === "attribute" ? "permanent attribute" : kind} "${attribute}".${hint}`,
   };
-}
-
-export function clusterProperties(cib: Element): Record<string, string> {
-  return readOptions(propertyTarget(cib));
-}
-
-/** All or none. An empty value deletes. */
-export function propertiesEdits(cib: Element, values: Readonly<Record<string, string>>): EditResult {
-  const pairs = Object.entries(values);
-  const parts = planInTurn(cib, pairs, (now, [name, value]) => propertyEdits(now, name, value || undefined));
-  if ("refused" in parts) return parts;
-  return joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
-}
-
-/** Sets or deletes (undefined) a cluster property. Unknown names are rejected unless `anyName` is set. */
-export function propertyEdits(cib: Element, name: string, value: string | undefined, anyName = false): EditResult {
-  const optionTarget = propertyTarget(cib);
-  // An alias that is set would keep overriding this name.
-  const names = propertyNames(name).filter((alias) => alias === name || readOption(optionTarget, alias) !== undefined);
-  const notes = competingSets(cib, optionTarget, propertyNames(name));
-  if (value === undefined) {
-    const edits = names.flatMap((alias) => deleteOption(optionTarget, alias));
-    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default applies.`, notes);
-    const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
-    return { refused: `The property "${name}" is not set, so there is nothing to delete.${hint}` };
-  }
-  const refused = refusedOption(CLUSTER_PROPERTIES, "property", [name, value], anyName);
-  if (refused !== undefined) return refused;
-  const edits = names.flatMap((alias) => setOption(cib, optionTarget, alias, value));
-
-  const [dormant] = names.flatMap((alias) => dormantSetting(cib, alias, value) ?? []);
-  if (dormant !== undefined) {
-    const summary = `The property ${name} is "${value}", and is now active: ${dormant.effect}.`;
-    return plan([...edits, activationEdit(dormant.name)], summary, notes);
-  }
-  return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }

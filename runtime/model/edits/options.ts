@@ -6,11 +6,25 @@ import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { makeResolver, valuesOf } from "../cib/attribute-sets.ts";
 import { hasRule } from "../cib/elements.ts";
 import { momentAt } from "../cib/moment.ts";
+import { propertyNames } from "../cib/properties.ts";
 import { baseId } from "../cib/resources.ts";
+import { CRM_CONFIG, configSection } from "../cib/sections.ts";
 import { didYouMean } from "../nearest.ts";
+import { activationEdit, dormantSetting } from "../records/activation.ts";
 import { HOLD } from "../records/cluster-stop.ts";
+import { CLUSTER_PROPERTIES } from "../validate/options.ts";
 import type { ValueKind } from "../validate/values.ts";
-import { freshId, type Refused, type ResourcePlace, resourcePlaces, stepTo } from "./plan.ts";
+import {
+  type EditResult,
+  freshId,
+  joinPlans,
+  plan,
+  planInTurn,
+  type Refused,
+  type ResourcePlace,
+  resourcePlaces,
+  stepTo,
+} from "./plan.ts";
 
 /** The location of one kind of attribute set. */
 export interface OptionTarget {
@@ -122,4 +136,45 @@ export function refusedOption(
   if (kind.accepts(value)) return undefined;
   const hint = kind.words === undefined ? "" : didYouMean(value, kind.words);
   return { refused: `${name}="${value}" is not ${kind.wanted}.${hint}` };
+}
+
+export function propertyTarget(cib: Element): OptionTarget {
+  const owner = configSection(cib, "crm_config");
+  return { owner, path: CRM_CONFIG, set: "cluster_property_set", newSetId: "cib-bootstrap-options" };
+}
+
+export function clusterProperties(cib: Element): Record<string, string> {
+  return readOptions(propertyTarget(cib));
+}
+
+/** All or none. An empty value deletes. */
+export function propertiesEdits(cib: Element, values: Readonly<Record<string, string>>): EditResult {
+  const pairs = Object.entries(values);
+  const parts = planInTurn(cib, pairs, (now, [name, value]) => propertyEdits(now, name, value || undefined));
+  if ("refused" in parts) return parts;
+  return joinPlans(parts, parts.map(({ summary }) => summary).join(" "));
+}
+
+/** Sets or deletes (undefined) a cluster property. Unknown names are rejected unless `anyName` is set. */
+export function propertyEdits(cib: Element, name: string, value: string | undefined, anyName = false): EditResult {
+  const optionTarget = propertyTarget(cib);
+  // An alias that is set would keep overriding this name.
+  const names = propertyNames(name).filter((alias) => alias === name || readOption(optionTarget, alias) !== undefined);
+  const notes = competingSets(cib, optionTarget, propertyNames(name));
+  if (value === undefined) {
+    const edits = names.flatMap((alias) => deleteOption(optionTarget, alias));
+    if (edits.length > 0) return plan(edits, `The property ${name} is deleted, so its default applies.`, notes);
+    const hint = didYouMean(name, Object.keys(readOptions(optionTarget)));
+    return { refused: `The property "${name}" is not set, so there is nothing to delete.${hint}` };
+  }
+  const refused = refusedOption(CLUSTER_PROPERTIES, "property", [name, value], anyName);
+  if (refused !== undefined) return refused;
+  const edits = names.flatMap((alias) => setOption(cib, optionTarget, alias, value));
+
+  const [dormant] = names.flatMap((alias) => dormantSetting(cib, alias, value) ?? []);
+  if (dormant !== undefined) {
+    const summary = `The property ${name} is "${value}", and is now active: ${dormant.effect}.`;
+    return plan([...edits, activationEdit(dormant.name)], summary, notes);
+  }
+  return plan(edits, `The property ${name} ${edits.length === 0 ? "is already" : "is now"} "${value}".`, notes);
 }
