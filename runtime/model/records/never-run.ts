@@ -1,5 +1,5 @@
-// The record of the resources that have never run with their present agent, parameters and secrets. Only a change puts
-// a resource there, so whatever comes from an earlier release, from Pacemaker or from a backup counts as having run.
+// The record of the resources that have never run with their present agent, parameters and secrets. Only a change of
+// these puts a resource there, so whatever comes from an earlier release, from Pacemaker or from a backup has run.
 //
 // Each change adds properties of its own, and only the coordinator shortens them, so neither overwrites the other.
 

@@ -20,6 +20,8 @@ export interface Report {
 
 /** Begins the `degraded` of an instance that runs, but would not survive a restart. Agents use it too. */
 export const UNSTARTABLE = "It cannot be started here again:";
+/** Follows it if a secret has changed, and its new value does not work. */
+export const WRONG_SECRET = "its agent finds it only with the former value of";
 
 /** The instances of a clone share one name. */
 export function reportAttribute(resource: string): string {

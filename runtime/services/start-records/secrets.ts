@@ -4,6 +4,7 @@
 // answer is checked with the pinned revisions. docs/internals/start-records.md has the rules.
 
 import { given } from "../../kernel/objects.ts";
+import { WRONG_SECRET } from "../../model/records/resource-report.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import { type Attempt, OMITTED, type Revisions, type SecretReading, type Steps } from "./invocation.ts";
@@ -108,7 +109,7 @@ function asObstacle(attempt: Invoked, reason: string): Invoked {
 function verdictOf({ answers, last, isFinal }: Survey, { current, problem, doubt }: Candidates): Invoked {
   if (isFinal) {
     const key = Object.keys(current).find((key) => current[key] !== last.secrets[key]);
-    return asUnstartable(last, problem ?? (key && `its agent finds it only with the former value of ${key}.`));
+    return asUnstartable(last, problem ?? (key && `${WRONG_SECRET} ${key}.`));
   }
   if (doubt !== undefined) return asObstacle(last, doubt);
 

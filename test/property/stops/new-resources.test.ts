@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { neverRun, withNewResources } from "../../../runtime/model/records/never-run.ts";
+import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { resourceProblems } from "../../../runtime/model/status/problems/resources.ts";
 import { DELISTING_DELAY_MS } from "../../../runtime/services/controller/planning/new-resources.ts";
 import { Cluster } from "../../unit/services/cluster.ts";
@@ -218,3 +219,32 @@ for (const [code, hosts] of [
     site.settle();
     assert.deepEqual([site.hosts("app"), site.fenced], [[3], []]);
   });
+
+test("a wrong secret in a file fences no standby, and a cleanup follows its correction", () => {
+  const site = new Site({ agent: "script", hasDb: true });
+  const reference = "secret:file:/word";
+  const write = (value: string) => site.machines.map(({ secrets }) => secrets.set(reference, value));
+  const callAgent = site.onAgentCall;
+  site.onAgentCall = (node, call) => {
+    const [id, outcome] = [Number(node.slice(1)), callAgent(node, call)];
+    const value = reportText(site.machines[id - 1].report ?? {});
+    site.after(0, () => site.input(id, { type: "attribute", name: reportAttribute(call.resource.id), value }));
+    return outcome;
+  };
+  for (const machine of site.machines)
+    machine.override = ({ parameters }) => (parameters["size"] === "wrong" ? FAILURE : undefined);
+  write("right");
+  site.configure({ size: reference });
+  site.run(3 * DELISTING_DELAY_MS);
+  assert.deepEqual(listed(site), []);
+
+  write("wrong");
+  site.cleanUp();
+  site.run(3 * DELISTING_DELAY_MS);
+  assert.deepEqual([site.fenced, listed(site)], [[], ["db"]]);
+
+  write("right");
+  site.cleanUp();
+  site.run(3 * DELISTING_DELAY_MS);
+  assert.deepEqual([site.fenced, site.hosts("app"), listed(site)], [[], [3], []]);
+});

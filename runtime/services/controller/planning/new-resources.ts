@@ -11,8 +11,14 @@ import { entriesOf, historiesOf } from "../../../model/history/entries.ts";
 import { PROGRESS } from "../../../model/history/stop-rules.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { configuredServices, delistingEdits, neverRun, signatureOf } from "../../../model/records/never-run.ts";
-import { reportAttribute, UNSTARTABLE } from "../../../model/records/resource-report.ts";
-import { CLUSTER_SECRET, PLUGIN_LOCK, safetyRecords } from "../../../model/records/safety-state.ts";
+import { REPORT_PREFIX, UNSTARTABLE, WRONG_SECRET } from "../../../model/records/resource-report.ts";
+import {
+  CLUSTER_SECRET,
+  clusterRecordEdit,
+  NEVER_RUN,
+  PLUGIN_LOCK,
+  safetyRecords,
+} from "../../../model/records/safety-state.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
 import { cleanUp } from "../cleanup.ts";
@@ -62,6 +68,8 @@ export class NewResources {
 
   /** Call before each plan, and when it is due. */
   reconcile(context: ControllerContext, { all }: PendingOperations): void {
+    if (context.primary) this.#listWrongSecrets(context);
+
     const cib = context.writer.working;
     const listed = neverRun(cib);
     this.#properties = configSection(cib, "crm_config");
@@ -107,6 +115,15 @@ export class NewResources {
     this.#delist(obsolete, isUrgent, context);
   }
 
+  /** A secret in a file changes without a change of the configuration. Only the node that runs the service notices. */
+  #listWrongSecrets({ writer }: ControllerContext): void {
+    for (const id of nodeStates(writer.working).flatMap((state) => reporting(WRONG_SECRET, state))) {
+      this.#trials.delete(id);
+      if (configuredServices(writer.working).has(id) && !neverRun(writer.working).has(id))
+        writer.write([clusterRecordEdit(writer.working, NEVER_RUN.name + id, id)]);
+    }
+  }
+
   #trialOf(id: string, signature: string | undefined, isRunning: boolean, nowMs: number): Trial {
     const known = this.#trials.get(id);
     if (known !== undefined && (signature ?? known.signature) === known.signature) return known;
@@ -133,16 +150,22 @@ export class NewResources {
   }
 }
 
-const copiesOn = memoize((state: Element): Copy[] => {
+/** The resources whose report on this node contains the mark. */
+function reporting(mark: string, state: Element): string[] {
   const pairs = transientSets(state).flatMap(({ children }) => children);
-  const reports = pairs.filter(({ attributes }) => attributes["value"]?.includes(UNSTARTABLE));
-  const unstartable = new Set(reports.map(({ attributes }) => attributes["name"]));
+  return pairs.flatMap(({ attributes: { name, value } }) =>
+    name?.startsWith(REPORT_PREFIX) && value?.includes(mark) ? name.slice(REPORT_PREFIX.length) : [],
+  );
+}
+
+const copiesOn = memoize((state: Element): Copy[] => {
+  const unstartable = new Set(reporting(UNSTARTABLE, state));
 
   return historiesOf(state)
     .filter(isActive)
     .map((history) => {
       const id = baseId(idOf(history));
-      return { id, state: unstartable.has(reportAttribute(id)) ? "doubtful" : stateOf(history) };
+      return { id, state: unstartable.has(id) ? "doubtful" : stateOf(history) };
     });
 });
 
