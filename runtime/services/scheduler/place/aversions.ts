@@ -2,7 +2,7 @@
 // carrier.
 //
 // A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary
-// that clients can reach would be demoted, the aversion gives way by one step, until nothing is lost. So it cannot take
+// would be demoted without need, the aversion gives way by one step, until nothing is lost. So it cannot take
 // the last node, whatever the constraints are.
 //
 // A score would not do: a finite one loses against stickiness, and an infinite one takes the last node. The second step
@@ -12,6 +12,7 @@
 import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
 import { CRASH_LOOP_FAILURES, crashesAttribute, readCrashes } from "../../../model/records/crash-loop.ts";
+import { VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Primitive, Role } from "../define/definitions.ts";
@@ -21,6 +22,9 @@ import type { Board } from "./board.ts";
 import type { Assignment, Limit, Source } from "./placement.ts";
 import { leadsOf } from "./rows.ts";
 import { termOn } from "./terms.ts";
+
+/** It outlasts the stops that precede a demotion. A later restart of the service must not cause a switchover. */
+const RECENT_CRASH_SECONDS = 300;
 
 interface Aversion {
   /** It stands for all instances of its primitive. */
@@ -116,12 +120,25 @@ function demotedBy({ instances }: Cluster, plain: Assignments, trial: Assignment
     .filter(({ active }) => active.some((fact) => fact.role === "Promoted" && isHealthy(fact)));
 }
 
-/** Whether an address that is colocated with the instance is banned from its node, because its link is down. */
-function isCutOff(cluster: Cluster, { service, active }: Instance, banning: readonly Aversion[]): boolean {
+/** The aversions that ban something that is colocated with the instance from its node. */
+function beside(cluster: Cluster, { service, active }: Instance, banning: readonly Aversion[]): Aversion[] {
   const connected = withColocated(cluster, new Set([service]));
-  return banning
-    .filter(({ why, isUrgent }) => why.kind === "carrier" && isUrgent)
-    .some(({ instance, node }) => connected.has(instance.service) && active.some((fact) => fact.node === node));
+  return banning.filter(
+    ({ instance, node }) => connected.has(instance.service) && active.some((fact) => fact.node === node),
+  );
+}
+
+function isLinkDown({ why, isUrgent }: Aversion): boolean {
+  return why.kind === "carrier" && isUrgent;
+}
+
+/** A crash loop moves a healthy primary only while it lasts, and not if a primary on its node refuses a switchover. */
+function movesPrimary({ definitions }: Cluster, aversion: Aversion): boolean {
+  const { why, node } = aversion;
+  if (why.kind !== "crash-loop") return isLinkDown(aversion);
+
+  const ageSeconds = definitions.nowEpochSeconds - (why.fact.lastFailureEpochSeconds ?? 0);
+  return ageSeconds <= RECENT_CRASH_SECONDS && !node.attributes.has(VETOES_ATTRIBUTE);
 }
 
 /** The services of which fewer instances run or are promoted in `trial`. */
@@ -165,8 +182,12 @@ export function placeWithAversions(cluster: Cluster, placeWith: (limits: readonl
     const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
     const losers = losersOf(cluster, plain.assignments, result.assignments);
     const demoted = demotedBy(cluster, plain.assignments, result.assignments);
-    for (const primary of demoted) if (!isCutOff(cluster, primary, banning)) losers.add(primary.service);
-    if (losers.size === 0) return { board: result, cutOff: demoted };
+    for (const primary of demoted)
+      if (!beside(cluster, primary, banning).some((aversion) => movesPrimary(cluster, aversion)))
+        losers.add(primary.service);
+
+    const cutOff = demoted.filter((primary) => beside(cluster, primary, banning).some(isLinkDown));
+    if (losers.size === 0) return { board: result, cutOff };
 
     // The nearest suspects first. Through capacities, any move can displace any resource.
     const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));

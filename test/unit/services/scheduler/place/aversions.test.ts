@@ -142,7 +142,28 @@ test("a lost carrier takes the promoted role along, if another instance may have
   assert.deepEqual(nodesWith("ran ip start n1 0", ...carriers("down")), ["n1", "n1"]);
   assert.deepEqual(nodesWith("ran ip start n1 0", ...carriers("down"), CANDIDATE), ["n2", "n2"]);
   assert.deepEqual(nodesWith(...carriers("unsteady"), CANDIDATE), ["n1", "n1"]);
-  assert.deepEqual(nodesWith(...failed("ip", "n1"), ...crashes("ip", "n1"), CANDIDATE), ["n1", "n1"]);
+});
+
+test("a crash loop beside a primary takes it along, unless the loop is old or the primary refuses", () => {
+  const loop = (ageSeconds: number, ...more: string[]) => [
+    ...PRIMARY_WITH_ADDRESS,
+    ...crashes("ip", "n1"),
+    `score last-failure-ip#monitor_10000 n1 ${OPTIONS.nowEpochSeconds - ageSeconds}`,
+    ...more,
+  ];
+  const nodesWith = (lines: string[]) => ["db", "ip"].map((id) => placed(id, ...lines));
+
+  assert.deepEqual(nodesWith(loop(1, CANDIDATE, ...failed("ip", "n1"))), ["n2", "n2"]);
+  assert.deepEqual(nodesWith(loop(1, CANDIDATE)), ["n2", "n2"], "after its stop");
+  assert.deepEqual(place(readCluster(cibOf(loop(1, CANDIDATE)), OPTIONS)).cutOff, []);
+
+  for (const lines of [
+    loop(1),
+    loop(3600, CANDIDATE),
+    loop(1, CANDIDATE, "ran ip start n1 0"),
+    loop(1, CANDIDATE, "score systole-vetoes n1 [{}]"),
+  ])
+    assert.deepEqual(nodesWith(lines), ["n1", "n1"]);
 });
 
 test("notifications name a primary as cut off only if the lost carrier is why it is demoted", () => {
