@@ -52,9 +52,16 @@ const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
-function stopPolicyOf({ config }: ConfiguredResource, { input }: Configuration): string | undefined {
+function stopPolicyOf({ config }: ConfiguredResource, { element, input }: Configuration): string | undefined {
   const stop = writtenOperations(config).find((op) => op.attributes["name"] === "stop");
-  return stop && (stop.attributes["on-fail"] ?? valuesOf(stop, "meta_attributes", input).get("on-fail"));
+  const { class: resourceClass, provider, type } = config.attributes;
+  const subject = { resourceClass, provider, type, operation: { name: "stop", intervalMs: 0 } };
+  const policyIn = (owner: Element | undefined) =>
+    owner && valuesOf(owner, "meta_attributes", { ...input, ...subject }).get("on-fail");
+
+  const policy = stop?.attributes["on-fail"] ?? policyIn(stop) ?? policyIn(childNamed(element, "op_defaults"));
+  // These two do not apply to a stop.
+  return /^(stop|demote)$/i.test(policy ?? "") ? undefined : policy?.toLowerCase();
 }
 
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {
@@ -103,7 +110,8 @@ export class Configured {
     if (before !== undefined) return before;
     const configured = new Configured();
     const resources = childNamed(configuration.element, "resources");
-    const shared = [...childrenNamed(configuration.element, "rsc_defaults"), ...childrenNamed(resources, "template")];
+    const defaults = ["rsc_defaults", "op_defaults"].flatMap((name) => childrenNamed(configuration.element, name));
+    const shared = [...defaults, ...childrenNamed(resources, "template")];
     const inherited = shared.every((element) => variableParts(element).length === 0) ? shared : undefined;
     yield* eachInSteps(resources?.children ?? [], (element) => {
       if (isResource(element)) configured.#add(cachedResource(element, inherited, configuration));

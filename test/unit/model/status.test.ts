@@ -247,6 +247,20 @@ test("a failed stop counts as blocked as soon as fencing is disabled", () => {
   assert.equal(web(after.cib)?.activities[0]?.blocked, true);
 });
 
+test("the on-fail of op_defaults decides whether a failed stop makes its node unclean", () => {
+  const before = cib(node(1, ONLINE, history("web", operation("stop", 1))));
+  assert.equal(states(before)[0], "unclean");
+
+  for (const [name, state] of Object.entries({ stop: "online", monitor: "unclean" })) {
+    const element = parseXml(`<op_defaults><meta_attributes id="d">
+      <rule id="r" score="0"><op_expression id="e" name="${name}"/></rule>
+      <nvpair id="f" name="on-fail" value="Block"/></meta_attributes></op_defaults>`);
+    const after = applyEdits(before, [{ edit: "put", parent: [{ name: "configuration" }], element }]);
+    assert.ok(after.ok);
+    assert.equal(states(after.cib)[0], state);
+  }
+});
+
 test("the failed stop of an orphan makes its node unclean, unless its on-fail was block", () => {
   const failed = history("gone", operation("stop", 1));
   const stateWith = (histories: string) => states(cib(node(1, ONLINE, histories)))[0];
