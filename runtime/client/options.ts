@@ -12,6 +12,7 @@ import {
   NEVER_RUN,
   PROOFS,
   RECORD_PREFIX,
+  REMOTE_STOP,
   WEB_PREFIX,
 } from "../model/records/safety-state.ts";
 import {
@@ -38,6 +39,7 @@ export async function getProperties(
     name === ROSTER_PROPERTY ||
     name === KEY_PROPERTY ||
     name.startsWith(RULES_PROPERTY) ||
+    name.startsWith(REMOTE_STOP.name) ||
     name === PATCH_PROPERTY ||
     [RECORD_PREFIX, WEB_PREFIX, CLUSTER_SECRET.name, ACTIVATION.name, NEVER_RUN.name, PROOFS.name].some((prefix) =>
       name.startsWith(prefix),

@@ -50,6 +50,8 @@ export const FEATURES = {
   eras: 7,
   /** The coordinator counts the silence of a remote node, and all members search for it. */
   remoteSearch: 7,
+  /** A coordinator maintains the records of cleanly disconnected remote nodes. */
+  remoteStops: 7,
   /** A coordinator guards the turn of `systole patch`, and alerts when it halts. */
   patchTurns: 7,
 } as const;

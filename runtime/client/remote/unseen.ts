@@ -1,5 +1,5 @@
 // Warns of startup fencing. The status is lost when all members exit, so a remote node is fenced afterwards unless it
-// can be connected, even in maintenance.
+// can be connected, or its clean stop is recorded.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
@@ -7,6 +7,7 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, isSeen, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
 import { emptyRemoteNodes } from "../../model/records/cluster-stop.ts";
+import { remoteStopOf } from "../../model/records/kept-state.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -35,9 +36,9 @@ function exposedNodes(cib: Element): NodeStatus[] {
   const { fencingEnabled, startupFencing } = propertiesOf(cib, momentNow());
   if (!fencingEnabled || !startupFencing || isPartialView(cib)) return [];
 
+  const isRecorded = (name: string) => emptyRemoteNodes(cib).includes(name) || remoteStopOf(cib, name) !== undefined;
   const names = [...remoteKeyRecords(cib).keys()].filter(
-    (name) =>
-      remoteNodes(cib).get(name)?.kind === "remote" && !isConnected(cib, name) && !emptyRemoteNodes(cib).includes(name),
+    (name) => remoteNodes(cib).get(name)?.kind === "remote" && !isConnected(cib, name) && !isRecorded(name),
   );
   return names.length === 0 ? [] : clusterStatus(cib).nodes.filter(({ name }) => names.includes(name));
 }

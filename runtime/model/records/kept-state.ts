@@ -1,12 +1,22 @@
-// The state of a node that stopped and left its services running, stored as a node record. Written and used by
-// services/controller/maintenance/returning.ts.
+// The state of a node that has stopped cleanly, with the services that it left running. The controller writes and uses
+// it: maintenance/returning.ts for members, and remote/clean-stops.ts for remote nodes.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { Compile } from "typebox/schema";
+import { Check, Compile } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
 import { tryParseJson } from "../values/text.ts";
+import { erasOf } from "./eras.ts";
 import { KEPT_STATE, nodeRecord } from "./node-records.ts";
+import { REMOTE_STOP, recordNamed } from "./safety-state.ts";
+
+// It can get no further member, because 0.2.0 copies it into a message.
+const keptAgentSchema = Type.Object({
+  id: Type.String(),
+  class: Type.String(),
+  provider: Type.Optional(Type.String()),
+  type: Type.String(),
+});
 
 // An open object: a later release may add members.
 const keptStateSchema = Type.Object({
@@ -16,16 +26,11 @@ const keptStateSchema = Type.Object({
   boot: Type.String(),
   services: Type.Array(Type.String()),
   /** The agent of each service, so that one that is deleted meanwhile can still be probed. */
-  agents: Type.Optional(
-    Type.Array(
-      Type.Object({
-        id: Type.String(),
-        class: Type.String(),
-        provider: Type.Optional(Type.String()),
-        type: Type.String(),
-      }),
-    ),
-  ),
+  agents: Type.Optional(Type.Array(keptAgentSchema)),
+  /** 0.2.0 does not record them. */
+  promoted: Type.Optional(Type.Array(Type.String())),
+  /** It had the transient attribute `maintenance`, as with `stop --keep-services`. */
+  isInMaintenance: Type.Optional(Type.Boolean()),
   /** Transient attributes: name and value. */
   attributes: Type.Array(Type.Tuple([Type.String(), Type.String()])),
 });
@@ -43,4 +48,21 @@ export function keptStateOf(cib: Element, nodeId: string): KeptState | undefined
 export function parseKeptState(text: string): KeptState | undefined {
   const value = tryParseJson(text);
   return validator.Check(value) ? value : undefined;
+}
+
+const remoteStopSchema = Type.Object({
+  era: Type.String(),
+  agents: Type.Array(keptAgentSchema),
+  promoted: Type.Array(Type.String()),
+  /** Its daemon has stopped too, so no member connects until it answers. */
+  awaitsDaemon: Type.Boolean(),
+});
+
+export type RemoteStop = Static<typeof remoteStopSchema>;
+
+/** The record of another era counts as absent: a recovery may have lost the change that removed it. */
+export function remoteStopOf(cib: Element, node: string): RemoteStop | undefined {
+  const text = recordNamed(cib, REMOTE_STOP.name + node)?.pair.attributes["value"];
+  const value = text && tryParseJson(text);
+  return Check(remoteStopSchema, value) && value.era === (erasOf(cib).at(-1) ?? "") ? value : undefined;
 }

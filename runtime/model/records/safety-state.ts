@@ -67,6 +67,13 @@ export const CLUSTER_SECRET: SafetyKind = {
 /** The valid invitation of a remote node (remote-access.ts). An old copy may have been revoked since. */
 export const REMOTE_INVITATION: SafetyKind = { of: "cluster", name: "systole-invited-" };
 
+/** The clean stop of a remote node (kept-state.ts). It may have run services since an old copy was made. */
+export const REMOTE_STOP: SafetyKind = {
+  of: "cluster",
+  name: "systole-disconnected-",
+  instead: "It is removed when the node is connected.",
+};
+
 /**
  * A file that lacks it must not make a setting dormant again, and a file that has it must not wake one (activation.ts).
  */
@@ -129,6 +136,7 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   PROOFS,
   CLUSTER_SECRET,
   REMOTE_INVITATION,
+  REMOTE_STOP,
   ACTIVATION,
   NEVER_RUN,
   // An old copy would give the turn to a second node (patch-turn.ts).

@@ -43,6 +43,7 @@ import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
 import { Planning } from "./planning/planning.ts";
 import { recordStoppedNodes } from "./remote/absence.ts";
+import { reconcileCleanStops } from "./remote/clean-stops.ts";
 import { handleReport } from "./remote/reports.ts";
 import { followResult } from "./remote/results.ts";
 import { sendOrder, sessionEpoch } from "./remote/sessions.ts";
@@ -434,7 +435,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       // First, because a node loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
-      recordStoppedNodes(context);
       restoreAttributes(context);
       this.#newPlugins.reprobe(context);
       this.#fences.cancelObsolete(context.incarnationOf);
@@ -467,6 +467,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       },
       context,
     );
+    recordStoppedNodes(context);
+    reconcileCleanStops(quorumState.view, context);
   }
 
   /**

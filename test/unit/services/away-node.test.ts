@@ -77,3 +77,37 @@ test("when the node that is away is fenced, its services fail over and what depe
     ["start first", "start web", "stop web"],
   );
 });
+
+function restartOthers(cluster: Cluster): void {
+  cluster.start(2, 3);
+  cluster.view([2, 3]);
+  cluster.run(1000);
+  cluster.input(2, { type: "attribute", name: "master-db", value: "500" });
+  cluster.run(120_000);
+}
+
+for (const [name, stack] of Object.entries(STACKS)) {
+  test(`without fencing, ${name} is not activated twice after all other nodes have restarted`, () => {
+    const cluster = withoutN1(stack, false);
+    restartOthers(cluster);
+    assert.deepEqual(operations(cluster), []);
+
+    cluster.start(1);
+    cluster.view([1, 2, 3]);
+    cluster.run(6000);
+    assert.deepEqual(operations(cluster), []);
+  });
+}
+
+test("a confirmation releases its services, and outlasts the next restart", () => {
+  const cluster = withoutN1(STACKS["a primitive"], false);
+  restartOthers(cluster);
+  cluster.node(1).services.clear();
+  cluster.input(2, { type: "request", request: { id: "f", request: "fence-confirm", node: "n1", who: "test" } });
+  cluster.run(6000);
+  assert.equal(cluster.where("first").length, 1);
+
+  for (const id of [2, 3]) cluster.node(id).services.clear();
+  restartOthers(cluster);
+  assert.equal(cluster.where("first").length, 1);
+});

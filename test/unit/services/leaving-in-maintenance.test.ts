@@ -129,6 +129,20 @@ test("a node that is away is fenced before its service starts elsewhere, also af
   assert.match(actionsSince(cluster, sinceMs).join("\n"), /switches n2 off[\s\S]*start web on/);
 });
 
+test("without fencing, its service is not started a second time after all others have restarted", () => {
+  const cluster = started(false);
+  property(cluster, "maintenance-mode", "true");
+  stop(cluster, 2);
+  cluster.start(1, 3);
+  cluster.view([1, 3]);
+  cluster.run(5000);
+
+  property(cluster, "maintenance-mode", "false");
+  cluster.run(120_000);
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+  assert.notEqual(cluster.whenEvent({ code: "left-running", node: "n2" }), undefined);
+});
+
 function skippedIn(answer: RequestOutcome | ChangeOutcome | undefined): readonly string[] | undefined {
   assert.equal(answer?.outcome, "done");
   return "skipped" in answer ? answer.skipped : undefined;

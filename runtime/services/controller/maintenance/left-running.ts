@@ -1,14 +1,23 @@
 // Prevents a second start of services left running on a node that left in maintenance. Its history stays in the status
-// although it is down.
+// although it is down, and is restored from its record if the status is lost.
 
-import type { Element } from "../../../kernel/cib/element.ts";
+import { type Element, element } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
+import { idOf } from "../../../model/cib/elements.ts";
+import { OCF } from "../../../model/cib/ocf-codes.ts";
+import { propertiesIn } from "../../../model/cib/properties.ts";
 import { primitivesIn } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { nodeState } from "../../../model/cib/status-section.ts";
+import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
+import { ENTRY, historiesOf, lastOperationId, STATUS } from "../../../model/history/entries.ts";
+import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
+import { attributeEdit } from "../../attributes/edits.ts";
 import { isConnection } from "../../remote/messages.ts";
+import { identityIn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
-import { activeResources, isPromotedOn } from "../status/history.ts";
-import { type ConfiguredNode, isDown } from "../status/node-states.ts";
+import { type ControllerContext, configurationOf } from "../effects.ts";
+import { activeResources, isActive, isPromoted, isPromotedOn } from "../status/history.ts";
+import { type ConfiguredNode, DOWN, INCARNATION, isDown } from "../status/node-states.ts";
 
 /** The absent node that still runs what this action would activate. */
 export function nodeWithLeftover(
@@ -34,4 +43,48 @@ function isCloned(cib: Element, id: string): boolean {
   const holds = (parent: Element): boolean => primitivesIn(parent).some(({ attributes }) => attributes["id"] === id);
   const resources = configSection(cib, "resources")?.children ?? [];
   return resources.some((child) => ["clone", "master"].includes(child.name) && holds(child));
+}
+
+type Leftovers = Required<Pick<KeptState, "agents" | "promoted">>;
+
+/** The services that are active by a <node_state>. */
+export function leftoversIn(state: Element | undefined): Leftovers {
+  const active = historiesOf(state).filter(isActive);
+  return { agents: active.map(identityIn), promoted: active.filter(isPromoted).map(idOf) };
+}
+
+/** Gives each service the history of a probe that has found it. */
+export function keptHistoryEdit(nodeId: string, { agents, promoted }: Leftovers): CibEdit {
+  const probe = { operation: "monitor", interval: "0", "call-id": "1", "op-status": `${STATUS.done}` };
+  const histories = agents.map((agent) => {
+    const result = promoted.includes(agent.id) ? OCF.promoted : OCF.ok;
+    const entry = element(ENTRY, { id: lastOperationId(agent.id), ...probe, "rc-code": `${result}` });
+    return element("lrm_resource", agent, [entry]);
+  });
+
+  const lrm = element("lrm", { id: nodeId }, [element("lrm_resources", {}, histories)]);
+  return { edit: "put", parent: nodeStatePath(nodeId), element: lrm };
+}
+
+/** Without fencing, a member that has not been seen since the cluster started would count as empty. */
+export function restoreLeftovers(context: ControllerContext): void {
+  const { writer, config, primary } = context;
+  if (!primary || propertiesIn(configurationOf(context)).fencingEnabled) return;
+
+  for (const node of config.nodes) {
+    const id = `${node.id}`;
+    const kept = nodeState(writer.working, id) === undefined ? keptStateOf(writer.working, id) : undefined;
+    if (kept?.agents === undefined) continue;
+
+    // If the roles are not recorded, any instance with a promotion score may be promoted.
+    const hasScore = (service: string) => kept.attributes.some(([name]) => name === `master-${service}`);
+    const { agents, promoted = kept.services.filter(hasScore) } = kept;
+    const history = keptHistoryEdit(id, { agents, promoted });
+
+    const attributes = { uname: node.name, ...DOWN, [INCARNATION]: `${kept.incarnation}` };
+    const edits: CibEdit[] = [{ edit: "set", path: nodeStatePath(id), attributes }, history];
+    const maintenance = kept.isInMaintenance ? attributeEdit(writer.working, id, "maintenance", "true") : undefined;
+    // A report is dropped at a view change, with which the node may be back.
+    writer.report(edits.concat(maintenance ?? []), undefined);
+  }
 }

@@ -14,14 +14,15 @@ import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
 import { KEPT_STATE, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
+import { isTrue } from "../../../model/values/text.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
-import { identityIn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { Related } from "../planning/related.ts";
-import { activeResources, isActive } from "../status/history.ts";
-import { type ConfiguredNode, INCARNATION, isLeaving, statusBoot } from "../status/node-states.ts";
+import { activeResources } from "../status/history.ts";
+import { type ConfiguredNode, INCARNATION, isDown, isLeaving, statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
+import { leftoversIn } from "./left-running.ts";
 
 /** Names the incarnation whose attributes were restored, in <node_state>. */
 const RESTORED = "systole-restored";
@@ -35,18 +36,19 @@ function survives(name: string): boolean {
   return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
 }
 
-/** Keeps the record of each node that is leaving up to date, and removes that of a node that stays after all. */
+/** Keeps the record of each node that is leaving up to date, and removes that of one that stays or was fenced. */
 export function recordKeptStates({ primary, config, writer, incarnationOf }: ControllerContext): void {
   if (!primary) return;
   for (const node of config.nodes) {
     const cib = writer.working;
     const id = `${node.id}`;
-    const isGoing = isLeaving(nodeState(cib, id));
-    if (
-      !isGoing &&
-      (incarnationOf(node.id) === undefined || keptStateOf(cib, id)?.incarnation !== incarnationOf(node.id))
-    )
-      continue;
+    const state = nodeState(cib, id);
+    const isGoing = isLeaving(state);
+    const incarnation = incarnationOf(node.id);
+    const stays = incarnation !== undefined && keptStateOf(cib, id)?.incarnation === incarnation;
+    const isOff = state !== undefined && isDown(state) && childNamed(state, "lrm") === undefined;
+    if (!isGoing && !stays && !isOff) continue;
+
     const wanted = isGoing ? keptStateText(cib, id) : undefined;
     if (wanted !== nodeRecord(cib, id, KEPT_STATE)) writer.write(nodeRecordEdits(cib, id, KEPT_STATE, wanted));
   }
@@ -59,8 +61,10 @@ function keptStateText(cib: Element, id: string): string | undefined {
     .map(({ attributes: { name = "", value = "" } }): [string, string] => [name, value])
     .filter(([name]) => survives(name));
   const incarnation = Number(nodeState(cib, id)?.attributes[INCARNATION] ?? 0);
-  const agents = historiesOf(nodeState(cib, id)).filter(isActive).map(identityIn);
-  return JSON.stringify({ incarnation, boot: statusBoot(cib, id), services, agents, attributes } satisfies KeptState);
+  const leftovers = leftoversIn(nodeState(cib, id));
+  const isInMaintenance = isTrue(transientAttribute(cib, id, "maintenance"));
+  const boot = statusBoot(cib, id);
+  return JSON.stringify({ incarnation, boot, services, ...leftovers, isInMaintenance, attributes } satisfies KeptState);
 }
 
 /** The member's record, if an earlier incarnation left one. */

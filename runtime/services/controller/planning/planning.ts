@@ -14,6 +14,7 @@ import type { LoopDetector } from "../loops/detector.ts";
 import { unpinServices } from "../maintenance/cluster-restart.ts";
 import { withDeletedServicesProbed } from "../maintenance/deleted-services.ts";
 import { withKeptServicesProbed, withOnlyKeptProbes } from "../maintenance/kept-services.ts";
+import { restoreLeftovers } from "../maintenance/left-running.ts";
 import { describeOrphans } from "../maintenance/orphans.ts";
 import { filterForReturningNodes } from "../maintenance/returning.ts";
 import { formatTransition } from "../messages.ts";
@@ -241,6 +242,7 @@ export class Planning {
     this.#waitsForNodes = this.#missesUnseenNodes(context);
     if (this.#waitsForNodes) return;
 
+    restoreLeftovers(context);
     context.writer.write(staleLockEdits(context.writer.working, configurationOf(context)));
     this.#newResources.reconcile(context, this.#deps.engine.pendingOperations);
     this.#corrections.reconcile(context, false);

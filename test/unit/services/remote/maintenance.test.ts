@@ -241,12 +241,16 @@ for (const isInMaintenance of [false, true]) {
   });
 }
 
-test("the fence of a disconnected node after a restart of all members is announced, and names its cause", async () => {
+test("with members of 0.2.0, the fence of a disconnected node after their restart is announced", async () => {
   const cluster = remote();
   const key = secretRecordEdit(cibOf(cluster), remoteKeyName("r1"), { revision: "0".repeat(32), changedEpochMs: 0 });
   change(cluster, [key], `${SECRET_REQUEST}1`);
   assert.deepEqual(restartDangers(cibOf(cluster)), []);
   change(cluster, option(cluster, "r1", "target-role", "Stopped"));
+  assert.deepEqual(restartDangers(cibOf(cluster)), []);
+
+  cluster.featureLevel = 6;
+  cluster.form();
   assert.equal(restartDangers(cibOf(cluster)).length, 1);
 
   change(cluster, maintenance(cluster, true));

@@ -7,9 +7,12 @@ import { checkRemoteNodes } from "../../../../runtime/client/change/remote-nodes
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CRM_CONFIG, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
+import { maintenanceEdits } from "../../../../runtime/model/edits/cluster.ts";
 import { exitNodesEdits, holdEdits, releaseEdits } from "../../../../runtime/model/edits/cluster-stop.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { missingRemoteNodes } from "../../../../runtime/model/records/cluster-stop.ts";
+import { erasEdit } from "../../../../runtime/model/records/eras.ts";
+import { remoteStopOf } from "../../../../runtime/model/records/kept-state.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
 import { configuration, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
@@ -161,4 +164,75 @@ test("no client can delete a node that may run services", () => {
   change(cluster, [role("Stopped")]);
   assert.equal(deleteNode(), "done");
   assert.deepEqual([cluster.doubles, fences(cluster)], [[], 0]);
+});
+
+const DEPARTURES: Record<string, Record<"leave" | "resume", (cluster: RemoteCluster) => void>> = {
+  connection: {
+    leave: (cluster) => change(cluster, [role("Stopped")]),
+    resume: (cluster) => change(cluster, [role("Started")]),
+  },
+  daemon: {
+    leave: (cluster) => cluster.tellDaemon({ type: "shutdown" }),
+    resume: (cluster) => cluster.startDaemon(),
+  },
+};
+
+for (const [part, { leave, resume }] of Object.entries(DEPARTURES)) {
+  for (const isInMaintenance of [false, true]) {
+    test(`a stop of its ${part} outlasts restarts of all members, until it is back (maintenance: ${isInMaintenance})`, () => {
+      const cluster = running();
+      const maintain = (isOn: boolean) => change(cluster, orThrow(maintenanceEdits(cibOf(cluster), isOn, "r1")).edits);
+      if (isInMaintenance) maintain(true);
+      leave(cluster);
+      cluster.run(SETTLE_MS);
+      cutOff(cluster);
+
+      for (const _ of [1, 2]) {
+        for (const member of MEMBERS) cluster.node(member).services.clear();
+        restartMembers(cluster);
+        cluster.run(LONG_MS);
+        assert.match(cluster.where("web").join(), isInMaintenance ? /^r1$/ : /^n\d$/);
+        assert.equal(clusterStatus(cibOf(cluster)).nodes.at(-1)?.state, "offline");
+      }
+
+      cluster.cut.clear();
+      resume(cluster);
+      cluster.run(2 * SETTLE_MS);
+      if (isInMaintenance) maintain(false);
+      assert.deepEqual([fences(cluster), cluster.where("web")], [0, ["r1"]]);
+      assert.equal(cluster.count({ action: "stop", node: "r1" }), isInMaintenance ? 0 : 1);
+
+      cutOff(cluster);
+      restartMembers(cluster);
+      cluster.run(LONG_MS);
+      assert.deepEqual([fences(cluster), cluster.doubles], [1, []]);
+    });
+  }
+}
+
+test("no service runs twice, at whichever moment of its reconnection all members are lost", () => {
+  const outcomes = new Set<number>();
+  for (let afterMs = 0; afterMs < 100; afterMs += 1 + (afterMs >> 2)) {
+    const cluster = running();
+    change(cluster, [role("Stopped")]);
+    cluster.input(3, { type: "change", request: { id: "start", who: "test", why: "test", edits: [role("Started")] } });
+    cluster.run(afterMs);
+
+    cutOff(cluster);
+    restartMembers(cluster);
+    cluster.run(4 * SETTLE_MS);
+    assert.deepEqual([cluster.doubles, cluster.where("web").length], [[], 1], `${afterMs} ms`);
+    outcomes.add(fences(cluster));
+  }
+  assert.deepEqual([...outcomes], [0, 1]);
+});
+
+test("a clean stop does not count after a recovery", () => {
+  const cluster = running();
+  change(cluster, [role("Stopped")]);
+  assert.ok(remoteStopOf(cibOf(cluster), "r1"));
+
+  const recovered = applyEdits(cibOf(cluster), [erasEdit(cibOf(cluster), ["1.1"])]);
+  assert.ok(recovered.ok);
+  assert.equal(remoteStopOf(recovered.cib, "r1"), undefined);
 });

@@ -1,0 +1,74 @@
+// Keeps the state of a cleanly disconnected remote node in the configuration. The status is lost when all members exit,
+// and the node would then be fenced as one that was never seen.
+//
+// The record is removed in the change that names the node's next owner, and no operation is sent before that is
+// committed (write-ahead.ts). So nothing has been started there while a record exists.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { View } from "../../../kernel/membership/view.ts";
+import { FEATURES } from "../../../kernel/release.ts";
+import { isLost, isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { erasOf } from "../../../model/records/eras.ts";
+import { type RemoteStop, remoteStopOf } from "../../../model/records/kept-state.ts";
+import { clusterRecordEdit, REMOTE_STOP, safetyRecords } from "../../../model/records/safety-state.ts";
+import { INCARNATION, LEFT_RUNNING } from "../../../model/status/nodes.ts";
+import { transientAttribute } from "../../attributes/edits.ts";
+import { ISSUED_EPOCH, issuedEpoch, isUnused, remoteState, stateEdit } from "../../remote/node-state.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
+import type { ControllerContext } from "../effects.ts";
+import { keptHistoryEdit, leftoversIn } from "../maintenance/left-running.ts";
+import { awaitDaemon } from "./absence.ts";
+import { DOWN } from "./sessions.ts";
+
+/** Restores a lost state from its record, and otherwise makes the record follow the state. */
+export function reconcileCleanStops({ members }: View, context: ControllerContext): void {
+  const { writer, primary } = context;
+  if (!primary) return;
+
+  const records = safetyRecords(writer.working).filter(({ kind }) => kind === REMOTE_STOP);
+  const texts = new Map(
+    records.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]),
+  );
+  const nodes = remoteNodes(writer.working);
+  // An older coordinator would connect the node and leave its record in place.
+  const isSupported = members.every(({ featureLevel }) => featureLevel >= FEATURES.remoteStops);
+
+  for (const name of new Set([...texts.keys(), ...nodes.keys()])) {
+    const isKept = isSupported && nodes.get(name)?.kind === "remote";
+    if (isKept && !isSeen(writer.working, name)) restoreState(name, context);
+
+    const stop = isKept ? cleanStopOf(writer.working, name, texts.has(name)) : undefined;
+    const text = stop && JSON.stringify(stop);
+    if (text !== texts.get(name))
+      writer.report([clusterRecordEdit(writer.working, REMOTE_STOP.name + name, text)], undefined);
+  }
+}
+
+function cleanStopOf(cib: Element, name: string, isRecorded: boolean): RemoteStop | undefined {
+  const state = remoteState(cib, name);
+  if (state === undefined || isLost(state) || !(isUnused(state) || LEFT_RUNNING in state.attributes)) return undefined;
+
+  // A fence begins no record, so that a failover waits for no disk.
+  const hasStopped = INCARNATION in state.attributes && state.attributes["node_fenced"] === "0";
+  if (!hasStopped && !isRecorded) return undefined;
+
+  const { agents: active, promoted } = leftoversIn(state);
+  const agents = [...active, ...unobservedOn(cib, name)];
+  // An empty node gets one attempt to connect anyway, because its failure fences nothing.
+  const awaitsDaemon = agents.length > 0 && transientAttribute(cib, name, "shutdown") !== undefined;
+  return { era: erasOf(cib).at(-1) ?? "", agents, promoted, awaitsDaemon };
+}
+
+function restoreState(name: string, context: ControllerContext): void {
+  const { writer } = context;
+  const stop = remoteStopOf(writer.working, name);
+  if (stop === undefined) return;
+
+  const busy = stop.agents.length > 0 && { expected: "member", [LEFT_RUNNING]: "true" };
+  const attributes = { ...DOWN, ...busy, node_fenced: "0", [ISSUED_EPOCH]: `${issuedEpoch(writer.working, name)}` };
+  writer.write([stateEdit(name, attributes), keptHistoryEdit(name, stop)]);
+
+  const reason = `${name} was disconnected before the cluster started`;
+  if (stop.awaitsDaemon) awaitDaemon(name, reason, context);
+  else context.replan(reason);
+}
