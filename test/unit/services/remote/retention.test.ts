@@ -6,7 +6,6 @@ import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { RemoteDaemon } from "../../../../runtime/services/remote/daemon.ts";
 import { retainersOf } from "../../../retainers.ts";
-import { EPOCH_MS } from "../cluster.ts";
 import { configuration, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 const RESOURCES = [{ name: "configuration" }, { name: "resources" }];
@@ -49,7 +48,7 @@ test("only the log and the history of changes name a deleted resource", () => {
   const cluster = new RemoteCluster(configuration()).form();
   comeAndGo(cluster, "former");
   // Failures are remembered for minutes, and some fields hold the last plan or change.
-  for (const id of [1, 2, 3]) cluster.input(id, { type: "wall-clock", epochMs: EPOCH_MS + 3_600_000 });
+  cluster.run(360_000);
   comeAndGo(cluster, "recent");
 
   const machines = [cluster.node(1).machine, cluster.node(2).machine, cluster.daemon];
