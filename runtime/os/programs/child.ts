@@ -2,7 +2,7 @@
 // node and its spawner both use this.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+import { type EventEmitter, once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { withResolvers } from "../concurrency.ts";
@@ -20,6 +20,8 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
     | {
         readonly role: "program";
         readonly hasInput: boolean;
+        /** The path of `file`, if it is known. */
+        readonly executable?: string | undefined;
         /** These do not time out after the exit, until `releaseOutput`. */
         readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
         /** Runs as this user, without supplementary groups. */
@@ -35,6 +37,20 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
         readonly output: number | string;
       }
   );
+
+export type ProgramRequest = Extract<ChildRequest, { role: "program" }>;
+
+/** Emits `exit` and `close` like a `ChildProcess`. */
+export type SpawnedProcess = EventEmitter & Pick<ChildProcess, "pid" | "stdin" | "stdout" | "stderr">;
+
+/** Starts a program without a fork (posix-spawn.ts). Undefined if it has not. */
+export type QuickSpawn = (request: ProgramRequest) => SpawnedProcess | undefined;
+
+let quickSpawn: QuickSpawn | undefined;
+
+export function useQuickSpawn(wanted: QuickSpawn | undefined): void {
+  quickSpawn = wanted;
+}
 
 /** A started process. A service has no pipes, and does not keep this process alive. */
 export interface Child {
@@ -60,23 +76,28 @@ export function killGroup(leader: number, signal: string): void {
   trySignal(-leader, signal);
 }
 
-function spawnProcess(request: ChildRequest): ChildProcess {
+function spawnProcess(request: ChildRequest): SpawnedProcess {
   const { file, args, directory: cwd, env } = request;
   const common = { cwd, env, detached: true };
   if (request.role === "service") {
     const { mark } = request;
     const output = typeof request.output === "number" ? request.output : "ignore";
-    return startMarked(mark, () =>
+    const service = startMarked(mark, () =>
       startUnprotected(() => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
     );
+    service.unref();
+    return service;
   }
+
   // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
   const stdin = request.hasInput ? "pipe" : "ignore";
-  return startUnprotected(() => spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }));
+  return startUnprotected(
+    () => quickSpawn?.(request) ?? spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }),
+  );
 }
 
 /** Call at the exit. */
-function outputEnded(child: ChildProcess): Promise<void> {
+function outputEnded(child: SpawnedProcess): Promise<void> {
   return new Promise((resolve) => {
     // Poll the pipes once more first, in case this process was stalled.
     const timer = setTimeout(() => setImmediate(resolve), OUTPUT_GRACE_MS);
@@ -87,7 +108,7 @@ function outputEnded(child: ChildProcess): Promise<void> {
   });
 }
 
-function awaitedOutputClosed(child: ChildProcess, request: ChildRequest): Promise<unknown> {
+function awaitedOutputClosed(child: SpawnedProcess, request: ChildRequest): Promise<unknown> {
   const names = request.role === "program" ? (request.awaitedOutput ?? []) : [];
   return Promise.all(names.map((name) => new Promise((resolve) => child[name]?.once("close", resolve))));
 }
@@ -100,13 +121,12 @@ export async function spawnChild(request: ChildRequest, onLeftover = discardOutp
   const child = spawnProcess(request);
   const { pid, stdin, stdout, stderr } = child;
   if (pid === undefined) throw (await once(child, "error"))[0];
-  if (request.role === "service") child.unref();
   // The exit status is more informative than a broken pipe.
   for (const pipe of [stdin, stdout, stderr]) pipe?.on("error", () => undefined);
 
   let ended: Promise<void> | undefined;
   const exited = new Promise<ExitStatus>((resolve) => {
-    child.once("exit", (code, signal) => {
+    child.once("exit", (code: number | null, signal: string | null) => {
       ended = outputEnded(child);
       resolve(signal === null ? { code: code ?? -1 } : { code: -1, signal });
     });

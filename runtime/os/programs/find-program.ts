@@ -41,24 +41,38 @@ export async function checkStart(search: ProgramSearch): Promise<void> {
   await fileCall("checkExecutable", place);
 }
 
-function hasForeignInterpreter(file: string, directory: string, depth = 1): boolean {
-  const head = ownFacts(file)?.type === "file" ? readOwnFile(file, SHEBANG_BYTES) : undefined;
-  const named = /^#![ \t]*(\S+)/.exec(head?.toString() ?? "")?.[1];
+/** For a regular file. Undefined unless it is a script. */
+function namedInterpreter(file: string): string | undefined {
+  return /^#![ \t]*(\S+)/.exec(readOwnFile(file, SHEBANG_BYTES)?.toString() ?? "")?.[1];
+}
+
+function isForeignInterpreter(named: string | undefined, directory: string, depth = 1): boolean {
   if (named === undefined || depth > MAX_INTERPRETERS) return false;
 
   const interpreter = resolve(directory, named);
-  return isForeign(interpreter) || hasForeignInterpreter(interpreter, directory, depth + 1);
+  if (ownFacts(interpreter)?.type !== "file") return isForeign(interpreter);
+  return isForeignInterpreter(namedInterpreter(interpreter), directory, depth + 1);
 }
 
-/** Whether the start would touch a foreign file system before the program is loaded. */
-export function isForeignStart(search: ProgramSearch): boolean {
-  if (isForeign(search.directory)) return true;
+interface Location {
+  /** The start would touch a foreign file system before the program is loaded. */
+  readonly isForeign: boolean;
+  /** Absent if it is missing or foreign. */
+  readonly executable?: string;
+  readonly isBinary?: boolean;
+}
 
-  for (const place of placesOf(search)) {
-    if (isForeign(place)) return true;
-    const facts = ownFacts(place);
-    if (facts?.type === "file" && (facts.mode & ANYBODY_MAY_EXECUTE) !== 0)
-      return hasForeignInterpreter(place, search.directory);
+/** Finds what a start would execute, without touching a foreign file system. */
+export function locateStart(search: ProgramSearch): Location {
+  if (isForeign(search.directory)) return { isForeign: true };
+
+  for (const executable of placesOf(search)) {
+    const facts = ownFacts(executable);
+    if (facts === undefined && isForeign(executable)) return { isForeign: true };
+    if (facts?.type !== "file" || (facts.mode & ANYBODY_MAY_EXECUTE) === 0) continue;
+
+    const named = namedInterpreter(executable);
+    return { isForeign: isForeignInterpreter(named, search.directory), executable, isBinary: named === undefined };
   }
-  return false;
+  return { isForeign: false };
 }

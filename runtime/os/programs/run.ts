@@ -9,7 +9,7 @@ import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
-import { checkStart, findProgram, isForeignStart, type ProgramSearch } from "./find-program.ts";
+import { checkStart, findProgram, locateStart, type ProgramSearch } from "./find-program.ts";
 import { indirectStart } from "./indirect-start.ts";
 import { interpreterProblem } from "./interpreter.ts";
 import { resourceStarts } from "./spawner/start-queue.ts";
@@ -83,17 +83,17 @@ export async function startChild(
 ): Promise<Child> {
   signal.throwIfAborted();
   const search = { program, directory: request.directory, path: request.env["PATH"] };
-  const problem = await unlessAborted(interpreterProblem(search), signal);
-  if (problem !== undefined) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
+  const { isForeign, executable, isBinary } = locateStart({ ...search, program: request.file });
+  const mayBeScript = !isBinary || request.file !== program;
+  const problem = mayBeScript && (await unlessAborted(interpreterProblem(search), signal));
+  if (problem) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
 
   try {
-    const isIndirect =
-      (request.role === "service" && typeof request.output === "string") ||
-      isForeignStart({ ...search, program: request.file });
+    const isIndirect = (request.role === "service" && typeof request.output === "string") || isForeign;
     // A shell, setpriv or prlimit would report a missing program on the program's own output.
     if (isIndirect || request.file !== program) await unlessAborted(checkStart(search), signal);
 
-    const start = isIndirect ? indirectStart(request) : request;
+    const start = isIndirect ? indirectStart(request) : { ...request, executable };
     const child = await (resource === undefined
       ? spawnChild(start)
       : resourceStarts.start(start, { resource, signal, isRepeatable }));
