@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import type { RunResult } from "systole/sdk";
 import { createFakeWorld } from "systole/sdk/testing";
 import filesystem from "../../plugins/agents/filesystem/mod.ts";
@@ -69,6 +69,33 @@ test("ip-address spreads its announcements only if told to, and requests a monit
     );
     assert.deepEqual(world.rechecks, [200]);
   }
+});
+
+test("ip-address waits for arping to exit only if it has not reported its request, or many run", async () => {
+  const countWaits = async (address: string, sent: number): Promise<number> => {
+    const arping = () => ({ stdout: `Sent ${sent} probes\n` });
+    const world = createFakeWorld({ commands: { ...fakeIp("eth0"), arping } });
+    const context = world.context({ address, device: "eth0", source: false, announceFor: 0 });
+    const wait = mock.fn(async () => ({ code: 0 }));
+    await ipAddress.spec.start({ ...context, spawn: async (...args) => ({ ...(await context.spawn(...args)), wait }) });
+    return wait.mock.callCount();
+  };
+  assert.equal(await countWaits("192.0.2.10", 1), 0);
+  assert.equal(await countWaits("192.0.2.10", 0), 3);
+  assert.equal(await countWaits("192.0.2.10 192.0.2.11", 1), 6);
+});
+
+test("ip-address takes 13 programs and no kernel table for a move", async () => {
+  const world = createFakeWorld({ commands: fakeIp("eth0") });
+  const base = world.context({ address: "192.0.2.10/24", device: "eth0", source: false, announceFor: 0 });
+  const context = { ...base, fs: { ...base.fs, readText: (path: string) => assert.fail(path) } };
+
+  await ipAddress.spec.start(context);
+  assert.equal(await ipAddress.spec.monitor(context), "running");
+  await ipAddress.spec.stop(context);
+  assert.equal(await ipAddress.spec.monitor(context), "stopped");
+  // The fake's only address is the first of its network, whose removal also takes a sysctl.
+  assert.equal(world.commands.filter((line) => !line.startsWith("sysctl")).length, 13);
 });
 
 test("ip-address refuses an address that another node has reported as its own", async () => {

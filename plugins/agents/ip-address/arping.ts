@@ -20,6 +20,7 @@ export const MAX_PROCESSES = 8;
  * milliseconds.
  */
 const PROBE_MS = 50;
+const SENT = /^Sent [1-9]/m;
 
 async function readText(reader: ByteReader): Promise<string> {
   const bytes = await reader.read();
@@ -27,11 +28,19 @@ async function readText(reader: ByteReader): Promise<string> {
 }
 
 /** Resolves with the reason if the request was not sent. */
-async function sendRequest({ params, sleep, spawn }: Ctx, { local }: Address): Promise<string | undefined> {
+async function sendRequest(
+  { params, sleep, spawn }: Ctx,
+  { local }: Address,
+  awaitsExit: boolean,
+): Promise<string | undefined> {
   for (const attemptMs of ATTEMPTS_MS) {
-    const arping = await spawn("arping", ["-q", "-U", "-c", "1", "-I", params.device, local]);
+    const arping = await spawn("arping", ["-U", "-c", "1", "-I", params.device, local]);
     await Promise.all([arping.stdin.end(), sleep(attemptMs)]);
-    const [, { code, signal }] = await Promise.all([arping.kill("SIGINT"), arping.wait()]);
+    const [, output] = await Promise.all([arping.kill("SIGINT"), readText(arping.stdout)]);
+    // Its exit comes much later: the kernel waits for all CPUs before it releases a packet socket.
+    if (!awaitsExit && SENT.test(output)) return undefined;
+
+    const { code, signal } = await arping.wait();
     if (code === 0) return undefined;
     if (signal === "SIGINT") continue;
     return `arping failed: ${(await readText(arping.stderr)).trim() || (signal ?? `exit code ${code}`)}`;
@@ -55,8 +64,8 @@ export async function probe({ params, sleep, spawn }: Ctx, { local }: Address): 
 }
 
 /**
- * Sends `count` requests per address, spread over `withinMs`. Resolves when every arping has exited, with the reason if
- * a request was not sent.
+ * Sends `count` requests per address, spread over `withinMs`. Resolves when all are out, or with the reason why one
+ * is not.
  */
 export async function announceVersion4(
   ctx: Ctx,
@@ -67,10 +76,13 @@ export async function announceVersion4(
   const requests = Array.from({ length: count }).flatMap((_, round) =>
     addresses.map((address) => ({ address, delayMs: (round * withinMs) / count })),
   );
+  // A program counts towards the limit until it has exited.
+  const awaitsExit = requests.length > MAX_PROCESSES / 2;
+
   const sent: Promise<string | undefined>[] = [];
   for (const { address, delayMs } of requests) {
     const turn = Promise.all([sent.at(-MAX_PROCESSES), delayMs > 0 && ctx.sleep(delayMs)]);
-    sent.push(turn.then(() => sendRequest(ctx, address)).catch((error) => startProblem("arping", error)));
+    sent.push(turn.then(() => sendRequest(ctx, address, awaitsExit)).catch((error) => startProblem("arping", error)));
   }
   const problem = (await Promise.all(sent)).find((one) => one !== undefined);
   return (

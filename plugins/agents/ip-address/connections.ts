@@ -41,11 +41,11 @@ export async function removeWithConnections(ctx: Ctx, address: Present): Promise
   if (!isVersion6) await stopReceiving(ctx, address);
   await runSs(ctx, "-HKtn", address);
 
-  await remove(ctx.run, address, ctx.params.device);
+  const removal = remove(ctx.run, address, ctx.params.device);
   // IPv6 needs its local route to find neighbours. But it sends from a removed address, if a route to the peer is left.
-  if (isVersion6) await runSs(ctx, "-HKtn", address);
+  if (isVersion6) await removal.then(() => runSs(ctx, "-HKtn", address));
 
-  const left = await runSs(ctx, "-Htn", address);
+  const [left] = await Promise.all([runSs(ctx, "-Htn", address), removal]);
   if (left === 0) return;
   const advice = "Their clients may hang. Check that the kernel has CONFIG_INET_DIAG_DESTROY.";
   ctx.log.warn(`${left} of the connections of ${address.local} could not be reset. ${advice}`);

@@ -57,7 +57,7 @@ export const permissions = {
     "ip -4 route replace ...",
     "ip -6 route show dev *",
     "ip -6 route replace ...",
-    "arping -q -U -c 1 -I * *",
+    "arping -U -c 1 -I * *",
     "arping -D -c 1 -I * *",
     "ip -br link show",
     "ip -6 neighbour flush to * dev *",

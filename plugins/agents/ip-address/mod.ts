@@ -34,6 +34,8 @@ const SPARED_KEY = "spared";
 const FIRST_REPEAT_MS = 200;
 /** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
 const healthyFingerprints = new Map<string, string>();
+/** The resources whose start or stop no monitor has followed yet. */
+const changed = new Set<string>();
 
 function presentOf(found: Interface | undefined, addresses: readonly Address[]): readonly Address[] {
   return addresses.filter((address) => find(found, address) !== undefined);
@@ -108,7 +110,8 @@ async function fullMonitor(
   if (isRecurring) await lookForDuplicates(ctx, found.hasNeighbours ? addresses : [], isRepeating(resource));
 
   const ofSource = await keepSource(ctx, addresses, mayChange ? "repair" : "check");
-  const degraded = (await duplicateWarning(ctx)) ?? (await announcementWarning(ctx)) ?? ofSource;
+  const [ofDuplicate, ofAnnouncement] = await Promise.all([duplicateWarning(ctx), announcementWarning(ctx)]);
+  const degraded = ofDuplicate ?? ofAnnouncement ?? ofSource;
   return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
@@ -117,10 +120,14 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   if (isIncomplete(params)) return "stopped";
   const addresses = readAddresses(params.address, params.prefix);
 
+  // A move waits for the read-backs of the stop and the start, and they have no use for a fingerprint.
+  const isReadBack = changed.delete(resource);
   // Requested together, so that the node wakes only once. That costs more than the reads themselves.
   const [nodes, quick] = await Promise.all([
     onlineNodes(ctx),
-    params.source || params.device === undefined ? undefined : readFingerprint(fs, addresses, params.device),
+    isReadBack || params.source || params.device === undefined
+      ? undefined
+      : readFingerprint(fs, addresses, params.device),
   ]);
   const now = quick && `${quick} ${nodes}`;
   if (now !== undefined && now === healthyFingerprints.get(resource) && !isProbeDue(resource)) return "running";
@@ -161,9 +168,11 @@ async function addAddresses(ctx: Ctx, found: Interface, addresses: readonly Addr
 
   if (params.source) await waitUntilUsable(ctx, ofVersion(missing, 6));
   await keepSource(ctx, addresses, "start");
-  await noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined);
-  await noteAnnouncement(ctx, 4, problem4);
-  if (found.hasNeighbours) await schedule.recheck(FIRST_REPEAT_MS);
+  await Promise.all([
+    noteAnnouncement(ctx, 6, found.hasNeighbours ? problem6 : undefined),
+    noteAnnouncement(ctx, 4, problem4),
+    found.hasNeighbours && schedule.recheck(FIRST_REPEAT_MS),
+  ]);
 }
 
 /** Removes the addresses from the routes and the interface. */
@@ -204,14 +213,14 @@ export default defineResourceAgent({
     if (refusal !== undefined) throw new AgentError("not-configured", refusal);
 
     noteFloating(addresses);
-    healthyFingerprints.delete(ctx.resource);
+    changed.add(ctx.resource);
     await addAddresses(onDevice(ctx, found.name), found, addresses, nodes);
   },
   async stop(configured) {
     const { params, resource, run } = configured;
     if (isIncomplete(params)) return;
     const addresses = readAddresses(params.address, params.prefix);
-    healthyFingerprints.delete(resource);
+    changed.add(resource);
     await noteStop(configured);
 
     for (const device of await devicesOf(configured, addresses)) {
