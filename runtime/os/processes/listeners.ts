@@ -1,7 +1,7 @@
 // Finds the sockets of this network namespace that occupy an address. Source: proc_net(5).
 
 import { lookup } from "node:dns/promises";
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { isIPv6, SocketAddress } from "node:net";
 import { endianness } from "node:os";
 import { basename, dirname } from "node:path";
@@ -23,12 +23,36 @@ const STATES = { tcp: "0A", udp: "07" };
 /** Inode and path of a socket that accepts connections or datagrams. */
 const UNIX_ROW = /^\S+ \S+ \S+ (?:00010000 \S+|\S+ 0002) \S+ +(\d+) (\/.*)$/gm;
 
-/** Asynchronous, because a table has a row for each connection. A kernel without IPv6 lacks some tables. */
-function readTable(name: string): Promise<string> {
-  return readFile(`/proc/self/net/${name}`, "utf8").catch((error: unknown) => {
-    if (name.endsWith("6") && systemCode(error) === "ENOENT") return "";
-    throw error;
+/** The state of a TCP socket that does not listen, after its two addresses. */
+const CONNECTION_ROW = /^ *\d+: \S+ \S+ (?!0A)\w\w /m;
+
+/**
+ * Asynchronous, because a table has a row for each connection. For TCP these follow the listeners, and are left unread.
+ * A kernel without IPv6 lacks some tables.
+ */
+async function readTable(name: string): Promise<string> {
+  const file = await open(`/proc/self/net/${name}`).catch((error: unknown) => {
+    if (!name.endsWith("6") || systemCode(error) !== "ENOENT") throw error;
   });
+  if (file === undefined) return "";
+
+  try {
+    if (!name.startsWith("tcp")) return await file.readFile("utf8");
+
+    for (let table = ""; ; ) {
+      const { buffer, bytesRead } = await file.read();
+      const rows = buffer.toString("latin1", 0, bytesRead);
+      table += rows;
+      if (rows === "" || CONNECTION_ROW.test(rows)) return table;
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** For both IP versions. */
+async function readTables(protocol: keyof typeof STATES): Promise<string> {
+  return (await Promise.all([readTable(protocol), readTable(`${protocol}6`)])).join("\n");
 }
 
 function canonical(address: string): string {
@@ -52,7 +76,7 @@ async function ipListeners(address: Extract<ListenAddress, { port: number }>): P
   const { protocol, host, port } = address;
   const hexPort = port.toString(16).toUpperCase().padStart(4, "0");
   const row = new RegExp(`^ *\\d+: (\\w+):${hexPort} \\S+ ${STATES[protocol]}(?: +\\S+){5} +(\\d+)`, "gm");
-  const rows = [...`${await readTable(protocol)}${await readTable(`${protocol}6`)}`.matchAll(row)];
+  const rows = [...(await readTables(protocol)).matchAll(row)];
   if (rows.length === 0) return [];
 
   const resolved = await lookup(host.replace(/^\[|\]$/g, ""), { all: true });
@@ -93,7 +117,7 @@ export async function findListeners(addresses: readonly ListenAddress[]): Promis
 /** The TCP ports that accept connections to an IP address. */
 export async function portsAt(address: string) {
   const row = new RegExp(`^ *\\d+: (\\w+):(\\w+) \\S+ ${STATES.tcp}(?: +\\S+){5} +(\\d+)`, "gm");
-  const rows = [...`${await readTable("tcp")}${await readTable("tcp6")}`.matchAll(row)];
+  const rows = [...(await readTables("tcp")).matchAll(row)];
   const wanted = canonical(address);
 
   return rows.flatMap(([, host = "", port = "", inode]) => {
@@ -109,6 +133,6 @@ export async function listeningSockets(
 ): Promise<Pick<Listener, "socket">[]> {
   const isUnix = protocol === "unix";
   const row = isUnix ? UNIX_ROW : new RegExp(`^ *\\d+: \\S+ \\S+ ${STATES[protocol]}(?: +\\S+){5} +(\\d+)`, "gm");
-  const table = `${await readTable(protocol)}${isUnix ? "" : await readTable(`${protocol}6`)}`;
+  const table = await (isUnix ? readTable(protocol) : readTables(protocol));
   return [...table.matchAll(row)].map(([, inode]) => ({ socket: `socket:[${inode}]` }));
 }

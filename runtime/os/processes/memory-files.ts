@@ -118,9 +118,14 @@ function submit(read: Read): void {
   }
 }
 
+/** Starts the thread, unless it exists. That takes far longer than a search of all processes. */
+export async function startMemoryReader(): Promise<void> {
+  if (reader === undefined) await readMemoryFile(process.pid, "cmdline");
+}
+
 /** Starts the thread and keeps it, for a caller that cannot wait for its start, such as a fence. */
 export function keepMemoryReader(): void {
-  if (!isKept) void readMemoryFile(process.pid, "cmdline");
+  void startMemoryReader();
   isKept = true;
 }
 

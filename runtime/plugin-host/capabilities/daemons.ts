@@ -22,6 +22,7 @@ import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
+import { startMemoryReader } from "../../os/processes/memory-files.ts";
 import { liveFacts, trySignal } from "../../os/processes/proc.ts";
 import { findLeftBehind, findService, registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
@@ -38,6 +39,8 @@ import type { InstanceState, StateStore } from "./state.ts";
 const RECORD_KEY = "host:daemon";
 /** Cap of the backoff with which a stopping daemon is polled. */
 const MAX_POLL_MS = 20;
+/** A thread starts within this time, unless the machine is overloaded. */
+const READER_START_MS = 200;
 
 const recordMembers = {
   token: Type.String(),
@@ -326,6 +329,9 @@ async function stopDaemon(
     lives(record.identity)
       ? { leaderLives: true, left: [] }
       : { leaderLives: false, left: await findLeftBehind(record.identity, record) };
+
+  // The search for what the daemon leaves behind needs this thread. Until the signal, clients are still served.
+  if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
 
   const signal = readSignal(options.signal ?? "SIGTERM");
   const isGraceOver = await beginGracePeriod(

@@ -83,19 +83,19 @@ function syncSoon(path: string): void {
   });
 }
 
-/** Removed files that are still open. */
+/** Removed or replaced files that are still open. */
 let pendingCloses = 0;
 const MAX_PENDING_CLOSES = 256;
 
 /**
- * Unlinks at once, and closes in the background: the file system frees blocks at the last close, which may wait for the
- * disk.
+ * Keeps the file open while it is removed or replaced, and closes it in the background: the file system frees blocks at
+ * the last close, which may wait for the disk.
  */
-function removeFile(file: string): void {
-  // Without a free descriptor, the removal may block this thread.
+function discard(file: string, unlink: () => void): void {
+  // Without a free descriptor, `unlink` may block this thread.
   const descriptor = pendingCloses < MAX_PENDING_CLOSES ? tryOrUndefined(() => openSync(file, "r")) : undefined;
   try {
-    rmSync(file, { force: true });
+    unlink();
   } finally {
     if (descriptor !== undefined) void closeSoon(descriptor);
   }
@@ -233,7 +233,7 @@ class StoredState implements InstanceState {
     try {
       if (this.#record.size > 0) this.#write(this.#record);
       else {
-        removeFile(this.#file);
+        discard(this.#file, () => rmSync(this.#file, { force: true }));
         this.#occupied.delete(this);
         this.#options.onSaved?.(this.#instance, this.#record);
       }
@@ -268,7 +268,7 @@ class StoredState implements InstanceState {
   #replace(text: string): void {
     try {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-      writeFileAtomic(this.#file, text, { mode: 0o600 });
+      discard(this.#file, () => writeFileAtomic(this.#file, text, { mode: 0o600 }));
     } catch (error) {
       throw new AgentError(
         "generic",

@@ -10,7 +10,7 @@ import { behindLauncher, behindScript, type Invocation, LAUNCHER, SHELL } from "
 import { environmentFor } from "../../../os/programs/environment.ts";
 import { placesOf } from "../../../os/programs/find-program.ts";
 import { interpreterOf } from "../../../os/programs/interpreter.ts";
-import { followTrustedLinks } from "../files/links.ts";
+import { followLinks } from "../files/links.ts";
 
 /** Each runs unrelated services, which its arguments name. */
 export const RUNTIME =
@@ -47,7 +47,7 @@ export class Files {
   }
 
   async realPath(path: string): Promise<string> {
-    return (await this.attempt(path, () => followTrustedLinks(path, () => true))) ?? path;
+    return (await this.attempt(path, followLinks)) ?? path;
   }
 
   /** Equal for the same file. Links are followed where the view shares them with the node. */

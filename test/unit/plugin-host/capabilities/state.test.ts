@@ -1,11 +1,13 @@
 // Persistent state of an instance: it survives a restart, is bounded, and has one file whatever the instance's name.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readlinkSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { tryOrUndefined } from "../../../../runtime/os/best-effort.ts";
 import { openStateStore, ownedState } from "../../../../runtime/plugin-host/capabilities/state.ts";
+import { eventually } from "../../../eventually.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-state-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -20,6 +22,19 @@ test("state survives a restart, is separate for each instance, and is removed wh
   later.of("db:0").remove("role");
   later.of("db:0").remove("role");
   assert.deepEqual(openStateStore(directory).instances(), ["../db"]);
+});
+
+test("a replaced file is freed in the background, because that may wait for the disk", async () => {
+  const isHeld = (): boolean =>
+    readdirSync("/proc/self/fd").some((descriptor) =>
+      tryOrUndefined(() => readlinkSync(`/proc/self/fd/${descriptor}`))?.endsWith("/replaced/db.json (deleted)"),
+    );
+  const state = openStateStore(join(directory, "replaced")).of("db");
+  state.set("role", "promoted");
+  state.set("role", "unpromoted");
+
+  assert.ok(isHeld());
+  await eventually(() => !isHeld(), "the former file is closed");
 });
 
 test("oversized state is refused, and nothing is changed", () => {
