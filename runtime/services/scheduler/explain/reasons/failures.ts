@@ -1,7 +1,7 @@
 // Reasons that lie in the operation history: failures, fail counts and changed definitions.
 
 import { given } from "../../../../kernel/objects.ts";
-import { ocfResultText } from "../../../../model/cib/ocf-codes.ts";
+import { OCF, ocfResultText } from "../../../../model/cib/ocf-codes.ts";
 import { RESTART_REQUESTED } from "../../../../model/edits/restart.ts";
 import { digestText, filterForDigest } from "../../../../model/history/digest-text.ts";
 import { STATUS } from "../../../../model/history/entries.ts";
@@ -22,7 +22,11 @@ const MAX_EXIT_REASON_CHARACTERS = 300;
 /** The operations whose digests tell with which parameters a resource runs. */
 const CONFIGURING: ReadonlySet<string | undefined> = new Set(["start", "monitor", "promote", "migrate_from"]);
 
-function formatError({ result, status, entry }: Failure): string {
+function formatError({ operation, result, status, entry }: Failure): string {
+  // Its own half of a live migration has succeeded.
+  if (operation === "migrate_to" && status === STATUS.done && result === OCF.ok)
+    return `the migration was not completed on ${entry.attributes["migrate_target"] ?? "its target"}`;
+
   const kind = status === STATUS.timedOut ? "timed out" : ocfResultText(result);
   const exitReason = oneLine(entry.attributes["exit-reason"] ?? "", MAX_EXIT_REASON_CHARACTERS).replace(/\.$/, "");
   return exitReason === "" ? kind : `${exitReason} (${kind})`;
