@@ -111,9 +111,9 @@ function missingLevel(cib: Element, moment: Moment, target: string): FenceGap {
 }
 
 /** Warnings about fence agents that use one fixed plug for several nodes. */
-export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string[]): string[] {
+export function sharedPlugs(cib: Element, moment: Moment, nodes: readonly string[], only?: FenceDevice[]): string[] {
   if (!propertiesIn(configurationAt(cib, moment)).fencingEnabled) return [];
-  return readDevices(cib, moment).flatMap((device) => {
+  return (only ?? readDevices(cib, moment)).flatMap((device) => {
     const argument = isFenceAgent(device.type) ? plugArgument(device.settings, PLUG_PARAMETERS) : undefined;
     // With rules, each node may have a plug of its own.
     if (argument?.isFixed !== true || device.byNode !== undefined) return [];

@@ -9,7 +9,7 @@ import { plural } from "../../model/values/wording.ts";
 import { promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
-import { usableLevels } from "../../services/fence-coverage.ts";
+import { sharedPlugs, usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
 import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
@@ -176,6 +176,15 @@ function checkDevice(
     const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" reads it.`;
     return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
+
+  // Such a device reads "on" for every node, and switches the right machine for at most one.
+  const [shared] = sharedPlugs(
+    report.cib,
+    input.moment,
+    report.nodes.map(({ name }) => name),
+    [device],
+  );
+  if (shared !== undefined) return { doubt: { code: "plug-shared", text: shared } };
 
   const names = eligible.filter((name) => (ratingOf(name) ?? "works") !== "works");
   if (names.length === 0) return {};

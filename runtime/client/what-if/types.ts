@@ -94,7 +94,7 @@ export interface NodeLoss {
   /** Nothing is known that would prevent the recovery. It decides the exit code, so doubts do not change it. */
   readonly isSurvived: boolean;
   /**
-   * What the recovery depends on, but could not be verified: `device-unread`, `arbiter-unasked`, `busy`,
+   * What the recovery depends on, but could not be verified: `device-unread`, `plug-shared`, `arbiter-unasked`, `busy`,
    * `candidates-unknown`, `replica-unready`, `preflight-unknown`, `data-unknown`, `preflight` for a start that would
    * fail, `missing-file`, or `local-data` and `mount-not-tied` for a service that would lack its data.
    */

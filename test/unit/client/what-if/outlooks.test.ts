@@ -168,3 +168,17 @@ test("a watchdog covers the loss of a guest's host once it is armed", OPTIONS, (
   const codes = [snapshot, armed].map((state) => lossOf(state, "n2").warnings.map(({ code }) => code));
   assert.deepEqual(codes, [["host-not-covered"], []]);
 });
+
+test("a device with one plug for all nodes leaves their loss in doubt", OPTIONS, () => {
+  const doubts = (parameters: Record<string, string>) => {
+    const devices = device("strip", parameters).replace("systole:dummy", "fence_apc");
+    const readings = ["n1", "n3"].map((from) => ({ from, tookMs: 1, power: "on" as const }));
+    const nodes = [{ name: "n2", devices: [{ id: "strip", type: "fence_apc", readings }] }];
+    const board = { nodes, readers: ["n1", "n2", "n3"], silent: [] };
+    const loss = lossOf({ ...snapshotOf(settledCluster({ resources: "", devices })), board }, "n2");
+    return loss.doubts.map(({ code }) => code);
+  };
+
+  assert.deepEqual(doubts({ plug: "1" }), ["plug-shared"]);
+  assert.deepEqual(doubts({ plug: "1", pcmk_host_list: "n2" }), []);
+});
