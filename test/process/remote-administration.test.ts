@@ -153,6 +153,18 @@ test("a remote node is added, gets a new key, is fenced, and is removed", async 
     assert.equal(fences().length, before);
   });
 
+  await t.test("in maintenance and disconnected, it keeps its service through a restart of all members", async () => {
+    await cluster.sh(one, "systole maintenance on --node r1 && systole resource stop r1 --wait");
+    await eventually(async () => (await cibText()).includes("systole-disconnected-r1"), "its stop is recorded");
+    await Promise.all(cluster.nodes.map((node) => cluster.powerOff(node)));
+    await cluster.startAll();
+    await cluster.runs(one, "app", (on) => on === "r1");
+
+    await cluster.sh(one, "systole resource start r1 --wait && systole maintenance off --node r1 --wait");
+    assert.equal((await listed()).state, "online");
+    assert.deepEqual((await json(one, "status")).fencingHistory, []);
+  });
+
   await t.test("its removal, and that of a node that has never joined, fences nothing and leaves nothing", async () => {
     const before = fences().length;
     await cluster.sh(one, "systole attribute set r1 rack 7");
