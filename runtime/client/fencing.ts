@@ -1,7 +1,7 @@
 // Fences nodes on an operator's request, and checks that every node could be fenced.
 
 import { findAnyNode } from "../model/edits/plan.ts";
-import { orThrow, refused } from "../os/errors.ts";
+import { orThrow, refused, SystoleError } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
 import type { Binder } from "./binding/binder.ts";
@@ -9,6 +9,7 @@ import type { ApplyOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
 import { type NodeReadiness, readinessOf } from "./diagnostics/fencing-readiness.ts";
 import { warnOfDeparture } from "./nodes/departure.ts";
+import { awaitOutcome, watchFences } from "./nodes/fence-outcome.ts";
 import { queryReport, type Session, sendRequest } from "./session.ts";
 import { observationsOf } from "./what-if/observations.ts";
 
@@ -27,8 +28,18 @@ export async function fence(
   name: string,
   options: FenceOptions & { readonly action?: "off" | "reboot" | "on" } = {},
 ): Promise<string> {
-  const node = await confirmedNode(session, name, options, options.action !== "on");
-  return sendRequest(session, { request: "fence", node, action: options.action ?? "off" }, options.signal);
+  const { action = "off", signal } = options;
+  const node = await confirmedNode(session, name, options, action !== "on");
+  const newFences = await watchFences(session, node);
+
+  try {
+    return await sendRequest(session, { request: "fence", node, action }, signal);
+  } catch (error) {
+    const isUnanswered = error instanceof SystoleError && error.originalCode === "coordinator-changed";
+    const summary = isUnanswered ? await awaitOutcome(newFences, { node, action }, signal) : undefined;
+    if (summary === undefined) throw error;
+    return summary;
+  }
 }
 
 /** What an operator must have read before `confirmFenced`. */

@@ -6,6 +6,7 @@
 // block its file systems until "dlm_tool fence_ack".
 
 import type { CorosyncNode } from "../../../sdk/corosync.ts";
+import { fulfils } from "../../client/nodes/fence-outcome.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { sameText } from "../../model/values/text.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
@@ -13,7 +14,6 @@ import { isDown } from "../../services/controller/status/node-states.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import { addressesOf } from "../corosync/links.ts";
 import { completedEpochMs } from "./events.ts";
-import { fulfils } from "./request.ts";
 
 /** Time for the cluster to notice the loss that Corosync has reported to both. Also the pause between two requests. */
 const NOTICE_MS = 15_000;

@@ -5,14 +5,14 @@
 // the coordinator.
 
 import { type FenceOptions, fence } from "../../client/fencing.ts";
-import { queryReport, type Session } from "../../client/session.ts";
+import { fulfils, hasEnded, type NewFences, watchFences } from "../../client/nodes/fence-outcome.ts";
+import type { Session } from "../../client/session.ts";
 import { nowMs } from "../../os/clock.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { poll } from "../../os/poll.ts";
-import type { FenceAction, FenceRecord } from "../../services/fencer/types.ts";
+import type { FenceAction } from "../../services/fencer/types.ts";
 import { ToolError } from "../exit-codes.ts";
-import { hasTarget } from "./events.ts";
 
 const POLL_INTERVAL_MS = 250;
 
@@ -20,12 +20,6 @@ export interface FenceRequest {
   readonly node: string;
   readonly action: FenceAction;
   readonly timeoutMs: number;
-}
-
-/** A reboot is a fence once the node is off. */
-export function fulfils(record: FenceRecord, { node, action }: Omit<FenceRequest, "timeoutMs">): boolean {
-  const isSameKind = record.action === action || (action === "reboot" && record.action === "off");
-  return record.state === "done" && hasTarget(record, node) && isSameKind;
 }
 
 /** @throws ToolError or SystoleError unless the fence was observed */
@@ -38,14 +32,10 @@ export async function requestFence(
   const deadlineMs = nowMs() + timeoutMs;
 
   let { node } = request;
-  let known: ReadonlySet<number> = new Set();
-  const added = async () =>
-    (await queryReport(session)).fencingHistory.filter(
-      (record) => record.state !== "pending" && hasTarget(record, node) && !known.has(record.epochMs),
-    );
+  let newFences: NewFences = async () => [];
   const confirmNode = async (exactName: string): Promise<boolean> => {
     node = exactName;
-    known = new Set((await added()).map(({ epochMs }) => epochMs));
+    newFences = await watchFences(session, node);
     return true;
   };
 
@@ -58,7 +48,7 @@ export async function requestFence(
 
   const records = await poll(
     async () => {
-      const found = await added();
+      const found = (await newFences()).filter(hasEnded);
       return (response !== undefined || found.length > 0) && found;
     },
     { intervalMs: POLL_INTERVAL_MS, timeoutMs: deadlineMs - nowMs() },

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { confirmFenced } from "../../client/fencing.ts";
+import { fulfils } from "../../client/nodes/fence-outcome.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import type { FenceAction } from "../../services/fencer/types.ts";
@@ -18,7 +19,7 @@ import {
   printList,
   printTargets,
 } from "../fencing/queries.ts";
-import { fulfils, requestFence } from "../fencing/request.ts";
+import { requestFence } from "../fencing/request.ts";
 import { cdata, warningPrinter } from "../output.ts";
 import { defineTool, type ParsedOptions } from "../tool.ts";
 

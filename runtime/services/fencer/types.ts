@@ -31,6 +31,12 @@ export interface FenceOrder {
 /** An entry of the fence history. */
 export interface FenceRecord extends Infer<typeof fenceRecordSchema> {}
 
+/** The answer to an operator who has requested this fence. */
+export function outcomeText({ target, action, device, text }: FenceRecord, ok: boolean): string {
+  if (!ok) return `Fencing of ${target} failed: ${text ?? "no reason given"}.`;
+  return `${target} was read as ${action === "on" ? "on" : "off"} by ${device ?? "its device"}.`;
+}
+
 /** One device of a fencing level. */
 export interface Task {
   readonly device: FenceDevice;

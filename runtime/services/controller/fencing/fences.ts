@@ -12,6 +12,7 @@ import { configuredNode } from "../../../model/cib/sections.ts";
 import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
+import { outcomeText } from "../../fencer/types.ts";
 import type { RequestOutcome } from "../../messages.ts";
 import { formatUnknownNode } from "../../node-events.ts";
 import { remoteState } from "../../remote/node-state.ts";
@@ -284,10 +285,6 @@ function formatFence(record: FenceRecord, ok: boolean, cib: Element): string {
 }
 
 function fenceResponse(record: FenceRecord, ok: boolean): RequestOutcome {
-  if (ok) {
-    const state = record.action === "on" ? "on" : "off";
-    return { outcome: "done", text: `${record.target} was read as ${state} by ${record.device ?? "its device"}.` };
-  }
-  const reason = `Fencing of ${record.target} failed: ${record.text ?? "no reason given"}.`;
-  return { outcome: "refused", code: "fence-failed", reason };
+  const text = outcomeText(record, ok);
+  return ok ? { outcome: "done", text } : { outcome: "refused", code: "fence-failed", reason: text };
 }
