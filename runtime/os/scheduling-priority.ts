@@ -11,6 +11,7 @@ import { succeeds, tryOrUndefined } from "./best-effort.ts";
 import { nativeProblem, RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { leaveCpuGroup } from "./processes/cpu-group.ts";
 import { procText, threadsOf } from "./processes/proc.ts";
+import { limitTimeSlice } from "./processes/time-slices.ts";
 
 /** The priority that the system has granted. */
 export interface GrantedPriority {
@@ -30,13 +31,21 @@ export interface GrantedPriority {
 const REAL_TIME: Scheduling = { policy: "real-time", priority: 10, inherited: false };
 const ORDINARY: Scheduling = { policy: "ordinary" };
 
+/**
+ * Each time the network thread wakes, it waits for one slice of every busy thread on its core. With the kernel's 100 ms,
+ * that gets a node evicted: see docs/internals/time-slices.md.
+ */
+const SLICE_MS = 16;
+/** For V8's helpers, which exist from the start. The four together weigh as much as the main thread. */
+const HELPER_SLICE_MS = 4;
+
 /** Tried in order where real-time scheduling is not permitted. */
 const NICE_VALUES = [-15, -10, -5];
 
 /** Far below every service, and not -1000, which would exempt the node altogether. */
 const NODE_OOM_SCORE = -900;
 
-/** A thread that runs this long without blocking is a runaway. A node's threads block on every tick (`yieldCpu`). */
+/** A thread that runs this long without blocking is a runaway. A busy one avoids that with `yieldCpu`. */
 const RUNAWAY_MICROSECONDS = 30_000_000n;
 
 const MEMORY_PROBLEM =
@@ -142,6 +151,8 @@ export function maintainPriority(): void {
 }
 
 let scheduledThreads: readonly number[] = [];
+/** By thread: frees the timer of its time slice. */
+const slices = new Map<number, (() => void) | undefined>();
 
 /** The threads that `start` creates keep their ordinary priority. Nothing that decides may wait for them. */
 export function withOrdinaryThreads<Result>(start: () => Result): Result {
@@ -158,8 +169,17 @@ function scheduleThreads({ granted, nice }: PriorityState): void {
     setScheduling(thread, granted.cpu === "real-time" ? REAL_TIME : ORDINARY);
     // The thread may be gone, or the value not permitted.
     if (granted.cpu === "nice") tryOrUndefined(() => setPriority(thread, nice));
+
+    const isHelper = scheduledThreads.length === 0 && thread !== process.pid;
+    if (granted.cpu === "real-time") slices.set(thread, limitTimeSlice(thread, isHelper ? HELPER_SLICE_MS : SLICE_MS));
   }
   scheduledThreads = threads;
+
+  for (const [thread, free] of slices) {
+    if (threads.includes(thread)) continue;
+    free?.();
+    slices.delete(thread);
+  }
 }
 
 /** Sets the name that `ps` and `top` show. Call first thing in a worker. */
@@ -169,10 +189,20 @@ export function nameThread(name: string): void {
 
 const NEVER = new Int32Array(new SharedArrayBuffer(4));
 const PAUSE_MS = 0.02;
+/** Far below the runaway limit. */
+const YIELD_INTERVAL_MS = 2_000;
+let lastYield = { atMs: 0, idleMs: 0 };
 
-/** Blocks briefly, which resets the kernel's runaway limit for a busy thread. */
+/**
+ * Resets the kernel's runaway limit for a thread whose event loop never sleeps. Call on every tick. It blocks only then,
+ * because a real-time thread that blocks waits for a time slice of each other one on its core.
+ */
 export function yieldCpu(): void {
-  Atomics.wait(NEVER, 0, 0, PAUSE_MS);
+  const now = { atMs: performance.now(), idleMs: performance.nodeTiming.idleTime };
+  if (now.atMs - lastYield.atMs < YIELD_INTERVAL_MS) return;
+
+  if (now.idleMs - lastYield.idleMs < 1) Atomics.wait(NEVER, 0, 0, PAUSE_MS);
+  lastYield = now;
 }
 
 /**

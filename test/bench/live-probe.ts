@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { setTimeout as wait } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
+import { procText, threadsOf } from "../../runtime/os/processes/proc.ts";
 import { threadMs } from "./processes.ts";
 import { raisePriority } from "./with-cluster.ts";
 
@@ -18,6 +19,8 @@ export interface LongestWait {
    * the other nodes' work.
    */
   readonly busyMs: number;
+  /** For how long the network thread was ready to run, and had no core. */
+  readonly queuedMs: number;
 }
 
 /** Resolves when the measurement has begun, with the function that ends it. */
@@ -33,8 +36,23 @@ export async function probeMainThreads(sockets: readonly string[]): Promise<() =
   };
 }
 
+/** The kernel adds each wait to this sum when it ends. */
+async function longestQueuedMs(pid: number, over: AbortSignal): Promise<number> {
+  const thread = threadsOf(pid).find((id) => procText(`${pid}/task/${id}/comm`) === "pulse\n");
+  const sumMs = () => Number(procText(`${pid}/task/${thread}/schedstat`)?.split(" ")[1]) / 1e6;
+
+  let longestMs = 0;
+  while (!over.aborted) {
+    const beforeMs = sumMs();
+    await wait(ASK_EVERY_MS);
+    longestMs = Math.max(longestMs, sumMs() - beforeMs);
+  }
+  return longestMs;
+}
+
 async function longestWait(client: Connection, over: AbortSignal): Promise<LongestWait> {
   const { pid } = client.hello;
+  const queuedMs = longestQueuedMs(pid, over);
   const longest = { waitMs: 0, busyMs: 0 };
   while (!over.aborted) {
     const [askedMs, beforeMs] = [performance.now(), threadMs(pid, pid)];
@@ -43,7 +61,7 @@ async function longestWait(client: Connection, over: AbortSignal): Promise<Longe
     longest.busyMs = Math.max(longest.busyMs, threadMs(pid, pid) - beforeMs);
     await wait(ASK_EVERY_MS);
   }
-  return longest;
+  return { ...longest, queuedMs: await queuedMs };
 }
 
 if (!isMainThread) {

@@ -66,9 +66,11 @@ async function follow(phase: Phase, resources: number, limitMs: number): Promise
     throw new Error(`${phase.name}: ${running} run after the time limit.`);
   }
   const seconds = (performance.now() - beganMs) / 1_000;
-  const away = (await endProbe()).map(({ waitMs, busyMs }) => `${waitMs.toFixed(0)} (${busyMs.toFixed(0)})`).join(", ");
+  const waits = await endProbe();
+  const away = waits.map(({ waitMs, busyMs }) => `${waitMs.toFixed(0)} (${busyMs.toFixed(0)})`).join(", ");
   const answers = `main threads away (computing) ${away} ms; status p95 ${percentile(took, 95).toFixed(0)} ms`;
   print(phase.name, `${seconds.toFixed(1)} s; ${answers}; ${status.failedOperations.length} failed`);
+  print("", `network threads without a core ${waits.map(({ queuedMs }) => queuedMs.toFixed(0)).join(", ")} ms`);
   return seconds;
 }
 
