@@ -9,6 +9,7 @@ import { propertiesOf } from "./cib/properties.ts";
 import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
+import { excessParameters } from "./validate/parameter-count.ts";
 import type { Problem } from "./validate/problem.ts";
 
 interface Size {
@@ -57,6 +58,11 @@ export function overCapacity(next: Element, previous: Element, members: number):
   return `This change leads to ${excess.count} resources. A cluster of ${excess.nodes} nodes can run ${excess.most} of this size. ${remedy}`;
 }
 
+/** The error if a change exceeds a limit that a running configuration may be above already. */
+export function exceededCapacity(next: Element, previous: Element, members: number): string | undefined {
+  return overCapacity(next, previous, members) ?? excessParameters(next, previous);
+}
+
 /** The warning if a change adds resources beyond the largest measured size. */
 export function aboveMeasuredSize(next: Element, previous: Element): string | undefined {
   const excess = excessOver(MEASURED, next, previous, Math.max(2, membersIn(next)));
@@ -67,7 +73,7 @@ export function aboveMeasuredSize(next: Element, previous: Element): string | un
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */
 export function capacityProblems(cib: Element): Problem[] {
   const empty = element("cib");
-  const text = overCapacity(cib, empty, Math.max(2, membersIn(cib))) ?? aboveMeasuredSize(cib, empty);
+  const text = exceededCapacity(cib, empty, Math.max(2, membersIn(cib))) ?? aboveMeasuredSize(cib, empty);
   const path = "/cib/configuration/resources";
   return text === undefined ? [] : [{ severity: "warning", code: "too-large", element: "resources", path, text }];
 }

@@ -26,6 +26,7 @@ import { queryCib, queryReport, type Session } from "../session.ts";
 import { watch } from "../watch.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 import { readUndisturbedBase } from "./history.ts";
+import { requireWithinLimits } from "./limits.ts";
 
 /** A new view forms, and may wait for a lost arbiter. If it takes longer, something else is missing. */
 const RECOVERY_TIMEOUT_MS = 8_000;
@@ -69,6 +70,7 @@ export async function replaceConfiguration(
     throw refused("invalid", "There is no <configuration> to apply.");
   const { version, cib } = await queryCib(session);
   const running = childNamed(cib, "configuration");
+  await requireWithinLimits(session, document, cib);
 
   // An empty cluster may take over the configuration of another one.
   const isEmpty = (childNamed(running, "resources")?.children ?? []).length === 0;

@@ -5,6 +5,7 @@ import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
 import type { Problem } from "../../model/validate/problem.ts";
+import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
@@ -20,6 +21,9 @@ export function environmentProblems(cib: Element, exists?: Exists): Problem[] {
 }
 
 export async function verifyCib(cib: Element): Promise<Finding[]> {
+  const tooLarge = sizeProblem(cib);
+  if (tooLarge !== undefined) return [tooLarge];
+
   return [
     ...(await configurationFindings(cib, lastWritten(cib))),
     ...capacityProblems(cib),

@@ -17,6 +17,7 @@ import { invalidData, type SystoleError } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
 import type { ChangeSpec } from "../change/change.ts";
+import { requireWithinLimits } from "../cib/limits.ts";
 import type { Connection } from "../connection.ts";
 import { withSiteDefaults } from "../resources/site-defaults.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
@@ -80,6 +81,7 @@ async function specOf(
   const problems = validateChangedView(next, cib);
   const wrong = problems.filter(({ severity }) => severity === "error");
   if (wrong.length > 0) throw invalidData("invalid", `${file} cannot be applied to this cluster:`, wrong.map(format));
+  await requireWithinLimits(session, next, cib);
 
   const changes = diffElements(running, configuration);
   refuseRedacted(changes, file);

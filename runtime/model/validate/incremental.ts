@@ -9,7 +9,8 @@ import { type Element, sameAttributes, sameElements } from "../../kernel/cib/ele
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { checkOptions } from "./options.ts";
 import { type Place, Problems } from "./problem.ts";
-import { COUNTED, checkRules } from "./rules.ts";
+import { checkRules } from "./rules.ts";
+import { COUNTED } from "./size.ts";
 import { type Survey, surveyConfiguration } from "./structure.ts";
 
 /** Sections whose children are checked individually. A change in any other needs full validation. */

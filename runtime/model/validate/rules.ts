@@ -1,7 +1,6 @@
 // Semantic checks that the grammar cannot express: attribute combinations, required parts, duplicates.
 
 import type { ErrorCode } from "../../kernel/error-codes.ts";
-import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { serviceNameProblem } from "../agent-names.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { cycleWarning, orderCycles } from "../order-cycles.ts";
@@ -9,14 +8,12 @@ import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule-dates.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import { parseSelector } from "../xpath/parse.ts";
-import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { checkIneffective } from "./ineffective.ts";
 import { type Problems, shownValue } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
 export function checkRules(survey: Survey, problems: Problems): void {
-  checkCounts(survey, problems);
   for (const found of foundNamed(survey, "primitive", "template")) checkPrimitive(found, problems);
   for (const found of foundNamed(survey, "clone", "master")) checkClone(found, problems);
   for (const found of foundNamed(survey, "rsc_location")) checkLocation(found, problems);
@@ -43,23 +40,6 @@ function checkPermission({ element, place }: Found, problems: Problems): void {
   if (xpath === undefined || parseSelector(xpath) !== undefined) return;
   const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. docs/acls.md describes it.`;
   problems.add("error", "invalid-value", place, text);
-}
-
-/** The elements that count towards each limit. */
-export const COUNTED = {
-  nodes: ["node"],
-  resources: [...RESOURCE_ELEMENTS, "template"],
-  constraints: ["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"],
-};
-
-function checkCounts(survey: Survey, problems: Problems): void {
-  for (const limit of ["nodes", "resources", "constraints"] as const) {
-    const found = foundNamed(survey, ...COUNTED[limit]);
-    const [first] = found;
-    if (first === undefined || found.length <= CIB_LIMITS[limit]) continue;
-    const text = `There are ${found.length} ${limit}, more than the limit of ${CIB_LIMITS[limit]}. Check what generated them, or split the cluster.`;
-    problems.add("error", "too-large", first.place.parent ?? first.place, text);
-  }
 }
 
 function checkPrimitive(found: Found, problems: Problems): void {

@@ -9,6 +9,7 @@ import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
 import { type Place, Problems, shownValue } from "./problem.ts";
+import { excessOf } from "./size.ts";
 import { ID, type ValueKind } from "./values.ts";
 
 export interface Found {
@@ -31,8 +32,8 @@ export interface Survey {
   readonly byName: Map<string, Found[]>;
   readonly references: FoundReference[];
   elements: number;
-  /** Set when a size limit was exceeded and the pass was aborted. */
-  tooLarge: boolean;
+  /** A size limit is exceeded. The indexes are empty then, so no check that uses them has any work. */
+  readonly tooLarge: boolean;
 }
 
 export function foundNamed(survey: Survey, ...names: readonly string[]): readonly Found[] {
@@ -44,12 +45,17 @@ export function foundNamed(survey: Survey, ...names: readonly string[]): readonl
 /** `above` is the place of the configuration's parent. */
 export function surveyConfiguration(configuration: Element, above: Place | undefined, problems: Problems): Survey {
   const survey: Survey = { byId: new Map(), byName: new Map(), references: [], elements: 0, tooLarge: false };
+  const excess = excessOf(configuration);
+  if (excess !== undefined) {
+    problems.add("error", "too-large", excess.place, excess.text);
+    return { ...survey, tooLarge: true };
+  }
 
-  const visit = (element: Element, ruleName: string, parent: Found | undefined, depth: number): void => {
+  const visit = (element: Element, ruleName: string, parent: Found | undefined): void => {
     const place: Place = { parent: parent?.place ?? above, name: element.name, id: element.attributes["id"] };
     const rule = GRAMMAR[ruleName];
-    if (rule === undefined || survey.tooLarge) return;
-    if (!withinLimits(element, place, depth, survey, problems)) return;
+    if (rule === undefined || !hasShortValues(element, place, problems)) return;
+    survey.elements += 1;
 
     const found: Found = { element, place, parent };
     append(survey.byName, element.name, found);
@@ -63,38 +69,16 @@ export function surveyConfiguration(configuration: Element, above: Place | undef
       const childRule = Object.hasOwn(rule.children, child.name) ? rule.children[child.name] : undefined;
       counts[child.name] = (counts[child.name] ?? 0) + 1;
       if (childRule === undefined) unknownChild(child, element, rule, place, problems);
-      else visit(child, childRule, found, depth + 1);
+      else visit(child, childRule, found);
     }
     checkChildren(found, rule, counts, problems);
   };
 
-  visit(configuration, "configuration", undefined, 1);
+  visit(configuration, "configuration", undefined);
   return survey;
 }
 
-function withinLimits(element: Element, place: Place, depth: number, survey: Survey, problems: Problems): boolean {
-  survey.elements += 1;
-  const attributes = Object.keys(element.attributes).length;
-  const tooLarge = (text: string): false => {
-    problems.add("error", "too-large", place, text);
-    survey.tooLarge = true;
-    return false;
-  };
-
-  if (survey.elements > CIB_LIMITS.elements) {
-    return tooLarge(
-      `The configuration has more than ${CIB_LIMITS.elements} elements, which is the limit. Check what generated it.`,
-    );
-  }
-  if (depth > CIB_LIMITS.depth) {
-    return tooLarge(`Elements are nested more than ${CIB_LIMITS.depth} deep. Reduce the nesting.`);
-  }
-  if (attributes > CIB_LIMITS.attributes) {
-    return tooLarge(
-      `It has ${attributes} attributes, more than the limit of ${CIB_LIMITS.attributes}. Check what generated it.`,
-    );
-  }
-
+function hasShortValues(element: Element, place: Place, problems: Problems): boolean {
   for (const name in element.attributes) {
     const length = element.attributes[name]?.length ?? 0;
     const limit = name === "id" || name === "name" ? CIB_LIMITS.idCharacters : CIB_LIMITS.attributeCharacters;
