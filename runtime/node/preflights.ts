@@ -40,7 +40,7 @@ import { safetyRecords } from "../model/records/safety-state.ts";
 import { recordProperty } from "../model/records/shared-record.ts";
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
-import { transientAttribute } from "../services/attributes/edits.ts";
+import { transientAttribute, transientPairs } from "../services/attributes/edits.ts";
 import type { NodeKey } from "../services/operation.ts";
 import { digestKey, isInDoubt, planSurvey, type SurveyPlan, withoutSecrets } from "./survey-plans.ts";
 
@@ -255,14 +255,17 @@ export class Preflights {
     return !stopping && standing !== undefined;
   }
 
-  /** Each operation changes the histories, so that must not cause the targets to be read again. */
+  /** Neither an operation nor the publication of results causes the targets to be read again. */
   #readCib(): void {
     const { host, self, moment } = this.#deps;
     const state = nodeState(host.cib, `${self.id}`);
     const configuration = configurationAt(host.cib, moment());
     this.#readPresences(state);
 
-    const sources = [configuration, childNamed(state, "transient_attributes"), this.#isActive];
+    const pairs = transientPairs(host.cib, `${self.id}`).filter(
+      ({ attributes }) => attributes["name"] !== PREFLIGHT_ATTRIBUTE,
+    );
+    const sources = [configuration, this.#isActive, pairs.length, ...pairs];
     if (sources.every((part, index) => part === this.#targetSources[index])) return;
     this.#targetSources = sources;
 
@@ -394,7 +397,8 @@ export class Preflights {
     const { host, self, plugins } = this.#deps;
     const { resource, parameters } = entry.target;
     const call = { resource: identityOf(entry.target), parameters: Object.fromEntries(parameters) };
-    const meta = startMeta(host.cib, resource, self.name);
+    const { cib } = host;
+    const meta = startMeta(cib, resource, self.name);
     const before = this.#presences;
 
     this.#checking.add(id);
@@ -414,8 +418,8 @@ export class Preflights {
     else if (keepsRunning || this.#presences.get(id) === before.get(id))
       this.#record(entry, this.#resultOf(entry, finding, before));
 
-    // Beside operations, one check after the other would take the CPU time that they need.
-    const isBusy = pending.size > 0 || this.#presences !== before;
+    // During a transition, one check after the other would take the CPU time that it needs.
+    const isBusy = pending.size > 0 || host.cib !== cib;
     if (isBusy && this.#waiters.size === 0) this.changed();
     else this.#step();
   }

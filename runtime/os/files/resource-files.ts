@@ -93,7 +93,7 @@ export async function openFile(name: string, flags: number): Promise<OpenFile> {
 
 /** Undefined for whatever the node cannot see: a missing file, or one below a directory that it may not search. */
 export async function visibleFacts(path: string): Promise<FileFacts | undefined> {
-  return isForeign(path) ? await fileCall("stat", path).catch(ifInvisible) : ownFacts(path);
+  return isForeign(path) ? await fileCall("stat", path).catch(ifInvisible) : factsHere(path);
 }
 
 /** The first of these paths that is a regular file. Later ones are not touched. */
@@ -110,10 +110,12 @@ function ifInvisible(error: unknown): undefined {
 
 /** Like `visibleFacts`, and undefined for a foreign path too. */
 export function ownFacts(path: string): FileFacts | undefined {
-  return tryOrUndefined(() => {
-    const stats = isForeign(path) ? undefined : statSync(path, { bigint: true, throwIfNoEntry: false });
-    return stats && factsOf(stats);
-  });
+  return isForeign(path) ? undefined : factsHere(path);
+}
+
+function factsHere(path: string): FileFacts | undefined {
+  const stats = tryOrUndefined(() => statSync(path, { bigint: true, throwIfNoEntry: false }));
+  return stats && factsOf(stats);
 }
 
 /** The start of a file; undefined if it is foreign or unreadable. */

@@ -58,7 +58,7 @@ async function checkProgram(
   if ((((await visibleFacts(found))?.mode ?? 0) & ANYBODY_MAY_EXECUTE) === 0)
     return missing(found, `The program ${found} is not executable: check its permissions.`);
 
-  const problem = await interpreterProblem(search);
+  const problem = await interpreterProblem({ ...search, program: found });
   return problem === undefined
     ? await checkScriptAccess(found, options, context)
     : { notReady: problem, cause: "file" };

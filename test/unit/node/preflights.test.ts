@@ -310,6 +310,17 @@ test("beside long operations, checks go on at a slow pace, unless somebody waits
   assert.equal(node.state("r499"), "ready");
 });
 
+test("checks keep that pace while the results of other nodes arrive", async () => {
+  const node = start({ resources: Array.from({ length: 500 }, (_, at) => primitive(`r${at}`)).join("") }, () => {
+    node.host.cib = { ...node.host.cib };
+    return { result: "ready", paths: [] };
+  });
+
+  await node.pass(5_000);
+
+  assert.ok(node.checked.length > 10 && node.checked.length < 50, `${node.checked.length} checks`);
+});
+
 test("a burst of changes of a large configuration is read a few times, and its last change counts", async () => {
   const resources = Array.from({ length: 500 }, (_, at) => primitive(`r${at}`)).join("");
   const node = start({ resources });
