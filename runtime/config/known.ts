@@ -111,7 +111,7 @@ export interface Agents {
     readonly configuration?: string;
     /** Unix socket of the server. It overrides `socket`. Without `siteDefaults`, the default is `/run/mysqld/mysqld.sock` */
     readonly socket?: string;
-    /** Whether the service's own configuration supplies the default of `dataDirectory` and `socket`. New resources get `true`. Default: false */
+    /** Whether the service's own configuration supplies the default of `dataDirectory` and `socket`. Commands that create a resource turn it on. Default: false */
     readonly siteDefaults?: Flag;
     /** User to run as, and to log in as. Default: mysql */
     readonly user?: string;
@@ -148,11 +148,11 @@ export interface Agents {
   };
   /** PostgreSQL with one primary and standbys */
   readonly postgresql: {
-    /** Data directory. If it is empty, the primary's data is copied. Its parent must belong to the user */
+    /** Data directory. If it is empty, the primary's data is copied. To replace existing data, `user` needs write access to its parent */
     readonly dataDirectory: string;
     /** Where a copy puts the WAL, with `pg_wal` as a symbolic link to it. Without it, the WAL stays where this node has it */
     readonly walDirectory?: string;
-    /** Directory of the PostgreSQL programs. Without it, that of the package for the version of the data */
+    /** Directory of the PostgreSQL programs. Without it, the agent uses the installed version that matches the data */
     readonly binaries?: string;
     /** Configuration file, if it is not in the data directory (as on Debian) */
     readonly configuration?: string;
@@ -160,7 +160,7 @@ export interface Agents {
     readonly port?: Numeric;
     /** Directory of the Unix socket. Without it, see `siteDefaults`, or else `/var/run/postgresql` */
     readonly socket?: string;
-    /** Whether the service's own configuration supplies the default of `configuration`, `port` and `socket`. New resources get `true`. Default: false */
+    /** Whether the service's own configuration supplies the default of `configuration`, `port` and `socket`. Commands that create a resource turn it on. Default: false */
     readonly siteDefaults?: Flag;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
@@ -214,9 +214,9 @@ export interface Agents {
   };
   /** Redis with one primary and replicas */
   readonly redis: {
-    /** Configuration file; without it, /etc/redis/redis.conf or the site's. `bind` must cover 127.0.0.1, the node's address and the virtual IP */
+    /** Configuration file; without it, see `siteDefaults`, or else /etc/redis/redis.conf. `bind` must cover 127.0.0.1, the node's address and the virtual IP */
     readonly configuration?: string;
-    /** TCP port; without it, 6379 or the site's */
+    /** TCP port; without it, see `siteDefaults`, or else 6379 */
     readonly port?: Numeric;
     /** Where replicas reach each node, as `NODE=ADDRESS` (`n1=10.0.0.1 n2=10.0.0.2`); without it, by the name of the node */
     readonly addresses?: string;
@@ -236,13 +236,13 @@ export interface Agents {
     readonly replicationPassword?: string;
     /** CA certificate file. With it, `port` and replication use TLS */
     readonly tlsCa?: string;
-    /** User to run as; without it, `redis` or the site's */
+    /** User to run as; without it, see `siteDefaults`, or else `redis` */
     readonly user?: string;
     /** Time after which a stopping server is killed, even while it saves. Without it, a save may take most of the stop's timeout */
     readonly killAfter?: Duration;
-    /** The program: its name in PATH or its absolute path; without it, `redis-server` or the site's */
+    /** The program: its name in PATH or its absolute path; without it, see `siteDefaults`, or else `redis-server` */
     readonly program?: string;
-    /** Whether the service's own configuration supplies the default of `configuration`, `port`, `user` and `program`. New resources get `true`. Default: false */
+    /** Whether the service's own configuration supplies the default of `configuration`, `port`, `user` and `program`. Commands that create a resource turn it on. Default: false */
     readonly siteDefaults?: Flag;
   };
   /** Publishes the result of a command as a node attribute */

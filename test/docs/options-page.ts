@@ -18,16 +18,22 @@ const OPENING = `# Cluster and resource options
 
 <!-- Written by the program. After a change of its options: npm run golden -- --rewrite -->
 
-These options apply to the whole cluster, for resources or for operations. They are stored in the CIB, which all nodes share. The keys of a node's own file are in
+Use these options to change how the cluster treats its nodes, resources and operations. For example, \`systole defaults set resource-stickiness 100\` makes
+all resources prefer the node on which they already run.
+
+The options are stored in the CIB, which all nodes share. The keys of a node's own file are in
 [configuration](configuration.md).
 
 - \`systole property list\` and \`systole defaults list\` show the same with the current values.
 - An invalid value is refused, and the message says what is allowed.
 - An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`.
-- A setting that an earlier release stored and ignored, such as \`shutdown-lock=true\`, stays dormant after an upgrade. \`systole status\` names it.
-  \`systole property set\` or another value activates it. Applying the same configuration again does not.
 - A duration is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;
+
+const CLOSING = `## Settings that an earlier release ignored
+
+If an earlier release stored a setting but ignored it, such as \`shutdown-lock=true\`, the setting stays dormant after an upgrade, and \`systole status\` names it.
+To activate it, set it again with \`systole property set\`. Changing its value activates it too, but applying an unchanged configuration does not.`;
 
 const INERT_VALUES = [INERT_PROPERTIES, INERT_RESOURCE_META, INERT_OPERATION_META].flatMap(({ values }) => values);
 
@@ -72,11 +78,11 @@ export function optionsPage(): string {
     section(
       [
         "Operations",
-        "Set them in the `<op>` of a resource, or for all with `systole defaults set NAME VALUE --operations`.",
+        'Set them with `systole resource update ID --op "OPERATION NAME=VALUE"`, or for all with `systole defaults set NAME VALUE --operations`.',
       ],
       OPERATION_META,
       OPERATION_META_DESCRIPTIONS,
     ),
   ];
-  return `${[OPENING, ...sections].join("\n\n")}\n`;
+  return `${[OPENING, ...sections, CLOSING].join("\n\n")}\n`;
 }

@@ -6,7 +6,7 @@ import { Type } from "systole/sdk";
 /** Name it in `traits.siteDefaultsParameter`. `subjects`: the parameters that it affects. */
 export function SiteDefaults(subjects: string) {
   return Type.Boolean({
-    description: `Whether the service's own configuration supplies the default of ${subjects}. New resources get \`true\``,
+    description: `Whether the service's own configuration supplies the default of ${subjects}. Commands that create a resource turn it on`,
     default: false,
   });
 }

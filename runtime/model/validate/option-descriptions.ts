@@ -55,7 +55,7 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   "maintenance-mode": option("Neither start, stop nor monitor anything (systole maintenance on).", "false"),
   "migration-limit": option("How many resources may migrate at the same time on a node; -1: any number.", "-1"),
   "no-quorum-policy": option(
-    "What nodes without quorum do with their services: stop, freeze, ignore, demote or fence.",
+    "What nodes without quorum do with their services. Both fence and suicide act as stop.",
     "stop",
   ),
   "node-action-limit": IGNORED,
@@ -68,7 +68,7 @@ export const PROPERTY_DESCRIPTIONS: Readonly<Record<PropertyName, OptionDescript
   ),
   "node-health-yellow": option("The score of a yellow health attribute.", "0"),
   "node-pending-timeout": option(
-    "No effect: a node is never pending. It is a member as soon as it is in the view.",
+    "No effect: a cluster node is a full member as soon as it joins. It does not apply to remote nodes either.",
     "0",
   ),
   "pe-error-series-max": IGNORED,
@@ -152,7 +152,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   ),
   "remote-addr": option("With remote-node: the address or host name of the guest.", "the value of remote-node"),
   "remote-allow-migrate": option(
-    "With remote-node: the connection to the guest moves without a restart of its resources.",
+    "With remote-node: a planned move of the guest's connection restarts none of its resources. Other remote nodes allow this by default.",
     "false",
   ),
   "remote-connect-timeout": option(
@@ -165,7 +165,7 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   "remote-node": option("Makes the virtual machine that this resource runs a guest node with this name."),
   "remote-port": option("With remote-node: the port of the daemon in the guest.", "3121"),
   requires: option(
-    "When it may start: nothing, quorum, fencing or unfencing. Without this, fencing if that is enabled.",
+    "What a start requires: nothing, quorum, fencing (of lost nodes) or unfencing (of its node). The default is the strictest that the cluster uses.",
   ),
   "resource-stickiness": option("The score for staying on its current node.", "0"),
   stateless: option(
@@ -183,10 +183,7 @@ export const OPERATION_META_DESCRIPTIONS: Readonly<Record<OperationMetaName, Opt
   "on-fail": option(
     "What a failure leads to: restart, ignore, block, stop, demote, standby or fence; in a bundle or on a guest node also restart-container. A stop that fails leads to a fence.",
   ),
-  "record-pending": option(
-    "No effect: the CIB gets an operation with its result. Commands that wait ask the nodes.",
-    "true",
-  ),
+  "record-pending": option("No effect: an operation is recorded in the CIB only when it has ended.", "true"),
   role: option("For a monitor: only for instances in this role."),
   "start-delay": option("The delay before its first run.", "0"),
   timeout: option("How long it may take.", "20s"),

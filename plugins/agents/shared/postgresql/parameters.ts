@@ -48,7 +48,7 @@ function path(description: string, example: string) {
 
 export const parameters = Type.Object({
   dataDirectory: path(
-    "Data directory. If it is empty, the primary's data is copied. Its parent must belong to the user",
+    "Data directory. If it is empty, the primary's data is copied. To replace existing data, `user` needs write access to its parent",
     "/var/lib/postgresql/15/main",
   ),
   walDirectory: Type.Optional(
@@ -59,7 +59,7 @@ export const parameters = Type.Object({
   ),
   binaries: Type.Optional(
     path(
-      "Directory of the PostgreSQL programs. Without it, that of the package for the version of the data",
+      "Directory of the PostgreSQL programs. Without it, the agent uses the installed version that matches the data",
       FIXED_DEFAULTS.binaries,
     ),
   ),

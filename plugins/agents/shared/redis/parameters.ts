@@ -15,13 +15,17 @@ export const parameters = Type.Object({
   configuration: Type.Optional(
     Type.String({
       description:
-        "Configuration file; without it, /etc/redis/redis.conf or the site's. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
+        "Configuration file; without it, see `siteDefaults`, or else /etc/redis/redis.conf. `bind` must cover 127.0.0.1, the node's address and the virtual IP",
       title: "an absolute path, such as /etc/redis/redis.conf",
       pattern: "^/\\S*$",
     }),
   ),
   port: Type.Optional(
-    Type.Integer({ description: "TCP port; without it, 6379 or the site's", minimum: 1, maximum: 65_535 }),
+    Type.Integer({
+      description: "TCP port; without it, see `siteDefaults`, or else 6379",
+      minimum: 1,
+      maximum: 65_535,
+    }),
   ),
   addresses: addressParameter(),
   maxLag: Duration("A replica that may lack writes older than this is not promoted", { defaultMs: 20_000 }),
@@ -46,7 +50,7 @@ export const parameters = Type.Object({
   ),
   user: Type.Optional(
     Type.String({
-      description: "User to run as; without it, `redis` or the site's",
+      description: "User to run as; without it, see `siteDefaults`, or else `redis`",
       title: "the name of a user",
       pattern: "^[A-Za-z_][\\w.-]*$",
     }),
@@ -58,7 +62,8 @@ export const parameters = Type.Object({
   ),
   program: Type.Optional(
     Type.String({
-      description: "The program: its name in PATH or its absolute path; without it, `redis-server` or the site's",
+      description:
+        "The program: its name in PATH or its absolute path; without it, see `siteDefaults`, or else `redis-server`",
       title: "a program, such as redis-server or /opt/redis/bin/redis-server",
       pattern: "^[^\\s-]\\S*$",
     }),
