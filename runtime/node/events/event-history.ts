@@ -3,7 +3,6 @@
 
 import { createReadStream, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import pino from "pino";
 import { Compile } from "typebox/compile";
 import { baseId } from "../../model/cib/resources.ts";
@@ -105,7 +104,7 @@ export async function findEvents(
   const redacted = (event: ClusterEvent): ClusterEvent => ({ ...event, text: redact(event.text) });
   const found: ClusterEvent[] = [];
   for (const file of [OLDER_FILE, FILE]) {
-    for await (const event of eventsIn(join(directory, file))) {
+    for await (const event of eventsIn(join(directory, file), query)) {
       if (mayMatch(event) && (text === undefined || matches(redacted(event)))) found.push(event);
       if (found.length >= 2 * query.limit) found.splice(0, found.length - query.limit);
     }
@@ -113,14 +112,32 @@ export async function findEvents(
   return found.slice(-query.limit).map(redacted);
 }
 
-async function* eventsIn(path: string): AsyncGenerator<ClusterEvent> {
+/** Most searches are for a short period, and parsing a full history would take a second. */
+function mayBeInPeriod(line: string, { sinceEpochMs, untilEpochMs }: EventQuery): boolean {
+  const time = /^\{"epochMs":([\d.]+),/.exec(line)?.[1];
+  return time === undefined || (Number(time) >= sinceEpochMs && Number(time) <= untilEpochMs);
+}
+
+/** In batches, because a promise for each line costs more than reading it. */
+async function* linesOf(path: string): AsyncGenerator<string[]> {
+  let rest = "";
+  for await (const chunk of createReadStream(path, "utf8")) {
+    const lines = `${rest}${chunk}`.split("\n");
+    rest = lines.pop() ?? "";
+    yield lines;
+  }
+  yield [rest];
+}
+
+async function* eventsIn(path: string, query: EventQuery): AsyncGenerator<ClusterEvent> {
   const pace = pacer(Number.POSITIVE_INFINITY);
-  const lines = createInterface({ input: createReadStream(path), crlfDelay: Number.POSITIVE_INFINITY });
   try {
-    for await (const line of lines) {
-      await pace();
-      const event = tryParseJson(line);
-      if (event !== undefined && record.Check(event)) yield event;
+    for await (const lines of linesOf(path)) {
+      for (const line of lines.filter((line) => mayBeInPeriod(line, query))) {
+        await pace();
+        const event = tryParseJson(line);
+        if (event !== undefined && record.Check(event)) yield event;
+      }
     }
   } catch (error) {
     // The older file does not exist at first, and a disk error only loses history.

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { mock, type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { EventHistory } from "../../../../runtime/node/events/event-history.ts";
+import { EventHistory, findEvents } from "../../../../runtime/node/events/event-history.ts";
 import { ObserverScope } from "../../../../runtime/node/observers.ts";
 import { PlanCauses } from "../../../../runtime/node/planner/causes.ts";
 import { collectEvents, mergeEvents, serveEvents } from "../../../../runtime/node/rpc/events.ts";
@@ -179,4 +179,15 @@ test("an event during shutdown is no error", async (t) => {
     (await history.find(ALL, String)).map(({ text }) => text),
     ["one"],
   );
+});
+
+test("a search of a long history parses only the lines of its period, and loses none between two reads", async (t) => {
+  const path = directory(t);
+  const events = Array.from({ length: 3_000 }, (_, epochMs) => event(epochMs, "€".repeat(50)));
+  appendFileSync(join(path, "events.jsonl"), events.map((entry) => JSON.stringify(entry)).join("\n"));
+  const parse = t.mock.method(JSON, "parse");
+
+  const found = await findEvents(path, { sinceEpochMs: 2_000, untilEpochMs: 2_999, limit: 3_000 }, String);
+  assert.deepEqual(found, events.slice(2_000));
+  assert.equal(parse.mock.calls.filter(({ arguments: [text] }) => text.includes("€")).length, found.length);
 });
