@@ -25,7 +25,7 @@ export function excessOf(configuration: Element): Excess | undefined {
   const counts = new Map<string, number>();
   let elements = 0;
   const visit = (element: Element, parent: Place, depth: number): Excess | undefined => {
-    const place = { parent, name: element.name, id: element.attributes["id"] };
+    const place: Place = { parent, name: element.name, id: element.attributes["id"] };
     elements += 1;
     counts.set(element.name, (counts.get(element.name) ?? 0) + 1);
 
