@@ -1,11 +1,12 @@
 // Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so
-// concurrent searches share one scan, and a scan caches what it has read.
+// concurrent searches share one scan, and a scan skips the processes that the last one has ruled out.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { concurrencyLimit } from "../concurrency.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
+import { mayBeReused, type PidCursor, pidCursor } from "./pid-reuse.ts";
 import { allPids, bootId, type ProcessFacts, processFacts } from "./proc.ts";
 
 /** The environment variable that holds a service's token. */
@@ -58,37 +59,48 @@ export function registerService(pid: number, token: string, exited: Promise<unkn
 
 interface ProcessTags {
   readonly startTicks: number;
-  readonly mark: Mark | undefined;
-  readonly token: string | undefined;
+  readonly mark?: Mark | undefined;
+  readonly token?: string | undefined;
 }
 
-/** By pid, as of the last scan. A process with a token belongs to that service permanently. */
-let named = new Map<number, ProcessTags>();
+/** By pid. A process with a token belongs to that service permanently. */
+let lastScan: { readonly known: ReadonlyMap<number, ProcessTags>; readonly cursor: PidCursor } | undefined;
 
 async function scan(searches: readonly Search[]): Promise<void> {
   const nowTicks = ticksSinceBoot();
-  const wanted = new Set(searches.map(({ tags }) => tags.token));
+  const wanted = new Set(searches.flatMap(({ tags }) => [tags.token, tags.mark ?? tags.token]));
   const oldestTicks = Math.min(...searches.map(({ sinceTicks }) => sinceTicks));
-  const before = named;
-  named = new Map();
+  const mayMatch = ({ startTicks, token, mark }: ProcessTags): boolean =>
+    startTicks >= oldestTicks && (token === undefined || wanted.has(token) || wanted.has(mark ?? token));
+
   const pids = allPids().filter((pid) => !children.has(pid) || wanted.has(children.get(pid) ?? ""));
+  const cursor = pidCursor();
+  const known = new Map<number, ProcessTags>();
+  const before = lastScan ?? { known, cursor };
+  for (const pid of pids) {
+    const tags = before.known.get(pid);
+    if (tags !== undefined && !mayMatch(tags) && !mayBeReused(pid, before.cursor, cursor)) known.set(pid, tags);
+  }
 
   const examine = async (facts: ProcessFacts): Promise<void> => {
     const { pid, startTicks } = facts;
-    let own = before.get(pid);
-    if (own?.startTicks !== startTicks)
-      own = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
-    if (own.token !== undefined) named.set(pid, own);
-    for (const one of searches) if (matches(one, facts, own)) one.found.push(facts);
+    let tags = before.known.get(pid);
+    if (tags?.startTicks !== startTicks) tags = { startTicks };
+    if (tags.token === undefined && startTicks >= oldestTicks)
+      tags = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
+
+    known.set(pid, tags);
+    for (const search of searches) if (matches(search, facts, tags)) search.found.push(facts);
   };
 
   const examined: Promise<void>[] = [];
-  for (const [index, pid] of pids.entries()) {
+  for (const [index, pid] of pids.filter((pid) => !known.has(pid)).entries()) {
     if (index % SCAN_SLICE === SCAN_SLICE - 1) await nextTurn();
     const facts = processFacts(pid);
-    if (facts !== undefined && !facts.ended && facts.startTicks >= oldestTicks) examined.push(examine(facts));
+    if (facts !== undefined && !facts.ended) examined.push(examine(facts));
   }
   await Promise.all(examined);
+  lastScan = { known, cursor };
 }
 
 function matches({ tags, sinceTicks, isRelated }: Search, facts: ProcessFacts, { mark, token }: ProcessTags): boolean {

@@ -1,0 +1,32 @@
+// Tells which pids cannot have been reused between two moments. Linux allocates them in ascending order, and wraps
+// around at pid_max.
+//
+// Source: pid_namespaces(7), proc_stat(5).
+
+import { nowMs } from "../clock.ts";
+import { procText } from "./proc.ts";
+
+/** A number that the kernel does not provide is NaN. */
+export interface PidCursor {
+  readonly lastPid: number;
+  /** Processes and threads since the boot. */
+  readonly forks: number;
+  readonly atMs: number;
+}
+
+/** Far too few for a wrap-around. */
+const MAX_FORKS = 256;
+/** Failed forks use up pids too, and are not counted. */
+const MAX_AGE_MS = 2_000;
+
+export function pidCursor(): PidCursor {
+  const forks = Number(/^processes (\d+)/m.exec(procText("stat") ?? "")?.[1]);
+  return { lastPid: Number(procText("sys/kernel/ns_last_pid")), forks, atMs: nowMs() };
+}
+
+export function mayBeReused(pid: number, from: PidCursor, to: PidCursor): boolean {
+  const passed = to.lastPid - from.lastPid;
+  const isCalm = passed >= 0 && Math.max(passed, to.forks - from.forks) <= MAX_FORKS;
+
+  return !isCalm || to.atMs - from.atMs > MAX_AGE_MS || (pid > from.lastPid && pid <= to.lastPid);
+}

@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { mayBeReused } from "../../../../runtime/os/processes/pid-reuse.ts";
+
+const FROM = { lastPid: 1_000, forks: 50, atMs: 0 };
+const TO = { lastPid: 1_010, forks: 60, atMs: 100 };
+
+test("only the pids that the allocator has passed may be reused", () => {
+  const reused = [500, 1_000, 1_001, 1_010, 1_011].filter((pid) => mayBeReused(pid, FROM, TO));
+
+  assert.deepEqual(reused, [1_001, 1_010]);
+});
+
+test("any pid may be reused if the allocator may have wrapped around", () => {
+  const doubts = [{ lastPid: 400 }, { lastPid: 9_000 }, { forks: 40_000 }, { atMs: 60_000 }];
+
+  for (const doubt of [...doubts, { lastPid: Number.NaN }, { forks: Number.NaN }])
+    assert.ok(mayBeReused(500, FROM, { ...TO, ...doubt }), JSON.stringify(doubt));
+});
