@@ -48,6 +48,7 @@ import { updateOperations } from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
 import { tagOperations } from "./tags.ts";
 import { ticketOperations } from "./tickets.ts";
+import { checkUpgrade } from "./upgrade/check.ts";
 import { whatIf } from "./what-if/what-if.ts";
 
 export type { ServiceAvailability } from "../model/availability/totals.ts";
@@ -76,6 +77,7 @@ export type { LogNotice } from "./resources/log-sources.ts";
 export type { LogEntry, LogLine, LogOptions } from "./resources/logs.ts";
 export type { RollingPreview, RollingRestart, RollingResult } from "./resources/rolling-restart.ts";
 export type { UpdateOptions } from "./resources/update.ts";
+export type { UpgradeFinding, UpgradeReport } from "./upgrade/types.ts";
 export type { NodeLoss, WhatIfReport } from "./what-if/types.ts";
 export type { WhatIfOptions } from "./what-if/what-if.ts";
 
@@ -172,6 +174,7 @@ function bindOperations(session: Session) {
     diagnostics: {
       checkHealth: bind(checkHealth),
       checkStatus: bind(checkStatus),
+      checkUpgrade: checked(checkUpgrade, "checkUpgrade(options)", options({ config: text })),
       watchStatus: bind(watchStatus),
       events: bind(queryEvents),
       whatIf: bind(whatIf),

@@ -7,3 +7,4 @@ export { describeInSandbox } from "./sandbox/describe.ts";
 export { loadOnce } from "./sandbox/load-once.ts";
 export { GuestFailure, GuestGone } from "./sandbox/session.ts";
 export { openStandaloneAgent, type StandaloneAgent } from "./standalone-agent.ts";
+export { lockedProblems } from "./trust/offline.ts";

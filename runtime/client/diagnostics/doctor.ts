@@ -137,7 +137,7 @@ export function healthFindings(status: StatusReport, reports: HealthReports): re
   return [...absent, ...mixedBuilds(status, reports), ...reported, ...faults, ...vetoes];
 }
 
-function findingOf(problem: Problem, localNode: string): NodeFinding {
+export function findingOf(problem: Problem, localNode: string): NodeFinding {
   const { node = localNode, topic = "cluster", title, cause, fix, message, command = "systole status" } = problem;
   const text = message ?? [`${title}.`, cause, fix].filter((part) => part !== undefined).join(" ");
   return { node, topic, text, command };

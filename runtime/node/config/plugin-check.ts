@@ -1,18 +1,21 @@
 // Loads the plugins of a configuration as a node would, for `systole node --check`. No function of a plugin is called,
-// so no socket is opened, and the node's state directory is not touched.
+// so no socket is opened, and the node's state directory is not written.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { referenceOf } from "../../model/plugin-kinds.ts";
+import type { LockedPlugin } from "../../model/records/plugin-lock.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { importTransport } from "../../plugin-host/describing.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
 import { readParameters, resolveSecrets } from "../../plugin-host/manifests.ts";
 import { openPluginPool } from "../../plugin-host/mod.ts";
 import { PluginError } from "../../plugin-host/plugin-error.ts";
+import { lockedProblems } from "../../plugin-host/sandboxing.ts";
 import { transportLoader } from "../../plugin-host/transports.ts";
-import type { NodeConfig } from "./config.ts";
+import { caseTwinError, type NodeConfig } from "./config.ts";
+import { keyFingerprint, readKeyFile } from "./key.ts";
 
 /** These parameters are in the node's file, so the usual advice to correct the CIB would mislead. */
 async function checkParameters(
@@ -34,10 +37,25 @@ async function checkParameters(
 }
 
 /**
+ * Checks the names, the key and the plugins. `locked`: the plugins that were added to the cluster.
+ * @throws SystoleError
+ */
+export async function checkNodeConfig(config: NodeConfig, locked: readonly LockedPlugin[] = []) {
+  const twins = caseTwinError(config);
+  if (twins !== undefined) throw twins;
+
+  const fingerprint = keyFingerprint(readKeyFile(config.keyFile));
+  return { fingerprint, fullTrust: await checkConfiguredPlugins(config, locked) };
+}
+
+/**
  * Returns the plugins that have full trust.
  * @throws SystoleError `plugin-invalid`
  */
-export async function checkConfiguredPlugins(config: NodeConfig): Promise<readonly string[]> {
+export async function checkConfiguredPlugins(
+  config: NodeConfig,
+  locked: readonly LockedPlugin[] = [],
+): Promise<readonly string[]> {
   const directory = await mkdtemp(join(tmpdir(), "systole-check-"));
   const { plugins, trustedPlugins, baseDirectory: pluginsBase, sandbox: policy, transport } = config;
   const sources = { plugins, trustedPlugins, pluginsBase };
@@ -69,6 +87,8 @@ export async function checkConfiguredPlugins(config: NodeConfig): Promise<readon
 
     const all = await processes.configured();
     const problems = all.flatMap(({ problem }) => problem?.message ?? []);
+    const node = { nodeName: config.self.name, stateDirectory: config.stateDirectory, rules: config.pluginSignatures };
+    problems.push(...(await lockedProblems(locked, processes, node)));
     if (problems.length > 0) {
       const text = `The node would start without ${problems.length} of its plugins. ${problems.join(" ")}`;
       throw new SystoleError("plugin-invalid", text);

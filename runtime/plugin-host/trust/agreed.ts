@@ -29,7 +29,7 @@ import { retryLateStart } from "../sandbox/late-start.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { PluginProcess } from "../sandbox/plugin-process.ts";
 import type { PluginEvent, PluginLogLine, UsedPlugin } from "../types.ts";
-import { type Baseline, type CandidateOptions, Candidates } from "./candidates.ts";
+import { type Baseline, type CandidateOptions, Candidates, closedSource } from "./candidates.ts";
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
@@ -284,7 +284,7 @@ export class AgreedPlugins implements PluginTrust {
       store,
       rules,
       readManifest: async (shown: string, bytes: Uint8Array) =>
-        this.#candidates.readManifest(await this.#candidates.source(shown, bytes)),
+        this.#candidates.readManifest(await closedSource(shown, bytes)),
     };
     const verified = [...this.#plugins.values()].map(({ locked, present, problem }) =>
       verifyPlugin(
@@ -385,7 +385,7 @@ export class AgreedPlugins implements PluginTrust {
       return;
     }
 
-    const source = await this.#candidates.source(shown, await this.#candidates.bytesOf(shown, version));
+    const source = await closedSource(shown, await this.#candidates.bytesOf(shown, version));
     const { manifest, pluginProcess } = await this.#options.start(source);
     try {
       checkManifestMatches(shown, locked, version, manifest);

@@ -38,6 +38,12 @@ export interface Baseline {
   readonly pluginProcess: RunningPlugin["pluginProcess"] | undefined;
 }
 
+/** Throws PluginError unless the bundle is closed. */
+export async function closedSource(shown: string, bytes: Uint8Array): Promise<PluginSource> {
+  await checkClosed(bytes, shown);
+  return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
+}
+
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
@@ -48,12 +54,6 @@ export class Candidates {
   constructor(options: CandidateOptions, known: KnownVersions) {
     this.#options = options;
     this.#known = known;
-  }
-
-  /** Throws PluginError unless the bundle is closed. */
-  async source(shown: string, bytes: Uint8Array): Promise<PluginSource> {
-    await checkClosed(bytes, shown);
-    return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
   }
 
   /** Reads the manifest in a temporary process. */
@@ -69,7 +69,7 @@ export class Candidates {
     if (known !== undefined) return known;
 
     const shown = "That version of the plugin";
-    const manifest = await this.readManifest(await this.source(shown, await this.bytesOf(shown, { sha512 })));
+    const manifest = await this.readManifest(await closedSource(shown, await this.bytesOf(shown, { sha512 })));
     setBounded(this.#manifests, sha512, manifest, MAX_CACHED_MANIFESTS);
     return manifest;
   }
@@ -103,7 +103,7 @@ export class Candidates {
 
   /** Stores a bundle, and describes it for the operator's approval. */
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
-    const source = await this.source("The plugin", bytes);
+    const source = await closedSource("The plugin", bytes);
     const manifest = await this.readManifest(source);
     const stray = strayTimeout(manifest);
     if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
@@ -125,7 +125,7 @@ export class Candidates {
     const { sha512, signatures } = request;
     const { problem } = verifySignatures(shown, sha512, signatures, this.#options.rules);
     if (problem !== undefined && this.#options.rules.policy === "require") throw problem;
-    const candidate = await this.#options.start(await this.source(shown, await this.bytesOf(shown, { sha512 })));
+    const candidate = await this.#options.start(await closedSource(shown, await this.bytesOf(shown, { sha512 })));
     try {
       const proof = await this.test(before, candidate, request);
       if (proof.good) this.#known.note(sha512);

@@ -4,9 +4,8 @@ import { join } from "node:path";
 import { element } from "../../../kernel/cib/element.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import { twoNodesProblems } from "../../../model/two-nodes.ts";
-import { caseTwinError, loadConfig, type NodeConfig } from "../../../node/config/config.ts";
-import { keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
-import { checkConfiguredPlugins } from "../../../node/config/plugin-check.ts";
+import { loadConfig, type NodeConfig } from "../../../node/config/config.ts";
+import { checkNodeConfig } from "../../../node/config/plugin-check.ts";
 import { realFiles } from "../../../node/store/files.ts";
 import { recover } from "../../../node/store/recover.ts";
 import { STORE_DIRECTORY } from "../../../node/store/store.ts";
@@ -16,6 +15,11 @@ import type { CliIo } from "../../io.ts";
 
 /** The process exits this long after its output at the latest. */
 const LINGER_MS = 1_000;
+
+/** A library of a trusted transport may have started a timer or a thread when it was imported. */
+export function exitDespitePlugins(io: CliIo): void {
+  setTimeout(() => io.exit(Number(process.exitCode ?? 0)), LINGER_MS).unref();
+}
 
 /** Fencing and the unfenced mode are in the stored CIB, which a new node lacks and another user may not read. */
 async function twoNodeWarnings(config: NodeConfig): Promise<string[]> {
@@ -29,12 +33,8 @@ async function twoNodeWarnings(config: NodeConfig): Promise<string[]> {
 
 export async function checkConfig(io: CliIo, options: { readonly json?: true }, file: string): Promise<void> {
   const config = loadConfig(file);
-  const twins = caseTwinError(config);
-  if (twins !== undefined) throw twins;
-  const fingerprint = keyFingerprint(readKeyFile(config.keyFile));
-  const fullTrust = await checkConfiguredPlugins(config).finally(() => {
-    // A library of a trusted transport may have started a timer or a thread when it was imported.
-    if (config.trustedPlugins.length > 0) setTimeout(() => io.exit(Number(process.exitCode ?? 0)), LINGER_MS).unref();
+  const { fingerprint, fullTrust } = await checkNodeConfig(config).finally(() => {
+    if (config.trustedPlugins.length > 0) exitDespitePlugins(io);
   });
   const { cluster, self, nodes } = config;
   // Corosync has quorum settings of its own, which only a running node knows.

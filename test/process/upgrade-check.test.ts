@@ -1,0 +1,158 @@
+// Tests `systole upgrade check` and the steps of docs/upgrade.md, with real nodes of the previous release.
+
+import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { queryCib } from "../../runtime/client/session.ts";
+import type { UpgradeReport } from "../../runtime/client/upgrade/types.ts";
+import { readPage } from "../docs/pages.ts";
+import { eventually } from "../eventually.ts";
+import { Cluster, type ClusterNode, configuration, dummy } from "../lab/cluster.ts";
+import { RemoteNodes } from "../lab/remote-nodes.ts";
+import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
+
+const skip = releaseMissing(LATEST_RELEASE);
+
+const PLUGIN = `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "added",
+  summary: "Does nothing",
+  parameters: Type.Object({}),
+  permissions: {},
+  monitor: async () => "stopped",
+  start: async () => {},
+  stop: async () => {},
+});
+`;
+
+const scriptFor = (marker: string) => `#!/bin/sh
+case $1 in
+  meta-data) echo '<resource-agent name="marker"/>' ;;
+  start) touch ${marker} ;;
+  stop) rm -f ${marker} ;;
+  monitor) test -e ${marker} || exit 7 ;;
+esac
+`;
+
+/** Checks again while the cluster is working, as the command advises. */
+function check(cluster: Cluster, node: ClusterNode, file = node.configPath): Promise<UpgradeReport> {
+  return eventually(async () => {
+    const { code, out, err } = await cluster.systole(node, "upgrade", "check", "--json", "--config", file);
+    const report: UpgradeReport = JSON.parse(out);
+    assert.equal(code, report.ok ? 0 : 1, out + err);
+    return blockersOf(report).includes("still-working") ? undefined : report;
+  }, "the cluster is idle");
+}
+
+function blockersOf({ findings }: UpgradeReport): string[] {
+  return findings.filter(({ severity }) => severity === "blocker").map(({ code }) => code);
+}
+
+function writeConfig(node: ClusterNode, changes: object, file = `${node.configPath}.edited`): string {
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(node.configPath, "utf8")), ...changes }));
+  return file;
+}
+
+/** The lab stands in for systemd, and has its own path for the node's file. */
+async function followPage(cluster: Cluster, node: ClusterNode, whileDown = async () => {}): Promise<void> {
+  const blocks = readPage("docs/upgrade.md").blocks.filter(({ note }) => note?.value === "upgrade, on one node");
+  for (const command of blocks.flatMap(({ text }) => text.trim().split(" && "))) {
+    if (command === "systemctl start systole") {
+      assert.equal(await cluster.ended(node), 0);
+      await whileDown();
+      cluster.start(node);
+    } else await cluster.sh(node, command.replace(/ check$/, ` check --config ${node.configPath}`));
+  }
+}
+
+test("the check refuses a node that the others need, or that would return without its agents", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const agentsOf = ({ name }: ClusterNode) => join(cluster.directory, `agents-${name}`);
+  for (const node of cluster.nodes) {
+    mkdirSync(join(agentsOf(node), "site"), { recursive: true });
+    writeFileSync(join(agentsOf(node), "site/marker"), scriptFor(`${agentsOf(node)}.runs`), { mode: 0o755 });
+    writeConfig(node, { agentFolders: [agentsOf(node)] }, node.configPath);
+  }
+
+  const earlier = releaseProgram(LATEST_RELEASE);
+  await cluster.startAll(earlier);
+  await cluster.give(
+    n1,
+    configuration(cluster, {
+      resources: '<clone id="apps"><primitive id="app" class="ocf" provider="site" type="marker"/></clone>',
+    }),
+  );
+  const plugin = join(cluster.directory, "added.ts");
+  writeFileSync(plugin, PLUGIN);
+  await cluster.sh(n1, `${process.execPath} ${earlier} plugin add ${plugin} --yes && systole cluster wait`);
+
+  const report = await check(cluster, n1);
+  assert.deepEqual(blockersOf(report), ["quorum-loss"]);
+  await cluster.sh(n1, report.findings[0]?.command ?? assert.fail());
+  assert.deepEqual(blockersOf(await check(cluster, n1)), []);
+  assert.deepEqual(blockersOf(await check(cluster, n1, n2.configPath)), ["config-of-other-node"]);
+
+  const key = join(cluster.directory, "signer.pem");
+  writeFileSync(key, generateKeyPairSync("ed25519").publicKey.export({ type: "spki", format: "pem" }));
+  renameSync(agentsOf(n1), `${agentsOf(n1)}.gone`);
+  const strict = writeConfig(n1, { pluginSignatures: { policy: "require", keys: [key] } });
+  assert.deepEqual(blockersOf(await check(cluster, n1, strict)), ["plugin-missing", "plugin-invalid"]);
+});
+
+test("the check names what the upgrade would stop, and after its commands the page's steps stop nothing", {
+  skip,
+}, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
+  const remotes = await RemoteNodes.create(cluster);
+  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const give = (meta: string, score: string) =>
+    cluster.give(
+      n1,
+      configuration(cluster, {
+        resources: `${remotes.connections()}<group id="site">${dummy("ip", "10s", meta)}${dummy("web", "10s")}</group>`,
+        constraints: `<rsc_location id="place" rsc="site" node="n1" score="${score}"/>`,
+      }),
+    );
+
+  await cluster.startAll(releaseProgram(LATEST_RELEASE));
+  await give("", "100");
+  await remotes.joinAll(n1);
+  await cluster.runs(n1, "web", (on) => on === "n1");
+  await cluster.sh(n1, "systole cluster wait");
+  const since = cluster.watch.events.length;
+
+  // 0.2.0 ignores the ban of a group that has an unmanaged member.
+  await give(
+    '<meta_attributes id="meta"><nvpair id="managed" name="is-managed" value="false"/></meta_attributes>',
+    "-INFINITY",
+  );
+  const { epoch } = (await queryCib(cluster.client(n1))).version;
+  const report = await check(cluster, n1);
+  assert.deepEqual(blockersOf(report), ["would-interrupt", "constraint-enforced"]);
+  assert.deepEqual(report.remaining, ["n1", "n2"]);
+  assert.equal((await queryCib(cluster.client(n1))).version.epoch, epoch);
+
+  for (const wanted of ["constraint-enforced", "no-stickiness"])
+    await cluster.sh(n1, report.findings.find(({ code }) => code === wanted)?.command ?? assert.fail(wanted));
+
+  const otherMode = (node: ClusterNode) => writeConfig(node, { quorum: { autoTieBreaker: true } });
+  assert.deepEqual(blockersOf(await check(cluster, n1, otherMode(n1))), ["quorum-files-differ"]);
+
+  await followPage(cluster, n1, async () =>
+    assert.ok(blockersOf(await check(cluster, n2)).includes("node-left-running")),
+  );
+  const mixed = await check(cluster, n2, otherMode(n2));
+  assert.deepEqual([blockersOf(mixed), mixed.remaining], [["quorum-files-differ"], ["n2"]]);
+
+  await followPage(cluster, n2);
+  const done = await check(cluster, n1);
+  assert.deepEqual([blockersOf(done), done.remaining], [[], []]);
+
+  const harm = cluster.watch.events
+    .slice(since)
+    .filter(({ kind, code, resource }) => kind === "fence" || (code === "stop" && resource === "web"));
+  assert.deepEqual(harm, []);
+});
