@@ -64,6 +64,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["key", async () => (await import("./commands/files.ts")).keyCommand],
     ["backup restore", async () => (await import("./commands/files.ts")).backupCommands],
     ["node", async () => (await import("./commands/files.ts")).nodeCommand],
+    ["upgrade", async () => (await import("./commands/upgrade/command.ts")).upgradeCommand],
     ["arbiter", async () => (await import("./commands/arbiter/command.ts")).arbiterCommand],
   ],
   Migration: [

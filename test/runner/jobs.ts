@@ -85,6 +85,7 @@ const LONG = [
   "process/real-service/planted.test.ts",
   "conformance/sandbox/hostile.test.ts",
   "process/chaos.test.ts",
+  "process/upgrade-check.test.ts",
   "process/upgrade.test.ts",
   "process/roster.test.ts",
   "process/tcp-transport.test.ts",
