@@ -13,7 +13,7 @@ export interface Step {
 }
 
 export const STEPS: readonly Step[] = [
-  { name: "takeover", options: "", expectedSeconds: 295, compares: true },
+  { name: "takeover", options: "", expectedSeconds: 480, compares: true },
   { name: "recovery", options: "--runs 3", expectedSeconds: 300, compares: true },
   { name: "live", options: "--runs 3,3,1", expectedSeconds: 860, compares: true },
   { name: "footprint", options: "--runs 3", expectedSeconds: 510, compares: true, isOnShippedNode: true },
