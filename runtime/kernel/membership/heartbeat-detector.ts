@@ -33,7 +33,8 @@ export class HeartbeatDetector implements FailureDetector {
   }
 
   findLost(peers: readonly Peer[], nowMs: number): readonly LostPeer[] {
-    if (nowMs < this.#checkMs) return NO_PEERS;
+    // An early check postpones the deadline, so that healthy peers cause no wake-up of their own.
+    if (nowMs < this.#checkMs - this.#timeoutMs / 4) return NO_PEERS;
     this.#checkMs = Number.POSITIVE_INFINITY;
     this.#probeOverdue(peers, nowMs);
     const lost: LostPeer[] = [];

@@ -461,7 +461,9 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   #sendHeartbeats(nowMs: number, heard: readonly MemberRef[]): void {
-    this.#nextHeartbeatMs = nowMs + this.#config.heartbeatIntervalMs;
+    // Without drift, the members stay in step after a view change, so that one wake-up sends and receives.
+    const intervalMs = this.#config.heartbeatIntervalMs;
+    this.#nextHeartbeatMs = nowMs + intervalMs - ((nowMs - this.#nextHeartbeatMs) % intervalMs);
     this.#lastSentMs = nowMs;
     this.#sequence += 1;
     const { ringReport: report } = this.#table;

@@ -46,6 +46,8 @@ export class DatagramParts {
   /** The received parts by sender, then by incarnation and id (oldest first), then by index. */
   readonly #incomplete = new Map<NodeId, Map<string, Map<number, Uint8Array>>>();
   #lastId = 0;
+  /** A heartbeat goes to every peer on every link. */
+  #last: { readonly datagram: object; readonly whole: Uint8Array } | undefined;
 
   /** `maxBytes`: the largest encrypted datagram that the transport may get. */
   constructor(maxBytes: number) {
@@ -54,7 +56,8 @@ export class DatagramParts {
 
   /** The plaintexts to send. */
   encode(datagram: Datagram | RosterDatagram): readonly Uint8Array[] {
-    const whole = this.#datagrams.encode(datagram);
+    if (this.#last?.datagram !== datagram) this.#last = { datagram, whole: this.#datagrams.encode(datagram) };
+    const { whole } = this.#last;
     if (whole.length <= this.#plainBytes) return [whole];
     const size = this.#plainBytes - PART_HEAD_BYTES;
     const of = Math.ceil(whole.length / size);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
 import { MembershipNet, type MembershipNetOptions } from "../../../sim/membership-net.ts";
 
 /** Three nodes in one view, with the default timeouts. Also records which nodes were probed for a heartbeat. */
@@ -44,4 +45,30 @@ test("a node whose main thread hangs does not answer", () => {
   }
   assert.ok(probed.includes(3));
   assert.ok(net.agree([1, 2]));
+});
+
+test("among healthy peers, a node's timer fires only for its own heartbeats", (t) => {
+  const { net } = formed();
+  net.run(2_000);
+
+  const input = t.mock.method(net, "input");
+  net.run(10_000);
+  const ticks = input.mock.calls.filter(({ arguments: [id, { type }] }) => id === 1 && type === "tick");
+  assert.equal(ticks.length, 10_000 / 200);
+});
+
+test("a late heartbeat does not delay the next ones, and missed ones are not repeated", () => {
+  const membership = new Membership(formed().net.config(1, 1));
+  const sendsAt = (nowMs: number) => membership.step({ type: "tick" }, nowMs).filter(({ type }) => type === "send");
+  sendsAt(0);
+
+  for (const [nowMs, nextMs] of [
+    [203, 400],
+    [401, 600],
+    [1_050, 1_200],
+  ] as const) {
+    assert.equal(sendsAt(nowMs).length, 2);
+    sendsAt(nowMs + 100);
+    assert.equal(membership.deadlineMs(), nextMs);
+  }
 });

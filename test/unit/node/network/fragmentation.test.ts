@@ -56,3 +56,10 @@ test("incomplete datagrams are not kept for ever", () => {
   assert.deepEqual(received(receiver, all[0]?.slice(0, 1) ?? []), []);
   assert.equal(received(receiver, all[99]?.slice(0, 1) ?? []).length, 1);
 });
+
+test("a datagram for several peers is encoded once", () => {
+  const sender = new DatagramParts(DATAGRAM_BYTES);
+  const datagram = install(3);
+  assert.equal(sender.encode(datagram)[0], sender.encode(datagram)[0]);
+  assert.deepEqual(received(sender, sender.encode(install(2))), [{ value: install(2) }]);
+});
