@@ -14,3 +14,11 @@ export const realTimers: Timers = {
     setImmediate(call);
   },
 };
+
+/** A timer may fire this much early by the wall clock, because the two clocks round differently. */
+const EARLY_MS = 1;
+
+/** The time until the next multiple of the interval. Periodic work that is aligned in this way shares one wake-up. */
+export function alignedDelayMs(intervalMs: number): number {
+  return intervalMs + EARLY_MS - ((Date.now() + EARLY_MS) % intervalMs);
+}

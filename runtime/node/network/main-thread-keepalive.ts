@@ -3,6 +3,7 @@
 
 import { nowMs } from "../../os/clock.ts";
 import { maintainPriority, yieldCpu } from "../../os/scheduling-priority.ts";
+import { alignedDelayMs } from "../../os/timers.ts";
 import type { NodeDriver } from "../../services/node-driver.ts";
 import type { NetworkLink } from "./worker-link.ts";
 
@@ -35,11 +36,10 @@ export class MainThreadKeepalive {
 
   start(): void {
     this.#tick();
-    this.#timer = setInterval(() => this.#tick(), this.#driver.turnIntervalMs);
   }
 
   stop(): void {
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
     clearInterval(this.#fastTimer);
   }
 
@@ -72,6 +72,7 @@ export class MainThreadKeepalive {
   }
 
   #tick(): void {
+    this.#timer = setTimeout(() => this.#tick(), alignedDelayMs(this.#driver.turnIntervalMs));
     yieldCpu();
     maintainPriority();
     this.#updateClock();

@@ -1,6 +1,8 @@
 // Polls a guest's memory use: often while it is busy or growing, rarely while idle. All polls are aligned, so more
 // plugins cause no more wakeups.
 
+import { alignedDelayMs } from "../../os/timers.ts";
+
 export const BUSY_POLL_MS = 100;
 /** An idle guest that starts to allocate is noticed within this time. */
 export const IDLE_POLL_MS = 500;
@@ -39,8 +41,6 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
     clearTimeout(timer);
     timer = setTimeout(turn, delayMs).unref();
   };
-  /** Aligned with all other watches. */
-  const armNext = (): void => arm(stepMs - (Date.now() % stepMs));
 
   const turn = (): void => {
     rest();
@@ -53,7 +53,7 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
     }
     stepMs = busy() || bytes - last >= GROWTH_BYTES ? BUSY_POLL_MS : IDLE_POLL_MS;
     last = bytes;
-    armNext();
+    arm(alignedDelayMs(stepMs));
   };
 
   arm(BUSY_POLL_MS);
