@@ -4,10 +4,18 @@
 
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
+import { alignedDelayMs } from "../timers.ts";
 
+/** V8's flags that leave out the baseline and top-tier compilers, which take 8 MiB. Maglev, between them, stays on. */
+const FEWER_COMPILERS = {
+  sparkplug: false,
+  turbofan: false,
+  // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
+  "force-emit-interrupt-budget-checks": true,
+};
 /** Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB. */
-const SMALL_HEAP_FLAG = "optimize-for-size";
-/** The release that the package ships. The effect of the flag on others is unknown. */
+const SMALL_HEAP = { "optimize-for-size": true };
+/** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
 
 /** A process reaches a load once it has used `excessMs` of CPU time beyond `share` of a core. */
@@ -28,11 +36,17 @@ const RELEASE_INTERVAL_MS = 15_000;
 /** A message to another thread carries the whole pool in which it lies. Newer releases have eight times this. */
 const BUFFER_POOL_BYTES = 8_192;
 
+/** What a node does without, to save memory. */
+interface Savings {
+  readonly fewerCompilers: boolean;
+  readonly smallHeap: boolean;
+}
+
 /** Takes the totals of a process. */
-type Gauge = (cpuMs: number, nowMs: number) => boolean;
+type Gauge<Reading> = (cpuMs: number, nowMs: number) => Reading;
 
 /** A leaky bucket of CPU time. The load lasts until the bucket is empty. */
-function loadGauge(load: Load): Gauge {
+function loadGauge(load: Load): Gauge<boolean> {
   let last: { readonly cpuMs: number; readonly nowMs: number } | undefined;
   let excessMs = 0;
   let isLoaded = false;
@@ -47,8 +61,8 @@ function loadGauge(load: Load): Gauge {
   };
 }
 
-/** Whether the heap should be small. The bursts of a node that has never been busy do not count. */
-export function smallHeapGauge(): Gauge {
+/** The compilers stay once they are loaded, because their memory does not come back. That of the heap does. */
+export function savingsGauge(): Gauge<Savings> {
   const busy = loadGauge(BUSY);
   const saturated = loadGauge(SATURATED);
   let wasBusy = false;
@@ -56,24 +70,36 @@ export function smallHeapGauge(): Gauge {
   return (cpuMs, nowMs) => {
     wasBusy ||= busy(cpuMs, nowMs);
     const isSaturated = saturated(cpuMs, nowMs);
-    return !(wasBusy && isSaturated);
+    return { fewerCompilers: !wasBusy, smallHeap: !(wasBusy && isSaturated) };
   };
 }
 
-function followLoad(): void {
-  const gauge = smallHeapGauge();
-  let isSmall = true;
-  setFlagsFromString(`--${SMALL_HEAP_FLAG}`);
-
-  setInterval(() => {
-    const { user, system } = process.cpuUsage();
-    const wasSmall = isSmall;
-    isSmall = gauge((user + system) / 1_000, performance.now());
-    if (isSmall !== wasSmall) setFlagsFromString(`--${isSmall ? "" : "no-"}${SMALL_HEAP_FLAG}`);
-  }, LOAD_INTERVAL_MS).unref();
+/** Each flag is the opposite of its default. */
+function setFlags(flags: Readonly<Record<string, boolean>>, isOn: boolean): void {
+  for (const [name, value] of Object.entries(flags)) setFlagsFromString(value === isOn ? `--${name}` : `--no-${name}`);
 }
 
-/** Call before the node's modules are loaded: that alone would grow the heap. */
+function followLoad(): void {
+  const gauge = savingsGauge();
+  let current: Savings = { fewerCompilers: false, smallHeap: false };
+
+  const apply = (wanted: Savings): void => {
+    if (wanted.fewerCompilers !== current.fewerCompilers) setFlags(FEWER_COMPILERS, wanted.fewerCompilers);
+    if (wanted.smallHeap !== current.smallHeap) setFlags(SMALL_HEAP, wanted.smallHeap);
+    current = wanted;
+  };
+
+  const measure = (): void => {
+    const { user, system } = process.cpuUsage();
+    apply(gauge((user + system) / 1_000, performance.now()));
+    setTimeout(measure, alignedDelayMs(LOAD_INTERVAL_MS)).unref();
+  };
+
+  apply({ fewerCompilers: true, smallHeap: true });
+  setTimeout(measure, LOAD_INTERVAL_MS).unref();
+}
+
+/** Call before the node's modules are loaded: that alone would bring in the compilers. */
 export function saveMemory(): void {
   if (process.env["SYSTOLE_FAVOUR_SPEED"] !== "1" && process.versions.node.startsWith(TUNED_NODE)) followLoad();
 
