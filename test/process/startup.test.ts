@@ -110,6 +110,14 @@ for (const { program, words, code, kilobytes } of BUDGETS)
     );
   });
 
+test("chunks hold their imports in variables, instead of looking them up at each use", () => {
+  const pack = openPack(join(DIST, "systole.pack"));
+  assert.deepEqual(
+    pack.names().filter((name) => pack.read(name)?.includes("import_chunk_")),
+    [],
+  );
+});
+
 test("a command works without its code cache, and ignores one that is of another build or cut short", async () => {
   const { cachePath } = new PackedProgram(pathToFileURL(`${DIST}/`).href, "systole");
   const outcome = async () => {

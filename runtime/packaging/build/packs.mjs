@@ -12,7 +12,7 @@ const AS_FUNCTION = {
   platform: "neutral",
   target: "node20.20",
   supported: { "dynamic-import": false },
-  define: { "import.meta": "__importMeta" },
+  define: { "import.meta": "__importMeta", __ld: "require" },
   minifyWhitespace: true,
   lineLimit: 200,
   banner: '(function (__chunk, require, __importMeta) { "use strict";',
@@ -44,9 +44,20 @@ function withPlainExports(text) {
   });
 }
 
+/**
+ * esbuild would look an import up in its chunk's exports at each use. A variable is faster, and takes less source and
+ * bytecode. `__ld` becomes `require`; with that name, the text keeps its length for the source map.
+ */
+function withPlainImports(text) {
+  return text.replace(/\bimport(?:(\{[^}]*\})from)?("\.\/chunk-\w+\.mjs")/g, (_, list, chunk) => {
+    const variables = list === undefined ? "" : `var${list.replace(/(?<=[\w$]\s)as(?=\s)/g, ": ")}=`;
+    return `${variables}__ld(${chunk})`;
+  });
+}
+
 /** Converts a chunk to a function. `banner` defines `require`, which the launcher passes instead. */
 function convertChunk(text, map, banner) {
-  const source = withPlainExports(text.replace(banner, banner.replace(/.+/g, "")));
+  const source = withPlainImports(withPlainExports(text.replace(banner, banner.replace(/.+/g, ""))));
   const mapComment = `//# sourceMappingURL=data:application/json;base64,${Buffer.from(map).toString("base64")}`;
   return transform(`${source}\n${mapComment}`, AS_FUNCTION);
 }
