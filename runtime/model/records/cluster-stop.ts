@@ -2,6 +2,7 @@
 // that keeps all resources stopped and notes the previous state. See edits/cluster-stop.ts for the edits.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
 import { configSection } from "../cib/sections.ts";
@@ -80,8 +81,11 @@ export function ranBefore(cib: Element): readonly string[] {
 
 /** True if this incarnation must exit as part of the cluster stop. */
 export function mustExit(cib: Element, id: number, incarnation: number): boolean {
-  return incarnationsIn(cib, "ending").some(([node, noted]) => node === id && noted === incarnation);
+  return endingIn(cib).some(([node, noted]) => node === id && noted === incarnation);
 }
+
+/** Cached, because a node asks before and after each input. */
+const endingIn = memoize((cib: Element) => incarnationsIn(cib, "ending"));
 
 /** The node's incarnation, if it exited in the cluster stop with nothing left running. */
 export function cleanlyStoppedIncarnation(cib: Element, id: string): number | undefined {

@@ -1,7 +1,7 @@
 // Parses and validates the lines that clients send.
 
 import type { Static, TSchema } from "typebox";
-import { Check, Compile } from "typebox/schema";
+import { Compile } from "typebox/schema";
 import { memoize } from "../../kernel/objects.ts";
 import { tryParseJson } from "../../model/values/text.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -18,7 +18,7 @@ export function parseRequest(line: string): RequestLine {
       "A line was not JSON, so the connection is closed. This is the control socket of a Systole node.",
     );
   }
-  if (Check(requestLineSchema, parsed)) return parsed;
+  if (isRequestLine(parsed)) return parsed;
   throw new SystoleError(
     "request-invalid",
     `A line was not a request ({"id": …, "method": …, "params": …}), so the connection is closed.`,
@@ -31,6 +31,10 @@ export function isMethod(method: string): method is ApiMethod {
 
 /** Compiled on first use: most methods are never called. */
 const validatorOf = memoize((schema: TSchema) => Compile(schema));
+
+function isRequestLine(value: unknown): value is RequestLine {
+  return validatorOf(requestLineSchema).Check(value);
+}
 
 export function isParams<Method extends ApiMethod>(method: Method, value: unknown): value is ApiParams<Method> {
   return validatorOf(API[method].params).Check(value);
