@@ -1,6 +1,7 @@
 // Measures what a cluster manager uses on a machine over some time, by process and thread.
 //
-// /proc keeps the CPU time of threads that have ended and of children that were reaped, but not their context switches. `perf stat` counts those.
+// The totals are from `perf stat`. /proc lacks the context switches of processes that have ended, and the CPU time of
+// those that nobody has waited for, as in a sandbox that is killed.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -11,8 +12,6 @@ import { promisify } from "node:util";
 import { type Memory, memoryOf } from "./footprint-memory.ts";
 import { processTree, threadMs, unlessEnded } from "./processes.ts";
 
-/** The unit of the times in /proc/PID/stat. */
-const TICK_MS = 10;
 /** A process that lives this long is no agent. `perf` fails if it is given one that has ended. */
 const LASTING_MS = 5_000;
 
@@ -50,8 +49,6 @@ interface ThreadSample {
 
 interface ProcessSample {
   readonly name: string;
-  /** Including its ended threads and reaped children. */
-  readonly cpuMs: number;
   readonly threads: ReadonlyMap<string, ThreadSample>;
 }
 
@@ -63,37 +60,34 @@ function sampleThread(pid: number, thread: string): ThreadSample {
 }
 
 function sampleProcess(pid: number): ProcessSample {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  // utime, stime, cutime and cstime
-  const ticks = stat
-    .slice(stat.lastIndexOf(")") + 2)
-    .split(" ")
-    .slice(11, 15);
   const threads = new Map<string, ThreadSample>();
   for (const thread of readdirSync(`/proc/${pid}/task`))
     unlessEnded(() => threads.set(thread, sampleThread(pid, thread)));
   // The kernel truncates the name of a process, and nginx rewrites its command line to "nginx: master process".
   const [program = ""] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split(/[\0:]/, 1);
-  return { name: basename(program), cpuMs: ticks.reduce((sum, each) => sum + Number(each), 0) * TICK_MS, threads };
+  return { name: basename(program), threads };
 }
 
-/** The init process comes first. It is sampled because it reaps the orphans. */
 function sampleMachine({ initPid, foreignPrograms }: Machine): Map<number, ProcessSample> {
   const samples = new Map<number, ProcessSample>();
-  for (const pid of processTree(initPid)) {
+  for (const pid of processTree(initPid).slice(1)) {
     const sample = unlessEnded(() => sampleProcess(pid));
     if (sample !== undefined && !foreignPrograms.includes(sample.name)) samples.set(pid, sample);
   }
   return samples;
 }
 
-/** Waits, and counts the context switches of these processes and of all that they start meanwhile. */
-async function countSwitches(pids: readonly number[], seconds: number): Promise<number> {
-  const args = ["stat", "-x,", "-e", "context-switches", "-p", pids.join(), "--", "sleep", `${seconds}`];
-  const { stderr } = await promisify(execFile)("perf", args);
-  const count = /^(\d+),,context-switches/m.exec(stderr)?.[1];
-  assert.ok(count !== undefined, `perf has not counted the context switches: ${stderr}`);
-  return Number(count);
+/** Waits, and counts the activity of these processes and of all that they start meanwhile. */
+async function countActivity(pids: readonly number[], seconds: number) {
+  const args = ["stat", "-x,", "-e", "task-clock,context-switches", "-p", pids.join(), "--", "sleep", `${seconds}`];
+  const { stderr } = await promisify(execFile)("perf", args, { env: { ...process.env, LC_ALL: "C" } });
+
+  const perSecond = (unit: string, event: string): number => {
+    const count = new RegExp(`^([\\d.]+),${unit},${event}`, "m").exec(stderr)?.[1];
+    assert.ok(count !== undefined, `perf has not counted ${event}: ${stderr}`);
+    return Number(count) / seconds;
+  };
+  return { cpuMsPerSecond: perSecond("msec", "task-clock"), wakeUpsPerSecond: perSecond("", "context-switches") };
 }
 
 function sumOf(usages: readonly Usage[], key: keyof Usage): number {
@@ -122,16 +116,14 @@ async function measureActivity(machine: Machine, seconds: number) {
   await wait(LASTING_MS);
   const before = new Map([...sampleMachine(machine)].filter(([pid]) => candidates.has(pid)));
   const beganMs = performance.now();
-  const switches = await countSwitches([...before.keys()], seconds);
+  const total = await countActivity([...before.keys()], seconds);
   const elapsedSeconds = (performance.now() - beganMs) / 1_000;
   const processes = [...sampleMachine(machine)].flatMap(([pid, after]) => {
     const earlier = before.get(pid);
     if (earlier === undefined) return [];
-    const cpuMsPerSecond = (after.cpuMs - earlier.cpuMs) / elapsedSeconds;
-    return [{ pid, name: after.name, cpuMsPerSecond, threads: threadsBetween(earlier, after, elapsedSeconds) }];
+    return [{ pid, name: after.name, threads: threadsBetween(earlier, after, elapsedSeconds) }];
   });
-  const total = { cpuMsPerSecond: sumOf(processes, "cpuMsPerSecond"), wakeUpsPerSecond: switches / seconds };
-  return { machine, processes: processes.filter(({ pid }) => pid !== machine.initPid), total };
+  return { machine, processes, total };
 }
 
 /** Measures all machines at the same time, and their memory at the end. */
@@ -143,7 +135,7 @@ export async function measureNodes(machines: readonly Machine[], seconds: number
       return { name, threads, usage: { ...memory.get(pid), ...activityOf(threads.map(({ usage }) => usage)) } };
     });
     const usages = processes.map(({ usage }) => usage);
-    // Rounding to ticks can make the rest negative.
+    // The two sources differ slightly, which can make the rest negative.
     const rest = (key: keyof typeof activity.total) => Math.max(0, activity.total[key] - sumOf(usages, key));
     const ended = { cpuMsPerSecond: rest("cpuMsPerSecond"), wakeUpsPerSecond: rest("wakeUpsPerSecond") };
     const total = {

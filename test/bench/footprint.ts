@@ -5,6 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { delimiter, join, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
+import { IDLE_ROUNDS, ROUND_MS } from "../../runtime/node/preflights.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, type Manager, NODES } from "../lab/testbed.ts";
 import { withScope } from "../scope.ts";
@@ -15,6 +16,8 @@ import { numberOption, numbersOption, textOption } from "./options.ts";
 
 /** Long enough for the garbage from the start to be collected, and for the announcements of the address to end. */
 const SETTLE_SECONDS = 60;
+/** One whole period of the preflights and surveys, for which a standby starts its agents. */
+const MINUTES = (IDLE_ROUNDS * ROUND_MS) / 60_000;
 /** `bench -- all` collects the totals of the first two. */
 const ROLES = ["active node", "standby node", "other standby node"];
 const NAME_WIDTH = 40;
@@ -116,7 +119,7 @@ export async function benchFootprint(options: readonly string[]): Promise<void> 
   if (lacking) throw new Error(`This benchmark cannot run: ${lacking}.`);
   const [detectionMs] = numbersOption(options, "detection", []);
   const settleMs = numberOption(options, "settle", SETTLE_SECONDS) * 1_000;
-  const seconds = numberOption(options, "minutes", 1) * 60;
+  const seconds = numberOption(options, "minutes", MINUTES) * 60;
   // The lab installs the first `node` on the PATH.
   const nodeDirectory = textOption(options, "node");
   if (nodeDirectory !== undefined) process.env["PATH"] = `${resolve(nodeDirectory)}${delimiter}${process.env["PATH"]}`;
