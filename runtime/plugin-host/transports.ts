@@ -7,7 +7,6 @@ import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
 import { openStateStore } from "./capabilities/state.ts";
 import { createLoader, importTransport, type Loader } from "./catalogue/loader.ts";
-import { openCorosync } from "./corosync/client.ts";
 import type { OpenedTransport, OpenTransportOptions } from "./types.ts";
 
 export function transportLoader(
@@ -49,8 +48,8 @@ export async function openTransport(options: OpenTransportOptions): Promise<Open
   const placeholders = { self: self.addresses, peers: peers.flatMap((peer) => peer.addresses) };
   const instance = await createInstance(manifest, `transport-${options.name}`, options.parameters, deps, placeholders);
   const context = inProcessContextOf(instance.caller(createController(options.signal).signal));
-  const corosync = manifest.permissions.corosync === true ? { corosync: openCorosync(context.log.warn) } : {};
-  const ctx = { ...context, ...corosync, self, peers };
+  const client = manifest.permissions.corosync === true ? await import("./corosync/client.ts") : undefined;
+  const ctx = { ...context, ...(client && { corosync: client.openCorosync(context.log.warn) }), self, peers };
 
   return { connection: await plugin.spec.open(options.sink, ctx), provides: plugin.spec.provides };
 }

@@ -3,7 +3,8 @@
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Compile } from "typebox/compile";
 import type { RunningInstance } from "../../../sdk/mod.ts";
 import { baseId } from "../../model/cib/resources.ts";

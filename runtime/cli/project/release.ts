@@ -3,7 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Value } from "typebox/value";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { releaseFile } from "../../plugin-host/release.ts";

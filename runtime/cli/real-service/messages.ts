@@ -1,6 +1,7 @@
 // The messages between `systole conform --real` and its program in the isolation.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Verdict } from "../commands/conform/verdict.ts";
 import { Outside } from "./isolation/verify.ts";
 

@@ -1,7 +1,8 @@
 // Schema and validation of an evaluated configuration file (see runtime/config/mod.ts). The file may never have been
 // type-checked, so errors are reported here, with their source position.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Compile, Errors } from "typebox/schema";
 import { given, isRecord } from "../../kernel/objects.ts";
 import type { ContainerOptions } from "../cib/container-options.ts";

@@ -1,6 +1,7 @@
 // The switchovers that the primaries on a node would refuse, as one transient node attribute.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Check } from "typebox/schema";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { literalValue } from "../cib/attribute-sets.ts";

@@ -1,7 +1,8 @@
 // The record of `systole patch`: which node has the turn, and which wait for it (docs/internals/patching.md). It is
 // safety state, and never contains the command.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Check } from "typebox/value";
 import type { Element } from "../../kernel/cib/element.ts";
 import { tryParseJson } from "../values/text.ts";

@@ -4,7 +4,8 @@
 // Format: one nvpair per plugin, named systole-plugin-KIND-NAME, in a dedicated cluster_property_set, with the entry as
 // JSON. Pacemaker's tools preserve unknown properties.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";

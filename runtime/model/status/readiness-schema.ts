@@ -1,6 +1,7 @@
 // Schema of the readiness assessment, as the nodes exchange it and the status shows it. See docs/readiness.md.
 
-import Type, { type Static, type TSchema } from "typebox";
+import type { Static, TSchema } from "typebox";
+import * as Type from "typebox";
 import { closed } from "../values/schema.ts";
 
 export const MAX_READINESS_CHARACTERS = 2_000;

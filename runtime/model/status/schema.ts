@@ -1,7 +1,8 @@
 // Schema of the cluster status, as the API sends it and `systole status --json` prints it. All of it is derived;
 // nothing is stored in this form.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { ProblemSchema } from "./problems/problem.ts";
 import { ReadinessSchema } from "./readiness-schema.ts";
 

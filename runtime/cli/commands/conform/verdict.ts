@@ -1,6 +1,7 @@
 // The schema of a verdict, as the processes that check a plugin send it.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 
 const Rule = { rule: Type.String() };
 export const Verdict = Type.Union([

@@ -6,7 +6,8 @@
 // the plugin.
 
 import { accessSync, constants, statSync } from "node:fs";
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 import { type Mount, mountTable } from "../../../os/files/mounts.ts";
 import { procLink } from "../../../os/processes/proc.ts";
 

@@ -1,6 +1,7 @@
 // Schema of a problem of the cluster, with its cause and its fix. table.ts creates them.
 
-import Type, { type Static } from "typebox";
+import type { Static } from "typebox";
+import * as Type from "typebox";
 
 const optionalText = (description: string) => Type.Optional(Type.String({ description }));
 const flag = (description: string) => Type.Optional(Type.Literal(true, { description }));
