@@ -1,7 +1,4 @@
-// Runs docs/tutorial.md on three machines in namespaces, with simulated BMCs. A block is run where its comment says:
-//
-//   <!-- not run: tutorial, on n1 n2 n3 -->
-//
+// Runs docs/tutorial.md on three machines in namespaces, with simulated BMCs.
 // The package is not installed, and no systemd runs. The BMCs record their commands, but do not cut any power.
 
 import assert from "node:assert/strict";
@@ -11,12 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { ROOT, readPage } from "../docs/pages.ts";
-import { sameShape } from "../docs/shape.ts";
-import { eventually } from "../eventually.ts";
 import type { Cluster } from "../lab/cluster.ts";
 import { POWER_MARKER } from "../lab/machine.ts";
 import { recipeMachines } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
+import { PATIENT, Walkthrough } from "../lab/walkthrough.ts";
 import { LAB } from "./fence-harness.ts";
 
 const skip = requires("namespaces", "overlays", "../shared/lab", {
@@ -26,8 +22,6 @@ const skip = requires("namespaces", "overlays", "../shared/lab", {
   curl: "curl",
   arping: "iputils-arping",
 });
-
-const PATIENT = "--detection-timeout 5s --set persistTimeoutMs=20000";
 
 /** The IPMI command Chassis Control with the argument "power down". */
 const POWER_OFF = /netfn 00 cmd 02 data 00/;
@@ -58,12 +52,9 @@ async function startBmcs(t: TestContext, cluster: Cluster): Promise<(node: strin
       .join("");
 }
 
-/** Fills in the token and the BMCs' addresses, and allows for a busy test machine. */
-function adapt(script: string, token: string): string {
-  return script
-    .replace("TOKEN", token)
-    .replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1")
-    .replace("cluster init shop", `$& ${PATIENT}`);
+/** Fills in the BMCs' addresses. */
+function adapt(script: string): string {
+  return script.replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1");
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
@@ -79,25 +70,9 @@ function runOn(cluster: Cluster, machine: string, script: string): Promise<strin
 test("the tutorial leads from empty machines to a failover that a client sees", { skip }, async (t) => {
   const machines = await recipeMachines(t);
   const bmcLog = await startBmcs(t, machines);
-  const responses: string[] = [];
-  let token = "";
+  const page = new Walkthrough("docs/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
 
-  for (const { note, language, text } of readPage("docs/tutorial.md").blocks) {
-    for (const machine of /^tutorial, on (.+)/.exec(note?.value ?? "")?.[1]?.split(" ") ?? []) {
-      if (language === "sh") {
-        const output = await runOn(machines, machine, adapt(text, token));
-        token = /systole cluster join (\S+)/.exec(output)?.[1] ?? token;
-        continue;
-      }
-      const [command = "", ...shown] = text.replace("$ ", "").split("\n");
-      const output = await eventually(async () => {
-        const printed = await runOn(machines, machine, command);
-        assert.ok(sameShape(shown, printed.split("\n")), printed);
-        return printed;
-      }, command);
-      if (machine === "client") responses.push(output);
-    }
-  }
+  const responses = await page.follow("tutorial");
 
   assert.match(responses.join(", "), /^Served by n2, Served by n[13], VERSION \S+\s*$/);
   assert.deepEqual(
@@ -108,10 +83,7 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
 
 /** The manual's inventory. In place of SSH, each host has an interpreter that enters its machine. */
 function writeInventory(cluster: Cluster): string {
-  let inventory = adapt(
-    readPage("docs/automation.md").blocks.find(({ language }) => language === "ini")?.text ?? "",
-    "",
-  );
+  let inventory = adapt(readPage("docs/automation.md").blocks.find(({ language }) => language === "ini")?.text ?? "");
   for (const node of cluster.nodes) {
     const python = `python-${node.name}`;
     const enter = cluster.enter(node).join(" ");

@@ -65,6 +65,12 @@ export class Network {
     this.#ip(id, serviceCommands("eth0", id));
   }
 
+  /** Removes what a power cut would: the virtual IPs of eth0, and the firewall rules. Needs nftables. */
+  reset(id: number): void {
+    this.#ip(id, ["address flush dev eth0", ...serviceCommands("eth0", id)]);
+    runSync([...this.enter(id), "nft", "flush", "ruleset"]);
+  }
+
   /** Disconnects a machine from a link's bridge, or reconnects it. */
   cable(id: number, link: number | "service", isPlugged: boolean): void {
     const port = link === "service" ? `lan${id}` : `p${id}-${link}`;

@@ -2,7 +2,7 @@
 // from the host's systemd, if any. The node runs under the project's unit file.
 
 import { randomUUID } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { eventually } from "../../eventually.ts";
 import { allowed, type Command, runSync } from "../command.ts";
@@ -99,8 +99,17 @@ export class SystemdMachine extends Machine {
   }
 
   override enter(): Command {
-    const [initPid = ""] = readFileSync(join(this.#cgroup, "init.scope/cgroup.procs"), "utf8").split("\n");
-    return ["nsenter", "--target", initPid, "--net", ...NAMESPACES];
+    return ["nsenter", "--target", this.#initPid(), "--net", ...NAMESPACES];
+  }
+
+  /** Whether its systemd accepts commands. */
+  get isBooted(): boolean {
+    return existsSync(join(this.#cgroup, "init.scope")) && existsSync(this.pathOf("/run/systemd/private"));
+  }
+
+  /** Where the test finds a file of this machine, until its next boot. */
+  pathOf(path: string): string {
+    return `/proc/${this.#initPid()}/root${path}`;
   }
 
   override start(daemon: Command, environment: Environment = {}): void {
@@ -135,9 +144,19 @@ export class SystemdMachine extends Machine {
     runSync(["find", this.#cgroup, "-type", "d", "-delete"]);
   }
 
+  /** Powers the machine off, and deletes all that it has stored. */
+  async erase(): Promise<void> {
+    await this.dispose();
+    rmSync(this.#directory, { recursive: true });
+  }
+
   /** Empty for a machine without a name of its own. */
   protected get hostName(): string {
     return "";
+  }
+
+  #initPid(): string {
+    return readFileSync(join(this.#cgroup, "init.scope/cgroup.procs"), "utf8").split("\n")[0] ?? "";
   }
 
   #configureNodeUnit(): void {
