@@ -1,150 +1,113 @@
-// Patches and reboots three machines with a real systemd and the shipped units, under clients of PostgreSQL and nginx.
+// Follows docs/patch.md on three machines that reboot, while clients use PostgreSQL and nginx.
 
 import assert from "node:assert/strict";
-import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { listIncidents } from "../../runtime/client/diagnostics/incidents.ts";
-import { ROOT } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
-import { Client } from "../lab/client.ts";
-import { Cluster, type ClusterNode, configuration, PROGRAM, pairs } from "../lab/cluster.ts";
-import { attempt } from "../lab/command.ts";
-import { SYSTEMD, type SystemdMachine, systemdHosts, UNIT } from "../lab/machines/systemd.ts";
 import { followRecipe } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
+import { SITE, Site } from "../lab/site.ts";
+import { startClients } from "../lab/site-clients.ts";
+import { joinToken, PATIENT, Walkthrough } from "../lab/walkthrough.ts";
 import { promotedOn } from "./replicated.ts";
 
-const skip = requires(...SYSTEMD, "overlays", {
-  pg_ctlcluster: "postgresql",
-  nginx: "nginx-light",
-  nft: "nftables",
-  arping: "iputils-arping",
-  curl: "curl",
-});
-const LOGIN = "host=192.0.2.10 user=postgres password=my-password connect_timeout=2 tcp_user_timeout=3000";
-const PSQL = ["/usr/lib/postgresql/15/bin/psql", "-XAtq", LOGIN, "-c"];
-const CURL = ["curl", "-fsS", "--noproxy", "*", "--max-time", "2", "http://192.0.2.11/"];
-/** The last node waits for two reboots. */
-const PATCH_TIMEOUT_MS = 600_000;
+const skip = requires(...SITE);
 
-/** No fence is expected, so the device only reads "on". The lab's own cannot see into these machines. */
-const FENCE_AGENT = `case "$* $(cat)" in
-  *metadata*) echo '<resource-agent name="fence_none"><parameters><parameter name="plug"/></parameters><actions>${["on", "off", "reboot", "status", "monitor"].map((name) => `<action name="${name}"/>`).join("")}</actions></resource-agent>' ;;
-  *action=off* | *action=reboot*) exit 1 ;;
-esac`;
-const fencing = `<primitive id="power" class="stonith" type="fence_none"><instance_attributes id="hosts">${pairs("power", { pcmk_host_list: "n1 n2 n3" })}</instance_attributes></primitive>`;
+const INIT = `systole cluster init shop --address 192.0.2.1 ${PATIENT} --set 'alertFolders=["/usr/local/bin"]'`;
+const FENCING = `systole fence-device create plugs shelly --param "addresses=192.0.2.41 192.0.2.42 192.0.2.43" \\
+  --param password=my-plug-password --param "pcmk_host_map=n1:192.0.2.41;n2:192.0.2.42;n3:192.0.2.43"`;
 
-type Site = Cluster<SystemdMachine>;
+/** Fails unless its node is drained, and both services answer from the others. */
+const IS_DRAINED = `test -z "$(pgrep -x 'postgres|nginx')"; curl -fsSo /dev/null 192.0.2.11; pg_isready -h 192.0.2.10`;
 
-/** A machine may not call reboot(2). It shuts down, and then leaves the file `down` for the test. */
-async function install(cluster: Site, node: ClusterNode): Promise<void> {
-  const machine = cluster.machine(node);
-  const late = "[Unit]\nDefaultDependencies=no\nRequires=shutdown.target\nAfter=shutdown.target\n";
-  const units = {
-    "systole.service": UNIT.replace("/etc/systole/node.json", node.configPath),
-    "systole-patch.service": readFileSync(join(ROOT, "runtime/packaging/systole-patch.service"), "utf8"),
-    "systole-patch.service.d/test.conf": `[Service]\nEnvironment=SYSTOLE_SOCKET=${node.socketPath}\nStandardOutput=append:${node.logPath}\n`,
-    "reboot.target": `${late}Wants=down.service\n`,
-    "down.service": `${late}[Service]\nExecStart=touch ${node.directory}/down\n`,
-    "tmpfiles.service":
-      "[Service]\nExecStart=install -d -o postgres /run/postgresql\n[Install]\nWantedBy=multi-user.target\n",
-  };
-  for (const [name, text] of Object.entries(units)) machine.unit(name, text);
+async function buildCluster({ cluster, sh }: Site): Promise<void> {
+  const token = joinToken(await sh("n1", INIT));
+  for (const id of [2, 3]) await sh(`n${id}`, `systole cluster join ${token} --address 192.0.2.${id}`);
+  await sh("n1", FENCING);
 
-  cluster.start(node);
-  const isUp = async () => (await cluster.attempt(node, "test -S /run/systemd/private")).code === 0;
-  await eventually(() => isUp().catch(() => false), `${node.name} boots`);
-  await cluster.sh(
-    node,
-    `cp ${cluster.directory}/bin/{systole,fence_none} /usr/sbin/; systemctl enable --now systole tmpfiles`,
-  );
+  const onSite = (script: string) => `unset SYSTOLE_SOCKET; export SYSTEMCTL_SKIP_SYSV=1\n${script}`;
+  await followRecipe(cluster, "docs/agents/postgresql.md", onSite);
+  await followRecipe(cluster, "docs/agents/nginx.md", (script) => onSite(script).replace(".10/24", ".11/24"));
 }
 
-async function createSite(t: TestContext): Promise<Site> {
-  const config = { alertFolders: ["/usr/local/bin"] };
-  const cluster = await Cluster.create(t, { networks: true, machines: systemdHosts, config });
-  chmodSync(cluster.directory, 0o755);
-  cluster.addProgram("fence_none", FENCE_AGENT);
-  await Promise.all(cluster.nodes.map((node) => install(cluster, node)));
-  await cluster.together(...cluster.nodes);
-  await cluster.give(cluster.node("n1"), configuration(cluster, { resources: "", fencing }));
-
-  const installed = (script: string) => script.replace(/^(apt-get|systemctl) .*/gm, "");
-  await followRecipe(cluster, "docs/agents/postgresql.md", installed);
-  await followRecipe(cluster, "docs/agents/nginx.md", (script) => installed(script).replace(".10/24", ".11/24"));
-  return cluster;
-}
-
-/** Returns a function that reads the pages so far. */
-async function addPager(cluster: Site): Promise<() => string> {
+/** Returns a function that reads the alerts so far, except those that end a risk. */
+async function addPager({ cluster, sh }: Site): Promise<() => string> {
   const file = join(cluster.directory, "pages");
   writeFileSync(file, "");
   chmodSync(file, 0o666);
-  cluster.addProgram("page", `echo "$CRM_alert_node $CRM_alert_rsc $CRM_alert_desc $CRM_alert_text" >> ${file}`);
+  const line = "$CRM_alert_node $CRM_alert_rsc $CRM_alert_desc $CRM_alert_text";
+  cluster.addProgram("page", `[ "$CRM_alert_at_risk" = false ] || echo "${line}" >> ${file}`);
 
-  for (const node of cluster.nodes) await cluster.sh(node, `cp ${cluster.directory}/bin/page /usr/local/bin/`);
-  await cluster.sh(cluster.node("n1"), "systole alert add pager /usr/local/bin/page --failures-only");
+  for (const { name } of cluster.nodes) await sh(name, `cp ${cluster.directory}/bin/page /usr/local/bin/`);
+  await sh("n1", "systole alert add pager /usr/local/bin/page --failures-only");
   return () => readFileSync(file, "utf8");
 }
 
-async function patchAndReboot(cluster: Site, node: ClusterNode, script: string): Promise<void> {
-  const words = ["patch", "--socket", node.socketPath, "--reboot", "--", "sh", "-ec", script, node.name];
-  const command = [...cluster.enter(node), process.execPath, PROGRAM, ...words];
-  const { code, out, err } = await attempt(command, { timeout: PATCH_TIMEOUT_MS });
-  assert.equal(code, 0, out + err);
-
-  const down = join(node.directory, "down");
-  await eventually(() => existsSync(down), `${node.name} shuts down`);
-  rmSync(down);
-  await cluster.powerOff(node);
-  cluster.start(node);
+/** Makes `apt-get upgrade` run the script. Returns a function that lists the machines on which it has run. */
+function setUpgrade({ cluster }: Site, script: string): () => string[] {
+  const file = join(cluster.directory, "upgraded");
+  writeFileSync(file, "");
+  cluster.addProgram("apt-get", `set -e; case "$*" in *upgrade) hostname >> ${file}; ${script};; esac`);
+  return () => readFileSync(file, "utf8").trim().split("\n");
 }
 
-test("three machines are patched in turn without a lost write, an incident or a page; a failure pages", {
-  skip,
-}, async (t) => {
-  const cluster = await createSite(t);
-  const primary = await promotedOn(cluster, cluster.node("n1"), 3);
-  const ask = async (...command: readonly string[]) => {
-    const { code, out } = await attempt([...cluster.enter("client"), ...command]);
-    return code === 0 ? out : undefined;
-  };
-  await eventually(() => ask(...PSQL, "CREATE TABLE writes (id int)"), "the table");
-  const readiness = () => cluster.status(primary)?.readiness;
-  await eventually(() => readiness()?.verdict === "survives", "a failover is possible", { state: readiness });
+/** The upgrade fails on the first node, which need not be the page's n2. */
+async function failAndRepair(site: Site, page: Walkthrough, alerts: () => string): Promise<void> {
+  const upgraded = setUpgrade(site, "exit 100");
+  await page.follow("patch", async (machine, script) => {
+    const { code, out, err } = await site.attempt(machine, script);
+    assert.equal(code, 1, out + err);
+    return out;
+  });
+  const [failed = "", ...others] = upgraded();
+  assert.deepEqual(others, []);
 
-  const pages = await addPager(cluster);
+  await page.follow("halt");
+  await eventually(() => alerts().includes("systole patch --abort"), "the alert", { state: alerts });
+  await page.follow("repair", (_, script) => site.sh(failed, script.replace("n2", failed)));
+}
+
+test("a failed patch halts and alerts; resumed, it causes no lost write, incident or alert", { skip }, async (t) => {
+  const site = await Site.create(t, 3);
+  const { cluster } = site;
+  await buildCluster(site);
+  const primary = await promotedOn(cluster, cluster.node("n1"), 3);
+  const clients = await startClients(t, cluster);
+  const page = new Walkthrough("docs/patch.md", site.sh);
+  await page.follow("check");
+
+  const alerts = await addPager(site);
   const incidents = async () => (await listIncidents(cluster.client(primary))).incidents.map(({ id }) => id);
   const earlierIncidents = await incidents();
-  const writer = new Client([{ request: (id) => ask(...PSQL, `INSERT INTO writes VALUES (${id})`) }], { pauseMs: 200 });
-  const browser = new Client([{ request: () => ask(...CURL) }], { pauseMs: 500 });
-  t.after(() => Promise.all([writer.stop(), browser.stop()]));
+  await failAndRepair(site, page, alerts);
 
-  // The command fails unless its node is drained, and both services answer from the others.
-  const order = join(cluster.directory, "order");
-  const script = `test -z "$(pgrep -x 'postgres|nginx')"; curl -fsSo /dev/null --noproxy '*' 192.0.2.11; pg_isready -h 192.0.2.10; echo $0 >> ${order}`;
-  await Promise.all(cluster.nodes.map((node) => patchAndReboot(cluster, node, script)));
-  await cluster.together(...cluster.nodes);
-  await cluster.until("the last turn ends", () => cluster.status(primary)?.patch === undefined || undefined);
+  const earlierAlerts = alerts();
+  const upgraded = setUpgrade(site, IS_DRAINED);
+  await page.follow("resume");
+  await cluster.until("the last turn ends", () => {
+    const statuses = cluster.nodes.map((node) => cluster.status(node));
+    return statuses.every((status) => status !== undefined && status.patch === undefined) || undefined;
+  });
+  await page.follow("done");
+  page.assertFinished();
 
-  await Promise.all([writer.served(), browser.served()]);
-  await Promise.all([writer.stop(), browser.stop()]);
-  const stored = new Set((await ask(...PSQL, "SELECT id FROM writes"))?.split("\n").map(Number));
-  const lost = writer.acknowledged.filter(({ number }) => !stored.has(number));
-  assert.deepEqual(lost, []);
-  assert.match(readFileSync(order, "utf8"), new RegExp(`^n\\d\\nn\\d\\n${primary.name}\\n$`));
+  await clients.assertStored(await clients.served());
+  await clients.stop();
+  assert.deepEqual(upgraded().slice(2), [primary.name]);
   assert.deepEqual(cluster.status(primary)?.leftBehind, []);
   assert.deepEqual(await incidents(), earlierIncidents);
-  assert.equal(pages(), "");
+  assert.equal(alerts(), earlierAlerts);
 
   // An upgrade restarts Systole, and starts the stock services.
   const upgrade = "nginx; pg_ctlcluster --skip-systemctl-redirect 15 main start";
-  await cluster.sh(primary, `systole patch -- sh -ec 'systemctl restart systole; systole cluster wait; ${upgrade}'`);
+  await site.sh(primary.name, `systole patch -- sh -ec 'systemctl restart systole; systole cluster wait; ${upgrade}'`);
 
   // The next one breaks nginx, so the node must not return.
-  const broken = await cluster.attempt(primary, "systole patch --json -- rm /etc/nginx/mime.types");
+  const broken = await site.attempt(primary.name, "systole patch --json -- rm /etc/nginx/mime.types");
   assert.match(broken.out, /"code":"patch-failed".*mime\.types/);
   assert.ok(cluster.status(primary)?.nodes.find(({ local }) => local)?.standby);
-  await eventually(() => pages().includes("systole patch --abort"), "the page", { state: pages });
+  await eventually(() => /halted.*mime\.types/.test(alerts()), "the alert", { state: alerts });
+  assert.deepEqual(site.fenced, []);
 });
