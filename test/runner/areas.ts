@@ -81,7 +81,10 @@ export const AREAS = {
   },
   node: { paths: /node\/|os\/|real-time\/|refusals|hung-share|launcher/, gate: ["real-time/busy-failover"] },
   packages: { paths: /packag|build-version/, gate: ["interop/tools-package"] },
-  manual: { paths: /docs|readme|tutorial|demo/, gate: ["interop/tutorial"] },
+  manual: {
+    paths: /docs|readme|tutorial|demo|two-node-site|interop\/(total-loss|patch\.)/,
+    gate: ["interop/tutorial"],
+  },
   simulator: { paths: /sim\/|chaos|property\/|golden\//, gate: [] },
   harness: { paths: /lab\/|runner\/|bench|soak|verdict|eventually/, gate: [] },
 } as const satisfies Record<string, Area>;

@@ -56,6 +56,8 @@ const REAL_DISK = ["process/os/atomic-file.test.ts"];
 /** They start first, so that none runs alone at the end, and have the long timeout. */
 const LONG = [
   "interop/patch.test.ts",
+  "interop/two-node-site.test.ts",
+  "interop/total-loss.test.ts",
   "interop/drill.test.ts",
   "interop/migration/database.test.ts",
   "interop/migration/web-stack.test.ts",
