@@ -147,8 +147,12 @@ export const SAFETY_STATE: readonly SafetyKind[] = [
   { of: "cluster", name: NOTES.emptyRemotes, mayVanish: true },
 ];
 
+/** Spares the search for an ordinary name. Each change of a property looks up all the others. */
+const CANDIDATE = new RegExp(`^(?:${SAFETY_STATE.map(({ name }) => name).join("|")})`);
+
 /** Undefined for an ordinary property or attribute. */
 export function safetyKindOf(of: SafetyKind["of"], name: string): SafetyKind | undefined {
+  if (!CANDIDATE.test(name)) return undefined;
   const isNamed = (kind: SafetyKind) => (kind.name.endsWith("-") ? name.startsWith(kind.name) : name === kind.name);
   return SAFETY_STATE.find((kind) => kind.of === of && isNamed(kind));
 }
@@ -208,6 +212,8 @@ function hasSameValues(left: readonly SafetyRecord[] = [], right: readonly Safet
 export function safetyChanges(running: Element, wanted: Element): { from: SafetyRecord[]; to: SafetyRecord[] } {
   const before = safetyRecords(running);
   const after = safetyRecords(wanted);
+  if (hasSameValues(before, after) && before.every(({ key }, index) => key === after[index]?.key))
+    return { from: [], to: [] };
 
   const beforeByKey = groupBy(before, ({ key }) => key);
   const afterByKey = groupBy(after, ({ key }) => key);
@@ -254,6 +260,8 @@ export function keepSafetyState(
   mayChange: (record: SafetyRecord) => boolean = () => false,
 ): KeptState {
   const { from, to } = safetyChanges(running, wanted);
+  if (from.length === 0 && to.length === 0) return { cib: wanted, kept: [] };
+
   const isSet = ({ kind, key }: SafetyRecord) => kind.mayBeSet === true && to.some((one) => one.key === key);
   const isGuarded = (record: SafetyRecord) =>
     !mayChange(record) && !isSet(record) && !(isOfLock(record) && isEmptyCluster(running));

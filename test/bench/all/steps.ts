@@ -16,7 +16,7 @@ export const STEPS: readonly Step[] = [
   { name: "takeover", options: "", expectedSeconds: 480, compares: true },
   { name: "recovery", options: "--runs 3", expectedSeconds: 300, compares: true },
   { name: "live", options: "--runs 3,3,1", expectedSeconds: 860, compares: true },
-  { name: "footprint", options: "--runs 3", expectedSeconds: 510, compares: true, isOnShippedNode: true },
+  { name: "footprint", options: "--runs 3", expectedSeconds: 1_230, compares: true, isOnShippedNode: true },
   { name: "commands", options: "", expectedSeconds: 95, compares: true, isOnShippedNode: true },
   { name: "postgresql", options: "--runs 3", expectedSeconds: 360, compares: true },
   { name: "scheduler", options: "--runs 3 --no-growth", expectedSeconds: 200, compares: true },
