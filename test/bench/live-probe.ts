@@ -28,9 +28,13 @@ export async function probeMainThreads(sockets: readonly string[]): Promise<() =
   const entry = `import("tsx/esm/api").then(({ tsImport }) => tsImport(${JSON.stringify(import.meta.url)}, ${JSON.stringify(import.meta.url)}))`;
   const worker = new Worker(entry, { eval: true, workerData: sockets });
   await once(worker, "message");
+  // A lost node fails the probe. That must not end this process before it has removed the cluster.
+  const result = once(worker, "message");
+  result.catch(() => {});
+
   return async () => {
     worker.postMessage("end");
-    const [waits] = await once(worker, "message");
+    const [waits] = await result;
     await worker.terminate();
     return waits;
   };

@@ -28,7 +28,7 @@ export async function checkUpgrade(
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
 ): Promise<UpgradeReport> {
   const release = releaseVersion();
-  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: "systole docs upgrade-from-first-release".`;
+  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/upgrade-from-first-release.md.`;
   refuseOlderNodes(await membersBelow(connection), `form a cluster with ${release}`, remedy);
 
   const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });

@@ -2,7 +2,7 @@
 // Source of the format: Pacemaker Explained, "Operation History".
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { sortInPlace } from "../../kernel/objects.ts";
+import { memoize, sortInPlace } from "../../kernel/objects.ts";
 import { leadingInteger } from "../values/score.ts";
 
 /** The last result of one operation on one node. */
@@ -85,8 +85,12 @@ export function recordedStatus(entry: Element | undefined): number | undefined {
 
 /** The lrm_resource elements of a node_state. */
 export function historiesOf(nodeState: Element | undefined): readonly Element[] {
-  return childrenNamed(childNamed(childNamed(nodeState, "lrm"), "lrm_resources"), "lrm_resource");
+  const list = childNamed(childNamed(nodeState, "lrm"), "lrm_resources");
+  return list === undefined ? [] : historiesIn(list);
 }
+
+/** Cached, because several observers read the list after each change. */
+const historiesIn = memoize((list: Element) => childrenNamed(list, "lrm_resource"));
 
 /** The readable entries of an lrm_resource, oldest first. */
 export function entriesOf(history: Element): Entry[] {

@@ -146,9 +146,11 @@ export class PlannedWork {
 
     for (const last of this.#affected.values()) last.endEpochMs = Math.min(last.endEpochMs, epochMs);
     const endEpochMs = (this.#trigger?.epochMs ?? 0) + SLOW_MS;
-    const slow = epochMs < endEpochMs ? this.plannedAmong(this.#ongoing.slow, epochMs) : [];
+    const slow = new Set(epochMs < endEpochMs ? this.plannedAmong(this.#ongoing.slow, epochMs) : []);
+    if (slow.size === 0) return;
+
     const interrupted = this.status(epochMs)?.interrupted ?? [];
-    const waiting = interrupted.filter((id) => [...prerequisitesOf(cib, id)].some((other) => slow.includes(other)));
+    const waiting = interrupted.filter((id) => [...prerequisitesOf(cib, id)].some((other) => slow.has(other)));
     for (const id of [...slow, ...waiting])
       this.#affected.set(id, { endEpochMs, isInterrupted: !this.isRecovering(id, epochMs) });
   }
