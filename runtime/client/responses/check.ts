@@ -2,7 +2,7 @@
 
 import { assert } from "../../kernel/assert.ts";
 import type { ApiMethod, ApiResult } from "../../protocol/control/schema.ts";
-import { narrow, type Shape, shapeOf } from "../../protocol/control/shape.ts";
+import { narrow, type Shape } from "../../protocol/control/shape.ts";
 import { COMPILERS, type CompiledSchema } from "./compiled.ts";
 import type { Lines } from "./schemas.ts";
 
@@ -26,6 +26,6 @@ export function isResult<Method extends ApiMethod>(method: Method, value: unknow
 
 /** A newer node may send members that this release does not know. This drops them. */
 export function knownPartOf(name: "push" | ApiMethod, value: unknown): unknown {
-  if (!shapes.has(name)) shapes.set(name, shapeOf(compiledSchema(name).schema));
+  if (!shapes.has(name)) shapes.set(name, compiledSchema(name).shape());
   return narrow(shapes.get(name), value);
 }

@@ -2,12 +2,13 @@
 // the place of this file, so that a command loads neither the schemas nor TypeBox.
 
 import { Compile } from "typebox/schema";
+import { type Shape, shapeOf } from "../../protocol/control/shape.ts";
 import { RESPONSE_SCHEMAS } from "./schemas.ts";
 
 export { API_LIMITS, API_VERSION, REFUSAL_ID } from "../../protocol/control/schema.ts";
 
 export interface CompiledSchema {
-  readonly schema: unknown;
+  readonly shape: () => Shape | undefined;
   readonly check: (value: unknown) => boolean;
 }
 
@@ -17,7 +18,7 @@ export const COMPILERS: ReadonlyMap<string, () => CompiledSchema> = new Map(
     name,
     () => {
       const validator = Compile(schema);
-      return { schema, check: (value) => validator.Check(value) };
+      return { shape: () => shapeOf(schema), check: (value) => validator.Check(value) };
     },
   ]),
 );

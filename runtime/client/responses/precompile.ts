@@ -4,6 +4,7 @@
 import type { TSchema } from "typebox";
 import { Build } from "typebox/schema";
 import { isRecord } from "../../kernel/objects.ts";
+import { type Shape, shapeOf } from "../../protocol/control/shape.ts";
 import { isElement } from "../../protocol/peer/element.ts";
 import * as compiled from "./compiled.ts";
 import { RESPONSE_SCHEMAS } from "./schemas.ts";
@@ -20,6 +21,16 @@ function externalSource(name: string, value: unknown): string {
   );
 }
 
+/** An expression that builds the shape. It is far shorter than the schema. */
+function shapeSource(shape: Shape | undefined): string {
+  if (shape === undefined) return "undefined";
+  if (shape.type === "enum") return `oneOf(...${JSON.stringify(shape.values)})`;
+  if (shape.type === "union") return `either(${shape.variants.map(shapeSource).join()})`;
+
+  const members = [...shape.members].map(([name, inner]) => `${JSON.stringify(name)}: ${shapeSource(inner)}`).join();
+  return shape.isClosed ? `closed("", {${members}})` : `open({${members}})`;
+}
+
 function compilerSource(name: string, schema: TSchema): string {
   const build = Build(schema);
   const functions = build.Functions().join(";\n");
@@ -31,7 +42,7 @@ function compilerSource(name: string, schema: TSchema): string {
   return `() => {
 const ${identifier} = [${variables.map((value) => externalSource(name, value)).join(", ")}];
 ${functions};
-return { schema: JSON.parse(${JSON.stringify(JSON.stringify(schema))}), check: (value) => ${build.Entry()} };
+return { shape: () => ${shapeSource(shapeOf(schema))}, check: (value) => ${build.Entry()} };
 }`;
 }
 
@@ -41,6 +52,7 @@ export function precompiledModule(): string {
   const compilers = [...RESPONSE_SCHEMAS].map(([name, schema]) => `["${name}", ${compilerSource(name, schema)}]`);
   return [
     'import { Guard } from "typebox/guard";',
+    'import { closed, either, oneOf, open } from "../../protocol/control/shape.ts";',
     'import { isElement } from "../../protocol/peer/element.ts";',
     ...Object.entries(constants).map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};`),
     `export const COMPILERS = new Map([${compilers.join(",\n")}]);`,

@@ -7,7 +7,6 @@ import { build } from "esbuild";
 import * as source from "../../../runtime/client/responses/compiled.ts";
 import { precompiledModule } from "../../../runtime/client/responses/precompile.ts";
 import { SAMPLE_RESULTS } from "../../../runtime/launcher/sample-node.ts";
-import { shapeOf } from "../../../runtime/protocol/control/shape.ts";
 
 const resolveDir = join(import.meta.dirname, "../../../runtime/client/responses");
 const { outputFiles } = await build({
@@ -32,7 +31,7 @@ function* variants(value: unknown): Generator<unknown> {
 test("the exports and the shapes are the same", () => {
   const summary = (module: typeof source) => ({
     ...module,
-    COMPILERS: [...module.COMPILERS].map(([name, compile]) => [name, shapeOf(compile().schema)]),
+    COMPILERS: [...module.COMPILERS].map(([name, compile]) => [name, compile().shape()]),
   });
   assert.deepEqual(summary(built), summary(source));
 });
