@@ -7,6 +7,7 @@
 
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
+import { performance } from "node:perf_hooks";
 import { succeeds, tryOrUndefined } from "./best-effort.ts";
 import { nativeProblem, RESOURCE, resourceLimit, type Scheduling, setResourceLimit, setScheduling } from "./native.ts";
 import { leaveCpuGroup } from "./processes/cpu-group.ts";

@@ -7,7 +7,7 @@ import { given } from "../kernel/objects.ts";
 import { refuseImpossible, refuseLossy } from "../kernel/quorum/settings-check.ts";
 import type { QuorumConfig, QuorumNode, QuorumRules } from "../kernel/quorum/types.ts";
 import { evaluateQuorum } from "../kernel/quorum/votes.ts";
-import { exceededCapacity } from "../model/capacity.ts";
+import { overCapacity } from "../model/capacity.ts";
 import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../model/cib/moment.ts";
@@ -18,6 +18,7 @@ import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { addedRefusedAgent } from "../model/fence-agents.ts";
 import { isSameRules, quorumRequestOf, recordedRules, rulesOf } from "../model/records/quorum.ts";
 import { isVacant, rosterOf } from "../model/records/roster.ts";
+import { excessParameters } from "../model/validate/parameter-count.ts";
 import { createConfigurationCheck, problemText } from "../model/validate.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { watchdogUse } from "../model/watchdog.ts";
@@ -205,7 +206,7 @@ function problemsOf(
   if (configuration === undefined)
     return [{ code: "empty", text: "There is no <configuration> in it. Give a whole CIB." }];
 
-  const tooMany = exceededCapacity(next, previous, settings.nodes.length);
+  const tooMany = overCapacity(next, previous, settings.nodes.length);
   if (tooMany !== undefined) return [{ code: "too-large", text: tooMany }];
 
   const problems = check(configuration, childNamed(previous, "configuration")).map((problem) => ({
@@ -213,6 +214,8 @@ function problemsOf(
     text: problemText(problem),
   }));
 
+  const excess = excessParameters(next, previous);
+  if (excess !== undefined) return [...problems, { code: "too-large", text: excess }];
   const agent = addedRefusedAgent(next, previous);
   if (agent !== undefined) return [...problems, { code: "invalid-value", text: agent }];
   const collision = addedNameCollision(next, previous, settings);

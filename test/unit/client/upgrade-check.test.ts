@@ -67,6 +67,7 @@ test("a missing grant leads to the whole repair", async () => {
   );
   assert.deepEqual(
     findings.map(({ code, command }) => [code, command]),
-    [["grant-missing", "systole docs remote-grants"]],
+    [["grant-missing", undefined]],
   );
+  assert.match(findings[0]?.text ?? "", /docs\/remote-grants\.md/);
 });
