@@ -20,7 +20,7 @@ export const AREAS = {
       "interop/libvirt",
       "interop/fence-drivers",
       "interop/ec2-moto",
-      "interop/shared-disk",
+      "real-time/shared-disk",
       "process/storage-fencing",
       "process/plugin-host/classes/fence-agents",
       "real-time/watchdog",
