@@ -50,7 +50,8 @@ export class MarkSet {
     const added = marks
       .toSorted(order)
       .filter((mark, index, sorted) => !isSame(mark, sorted[index - 1]))
-      .filter((mark) => !isSame(mark, this.#marks[lowerBound(this.#marks, mark, order)]));
+      .filter((mark) => !isSame(mark, this.#marks[lowerBound(this.#marks, mark, order)]))
+      .map(compact);
     const [oldest] = added;
     if (oldest === undefined) return [];
 
@@ -138,6 +139,11 @@ function timeOrder(): Order {
     first.epochMs - second.epochMs ||
     KINDS.indexOf(first.kind) - KINDS.indexOf(second.kind) ||
     (cachedKey(first) < cachedKey(second) ? -1 : Number(cachedKey(first) > cachedKey(second)));
+}
+
+/** A parsed object has no spare fields, and shares short strings with the others. */
+function compact(mark: Mark): Mark {
+  return JSON.parse(JSON.stringify(mark));
 }
 
 function keyOf(mark: Mark): string {

@@ -6,15 +6,18 @@ import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
 import { alignedDelayMs } from "../timers.ts";
 
-/** V8's flags that leave out the baseline and top-tier compilers, which take 8 MiB. Maglev, between them, stays on. */
-const FEWER_COMPILERS = {
+/** V8's flags for a node that has CPU time to spare. */
+const SAVINGS = {
+  // The baseline and top-tier compilers take 8 MiB, and in time compile whatever runs now and then. Maglev stays on.
   sparkplug: false,
   turbofan: false,
   // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
   "force-emit-interrupt-budget-checks": true,
+  // Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB.
+  "optimize-for-size": true,
 };
-/** Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB. */
-const SMALL_HEAP = { "optimize-for-size": true };
+/** Optimised code is never flushed, and inlining multiplies it. TurboFan still inlines what is hot under load. */
+const SMALL_CODE = { "maglev-inlining": false };
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
 
@@ -36,17 +39,11 @@ const RELEASE_INTERVAL_MS = 15_000;
 /** A message to another thread carries the whole pool in which it lies. Newer releases have eight times this. */
 const BUFFER_POOL_BYTES = 8_192;
 
-/** What a node does without, to save memory. */
-interface Savings {
-  readonly fewerCompilers: boolean;
-  readonly smallHeap: boolean;
-}
-
 /** Takes the totals of a process. */
-type Gauge<Reading> = (cpuMs: number, nowMs: number) => Reading;
+type Gauge = (cpuMs: number, nowMs: number) => boolean;
 
 /** A leaky bucket of CPU time. The load lasts until the bucket is empty. */
-function loadGauge(load: Load): Gauge<boolean> {
+function loadGauge(load: Load): Gauge {
   let last: { readonly cpuMs: number; readonly nowMs: number } | undefined;
   let excessMs = 0;
   let isLoaded = false;
@@ -61,8 +58,8 @@ function loadGauge(load: Load): Gauge<boolean> {
   };
 }
 
-/** The compilers stay once they are loaded, because their memory does not come back. That of the heap does. */
-export function savingsGauge(): Gauge<Savings> {
+/** Whether to save memory. The first time takes more load, because the memory of the compilers does not come back. */
+export function savingsGauge(): Gauge {
   const busy = loadGauge(BUSY);
   const saturated = loadGauge(SATURATED);
   let wasBusy = false;
@@ -70,7 +67,7 @@ export function savingsGauge(): Gauge<Savings> {
   return (cpuMs, nowMs) => {
     wasBusy ||= busy(cpuMs, nowMs);
     const isSaturated = saturated(cpuMs, nowMs);
-    return { fewerCompilers: !wasBusy, smallHeap: !(wasBusy && isSaturated) };
+    return !(wasBusy && isSaturated);
   };
 }
 
@@ -81,12 +78,11 @@ function setFlags(flags: Readonly<Record<string, boolean>>, isOn: boolean): void
 
 function followLoad(): void {
   const gauge = savingsGauge();
-  let current: Savings = { fewerCompilers: false, smallHeap: false };
+  let isSaving = false;
 
-  const apply = (wanted: Savings): void => {
-    if (wanted.fewerCompilers !== current.fewerCompilers) setFlags(FEWER_COMPILERS, wanted.fewerCompilers);
-    if (wanted.smallHeap !== current.smallHeap) setFlags(SMALL_HEAP, wanted.smallHeap);
-    current = wanted;
+  const apply = (shouldSave: boolean): void => {
+    if (shouldSave !== isSaving) setFlags(SAVINGS, shouldSave);
+    isSaving = shouldSave;
   };
 
   const measure = (): void => {
@@ -95,7 +91,8 @@ function followLoad(): void {
     setTimeout(measure, alignedDelayMs(LOAD_INTERVAL_MS)).unref();
   };
 
-  apply({ fewerCompilers: true, smallHeap: true });
+  setFlags(SMALL_CODE, true);
+  apply(true);
   setTimeout(measure, LOAD_INTERVAL_MS).unref();
 }
 
