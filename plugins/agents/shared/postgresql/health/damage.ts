@@ -4,14 +4,17 @@ import { isStandby, STATUS_LINE } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
 import { briefQuery } from "../session.ts";
 import { noteLostFiles, refilledFiles } from "./lost-files.ts";
+import { recreatedFiles } from "./recreated-files.ts";
 
 const MAX_DATABASES = 32;
 /** Of one database. */
 const MAX_RELATIONS = 50_000;
 const MAX_REPORTED = 16;
+/** Tables with empty pages that are examined in one pass. */
+const MAX_SPARSE = 64;
 /** No query begins later. Two passes then fit into the timeout of `paths`. */
 const PASS_MS = 3_000;
-const STAT_MS = 1_000;
+const STAT_MS = 500;
 /** Lets replay finish a transaction that has removed files. */
 const PAUSE_MS = 250;
 
@@ -37,14 +40,24 @@ FROM pg_database, pg_control_system(), concat(CASE dattablespace WHEN 1663 THEN 
   LATERAL (SELECT sum(get_byte(map, start + 3 + n)::int8 << 8 * n) AS class FROM generate_series(0, 3) n) mapped
 WHERE datallowconn AND datconnlimit <> -2 AND pg_is_in_recovery() ORDER BY oid LIMIT ${MAX_DATABASES + MAX_REPORTED}`;
 
-/** Rows: paths, and "more" beyond the limit. Unlike pg_relation_size, these functions lock no relation. */
-const RELATIONS = `WITH stored AS (SELECT oid, relkind, relam, relpages, pg_relation_filepath(oid) AS path FROM pg_class
+const isEmptyPage = (offsetSql: string): string =>
+  `pg_read_binary_file(path, ${offsetSql}, 24, true) = decode(repeat('00', 24), 'hex')`;
+
+/** Recently written tables whose first or middle page is empty on disk. The random order gives each its turn. */
+const SPARSE = `SELECT 'sparse|' || path FROM stored, CAST(current_setting('block_size') AS int) page
+WHERE CASE WHEN relkind IN ('r', 't', 'm') AND oid >= 16384 AND size > page AND modification > now() - interval '15 min'
+  THEN ${isEmptyPage("0")} OR ${isEmptyPage("size / page / 2 * page")} END ORDER BY random() LIMIT ${MAX_SPARSE}`;
+
+/** Rows: a kind and a path, or "more" beyond the limit. Unlike pg_relation_size, these functions lock no relation. */
+const RELATIONS = `WITH stored AS (SELECT oid, relkind, relam, relpages, path, size, modification
+  FROM pg_class, pg_relation_filepath(oid) path, pg_stat_file(path, true)
   WHERE relpersistence = 'p' AND relkind IN ('r', 'i', 'S', 't', 'm') LIMIT ${MAX_RELATIONS})
-SELECT path FROM stored, pg_stat_file(path, true) WHERE path IS NOT NULL AND (size IS NULL OR size = 0 AND CASE relkind
+(SELECT 'lost|' || path FROM stored WHERE path IS NOT NULL AND (size IS NULL OR size = 0 AND CASE relkind
     WHEN 'S' THEN true WHEN 'i' THEN relam < 16384 AND (SELECT indisvalid FROM pg_index WHERE indexrelid = stored.oid)
     ELSE relpages > 0 AND (oid < 16384 OR ${sizeOf("path || '_vm'")} > 0) END)
-  AND oid NOT IN (SELECT relation FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')
-UNION ALL SELECT 'more' FROM stored HAVING count(*) = ${MAX_RELATIONS} LIMIT ${MAX_REPORTED}`;
+  AND oid NOT IN (SELECT relation FROM pg_locks WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock') LIMIT ${MAX_REPORTED})
+UNION ALL (${SPARSE})
+UNION ALL SELECT 'more' FROM stored HAVING count(*) = ${MAX_RELATIONS}`;
 
 type Findings = Record<"damaged" | "unchecked", string[]>;
 
@@ -56,10 +69,10 @@ async function checkAccess({ params, run }: Ctx): Promise<Findings> {
   return { damaged: result?.stdout.match(/^\/.+/gm) ?? [], unchecked: result === undefined ? [dataDirectory] : [] };
 }
 
-/** `lost` are the missing or empty files of relations. They are not repeated in `damaged`. */
+/** `lost` are the missing, empty or recreated files of relations. They are not repeated in `damaged`. */
 async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
   const reservedMs = ctx.remainingMs() - PASS_MS;
-  const findings: Findings & { lost: string[] } = { ...(await checkAccess(ctx)), lost: [] };
+  const findings: Findings & Record<"lost" | "sparse", string[]> = { ...(await checkAccess(ctx)), lost: [], sparse: [] };
   const add = (kind: keyof typeof findings, path: string) => findings[kind].push(`${ctx.params.dataDirectory}/${path}`);
   const rowsOf = async (database: string, text: string, directory: string, suspect = ""): Promise<string[]> => {
     const result = await briefQuery(ctx, database, text).catch(() => undefined);
@@ -75,10 +88,14 @@ async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
     if (lost) add("damaged", `${directory}/${lost}`);
     else if (index >= MAX_DATABASES || ctx.remainingMs() < reservedMs) add("unchecked", directory);
     else
-      for (const path of await rowsOf(name.join("|"), RELATIONS, directory, suspect))
-        add(path === "more" ? "unchecked" : "lost", path === "more" ? directory : path);
+      for (const relation of await rowsOf(name.join("|"), RELATIONS, directory, suspect)) {
+        const [kind, path = directory] = relation.split("|");
+        add(kind === "lost" || kind === "sparse" ? kind : "unchecked", path);
+      }
   }
-  return findings;
+
+  const { damaged, unchecked, lost, sparse } = findings;
+  return { damaged, unchecked, lost: [...lost, ...(await recreatedFiles(ctx, sparse.slice(0, MAX_SPARSE), STAT_MS))] };
 }
 
 /** Reports only what two passes find, because replay removes files during a pass. */

@@ -1,5 +1,5 @@
 // Remembers the relation files that a standby has lost. The next write to such a relation makes replay create its file
-// again, with empty pages, and no scan can tell that from a sound one.
+// again, with empty pages, and a scan can tell that from a sound one only for a while.
 
 import type { Ctx } from "../parameters.ts";
 
