@@ -6,9 +6,14 @@ import { allNodes } from "../../model/edits/plan.ts";
 import { restartFaults } from "../../model/preflight/restarts.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
+import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
+
+/** A move may be urgent. */
+const RECHECK_MS = 3_000;
 
 /** What follows from the failure, by the operation that brings a service to a node. */
 const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
@@ -55,6 +60,16 @@ function isActivatedOn(snapshot: Snapshot, id: string, target: string): boolean 
 function interruptedOn(snapshot: Snapshot, id: string): string[] {
   const { actions } = snapshot.planned(id);
   return actions.flatMap(({ operation, node }) => (operation === "stop" || operation === "demote" ? (node ?? []) : []));
+}
+
+/** A file may have been edited since the last checks. If new ones are slow or refused, the last results count. */
+export async function recheckTargets(session: Session): Promise<void> {
+  const { cib } = await queryCib(session);
+  if (!allNodes(cib).some(({ name }) => hasSurveys(cib, name))) return;
+
+  await session.call("checkup", {}, { timeoutMs: RECHECK_MS }).catch((error: unknown) => {
+    if (!(error instanceof SystoleError)) throw error;
+  });
 }
 
 export async function unreadyTargets(change: CibPair): Promise<string[]> {

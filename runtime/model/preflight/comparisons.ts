@@ -9,7 +9,7 @@ import { baseId, type ConfiguredResource } from "../cib/resources.ts";
 import { findNodeState } from "../cib/status-section.ts";
 import { commandLine } from "../command-line.ts";
 import { prerequisitesOf } from "../dependencies.ts";
-import { definitionOn, hasSurveys, primitivesById } from "../records/preflight.ts";
+import { definitionOn, hasSurveys, preflightOf, primitivesById } from "../records/preflight.ts";
 import { type Fault, MISSING_FILE } from "../status/readiness-schema.ts";
 import type { Steps } from "../steps.ts";
 import { abridged, counted } from "../values/wording.ts";
@@ -92,6 +92,16 @@ export class Comparisons {
     return isAnyWithin(listed, [path]) || isAnyWithin([path], listed);
   }
 
+  /** An instance that would not start again does not work with its present files. It counts only if all are like it. */
+  #provenNodes(resource: ConfiguredResource): string[] {
+    const active = this.activeNodes(resource);
+    const proven = active.filter((node) => {
+      const { state, reason } = preflightOf(this.#cib, resource.id, node, this.#moment);
+      return state === "unknown" || reason === undefined;
+    });
+    return proven.length > 0 ? proven : active;
+  }
+
   #listOf(resource: ConfiguredResource, node: string): FileList | undefined {
     const files = this.#data.surveyOf(resource, node)?.files;
     return files && { ...files, node };
@@ -103,7 +113,7 @@ export class Comparisons {
 
     // Among the instances of a clone, the most complete one is the reference.
     const present = ({ entries }: FileList): number => entries.filter(({ state }) => state === "present").length;
-    const [active] = this.activeNodes(resource)
+    const [active] = this.#provenNodes(resource)
       .flatMap((node) => this.#listOf(resource, node) ?? [])
       .sort((first, second) => present(second) - present(first));
     if (active === undefined) return [];
@@ -138,7 +148,7 @@ export class Comparisons {
     const [parameters, otherParameters] = targets.map((target) => JSON.stringify([...(target?.parameters ?? [])]));
     const differences = fileDifferences(here, there, {
       accepted: declaredPaths(resource, COMPARE_ACCEPT),
-      isSymmetric: this.activeNodes(resource).includes(node),
+      isSymmetric: this.#provenNodes(resource).includes(node),
       mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
     });
     return {

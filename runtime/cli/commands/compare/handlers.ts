@@ -43,9 +43,14 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
 
   const all = comparisons.flatMap(({ resource, differences }) => differences.map((found) => ({ resource, ...found })));
   const remedies = REMEDIES.flatMap(([severity, condition, flag]) => {
-    const first = all.find((found) => found.severity === severity);
+    const first = all.find((found) => found.severity === severity && found.code !== "damaged");
     return first ? printable(`${condition}: ${commandLine("compare", first.resource, flag, first.path)}`) : [];
   });
+  const damaged = all.find(({ code }) => code === "damaged");
+  if (damaged !== undefined) {
+    const command = commandLine("resource", "reinit", damaged.resource, "--node", damaged.node);
+    remedies.unshift(`Correct a wrong owner or mode. For other damage, copy the replica again: ${command}`);
+  }
   const lacking = all.find(({ code, severity }) => code === "missing" && severity === "fault");
   if (lacking !== undefined) {
     const command = commandLine("compare", lacking.resource, "--ignore", "DIRECTORY");

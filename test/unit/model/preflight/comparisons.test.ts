@@ -139,6 +139,11 @@ test("the instances of a clone need each other's files", () => {
   assert.equal(outcome(clone, lists, ["n1"]), "fault n2, difference n1");
 });
 
+test("no node needs the file of an instance that would not start again", () => {
+  const lists = { n1: { entries: [MAIN] }, n2: { entries: [MAIN, SITE], restartProblem: "unknown directive" } };
+  assert.equal(outcome(`<clone id="each">${service("db")}</clone>`, lists, ["n1", "n2"]), "difference n1");
+});
+
 test("the verdict says what it rests on, and is not good with a missing file", { timeout: 120_000 }, async () => {
   const constraints = location("db", "n1", 100) + location("db", "n2", 50);
   const snapshot = observedSnapshot(settledCluster({ resources: service("db"), constraints }));

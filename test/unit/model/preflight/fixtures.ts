@@ -46,14 +46,15 @@ export function file(path: string, changes: Partial<SurveyedFile> = {}): Surveye
   return { path, kind: "configuration", state: "present", digest: path, access: "0644 root:root", ...changes };
 }
 
-/** Of "db", by node. */
-type Lists = Readonly<Record<string, Partial<SurveyedFiles>>>;
+/** Of "db", by node. `restartProblem`: why it would not start again. */
+type Lists = Readonly<Record<string, Partial<SurveyedFiles> & { restartProblem?: string }>>;
 
 export function withFiles(cib: Element, lists: Lists): Element {
   const resource = primitivesById(configurationAt(cib, MOMENT)).get("db") ?? assert.fail();
-  const edits = Object.entries(lists).flatMap(([node, list]) => {
+  const edits = Object.entries(lists).flatMap(([node, { restartProblem, ...list }]) => {
+    const result = { state: "ready", ...(restartProblem && { reason: restartProblem }) } as const;
     const survey = { data: [], files: { keyId: "key", entries: [], ...list } };
-    const text = preflightText([[definitionOn(cib, resource, node, MOMENT), { state: "ready" }, survey]], new Set());
+    const text = preflightText([[definitionOn(cib, resource, node, MOMENT), result, survey]], new Set());
     return attributeEdit(cib, node.slice(1), PREFLIGHT_ATTRIBUTE, text) ?? [];
   });
 
