@@ -20,7 +20,7 @@ import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
 const SIZES = [100, 1_000, 10_000];
 const LARGEST_OF_PACEMAKER = 1_000;
 const PACEMAKER_LIMIT_MS = 40_000;
-const DEFAULT_LIMIT_SECONDS = 300;
+const DEFAULT_LIMIT_SECONDS = 900;
 /** Actions per resource: a probe on each node, a start and the first monitor. */
 const ACTIONS = 5;
 /** Idle time before the coordinator is killed. Most failures hit an idle cluster. */

@@ -116,7 +116,9 @@ test("a failover promotes the intact standby, with the commits that only a damag
   await eventually(() => Number(score()) > 0, "n2 may be promoted again");
 });
 
-test("a table's file that is lost while the standby is down, and recreated by replay, is damage", { skip }, async (t) => {
+test("a table's file that is lost while the standby is down, and recreated by replay, is damage", {
+  skip,
+}, async (t) => {
   const cluster = await recipeCluster(t);
   const [primary, damaged] = [cluster.node("n1"), cluster.node("n2")];
   const sql = (node: ClusterNode, text: string) => cluster.sh(node, `cd /; ${PSQL} -c "${text}"`);

@@ -72,7 +72,11 @@ async function checkAccess({ params, run }: Ctx): Promise<Findings> {
 /** `lost` are the missing, empty or recreated files of relations. They are not repeated in `damaged`. */
 async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
   const reservedMs = ctx.remainingMs() - PASS_MS;
-  const findings: Findings & Record<"lost" | "sparse", string[]> = { ...(await checkAccess(ctx)), lost: [], sparse: [] };
+  const findings: Findings & Record<"lost" | "sparse", string[]> = {
+    ...(await checkAccess(ctx)),
+    lost: [],
+    sparse: [],
+  };
   const add = (kind: keyof typeof findings, path: string) => findings[kind].push(`${ctx.params.dataDirectory}/${path}`);
   const rowsOf = async (database: string, text: string, directory: string, suspect = ""): Promise<string[]> => {
     const result = await briefQuery(ctx, database, text).catch(() => undefined);
