@@ -15,7 +15,12 @@ export function isInputPath(path: string): boolean {
 /** The members of the daemon's own `paths` win. */
 export async function daemonPaths(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<ResourcePaths> {
   const { program, args = [], user, directory = "" } = commandOf(spec, ctx);
-  const optional = args.map((word) => word.replace(/^-[\w-]+=/, "")).filter(isInputPath);
+  const inputs = args.map((word) => word.replace(/^-[\w-]+=/, "")).filter(isInputPath);
+
+  // A file that the agent writes need not exist where it has not run, and may differ.
+  const generated = fill(ctx, spec.permissions?.write);
+  const optional = inputs.filter((path) => !generated.includes(path));
+
   const declared = (await spec.paths?.(ctx)) ?? {
     configuration: fill(ctx, spec.configuration),
     [spec.promotion === undefined ? "data" : "replicated"]: fill(ctx, spec.data),

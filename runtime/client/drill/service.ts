@@ -129,9 +129,7 @@ export function knownFault({ cib, moment }: Snapshot, { primitives, home }: Serv
 /** The operations of the service that have failed since `before`, and the fences, which delete such history. */
 export function failuresSince(before: Snapshot, now: Snapshot, { primitives }: Service) {
   const operations = new FailureLog(before, before).observe(now, ({ part }) => primitives.includes(part));
-  const fences = now.status.fencingHistory.filter(
-    ({ state, action, epochMs }) => state === "done" && action !== "on" && epochMs > before.status.epochMs,
-  );
+  const fences = now.fencesSince(before);
   return [
     ...operations.map((failure) => ({
       node: hostOf(now.status, failure.node) ?? failure.node,

@@ -57,6 +57,13 @@ export class Snapshot {
     );
   }
 
+  /** Those that have succeeded. An unfencing is none. */
+  fencesSince(before: Snapshot): ClusterStatus["fencingHistory"] {
+    return this.status.fencingHistory.filter(
+      ({ state, action, epochMs }) => state === "done" && action !== "on" && epochMs > before.status.epochMs,
+    );
+  }
+
   /** The primitive under which an instance counts, or the bundle for one of its implicit resources. */
   primitiveOf(instance: string): string {
     return implicitResource(this.cib, instance)?.bundle ?? baseId(instance);
