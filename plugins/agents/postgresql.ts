@@ -18,6 +18,7 @@ import { advanceTransfer, reinit, reportTransfer } from "./shared/postgresql/cop
 import { RESTARTED, repairFailedReplay } from "./shared/postgresql/failed-replay.ts";
 import { hasData, isReady, isStandby, postmasterStatus, readControl } from "./shared/postgresql/files.ts";
 import { monitorBusy } from "./shared/postgresql/health/busy.ts";
+import { scanIfDue } from "./shared/postgresql/health/condition.ts";
 import { isKnownAsPrimary, monitorDisks } from "./shared/postgresql/health/disks.ts";
 import { withFindings } from "./shared/postgresql/health/findings.ts";
 import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
@@ -109,6 +110,8 @@ async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
   const reading = !isRecurring && (await isStartingAfterCleanStop(ctx)) ? undefined : await readIfReady(ctx);
   const answer = await monitorRole(ctx, reading, isRecurring);
   if (reading === undefined || typeof answer === "string" || "failed" in answer) return answer;
+
+  if (isRecurring && reading.isPrimary) await scanIfDue(ctx, reading);
 
   // A repair may have stopped the server.
   return (await currentJob(ctx)) === undefined ? await withFindings(ctx, answer, reading) : answer;

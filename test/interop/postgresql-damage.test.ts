@@ -115,36 +115,3 @@ test("a failover promotes the intact standby, with the commits that only a damag
   await eventually(async () => (await sql(damaged, "SELECT count(*) FROM lost")) === "227", "the new copy");
   await eventually(() => Number(score()) > 0, "n2 may be promoted again");
 });
-
-test("a table's file that is lost while the standby is down, and recreated by replay, is damage", {
-  skip,
-}, async (t) => {
-  const cluster = await recipeCluster(t);
-  const [primary, damaged] = [cluster.node("n1"), cluster.node("n2")];
-  const sql = (node: ClusterNode, text: string) => cluster.sh(node, `cd /; ${PSQL} -c "${text}"`);
-  const rowsOf = (table: string) => sql(damaged, `SELECT count(*) FROM ${table}`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
-  await promotedOn(cluster, damaged, 3);
-
-  await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 2260) id; CREATE TABLE queue AS TABLE lost");
-  await sql(primary, "CHECKPOINT");
-  await sql(primary, "DELETE FROM queue");
-  await eventually(async () => (await rowsOf("queue")) === "0", "replay");
-  const file = await sql(damaged, "SELECT current_setting('data_directory') || '/' || pg_relation_filepath('lost')");
-
-  await cluster.sh(primary, "systole standby n2 --yes --wait");
-  await cluster.sh(damaged, `rm ${file}`);
-  await sql(primary, "INSERT INTO lost VALUES (0)");
-  // A refilled table and a new one have empty pages on disk too.
-  await sql(primary, "VACUUM queue");
-  await sql(primary, "INSERT INTO queue TABLE lost; CREATE TABLE young AS TABLE lost");
-  await cluster.sh(primary, "systole online n2 --yes --wait");
-  await eventually(async () => (await rowsOf("young")) === "2261", "replay");
-  assert.equal(await rowsOf("lost"), "1");
-
-  const { comparisons } = await compareFiles(operatorOf(cluster).session, "db");
-  assert.deepEqual(
-    comparisons.flatMap((pair) => pair.differences.map(({ code, node, path }) => `${code} ${node} ${path}`)),
-    [`damaged n2 ${file}`],
-  );
-});

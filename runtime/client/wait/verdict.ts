@@ -178,7 +178,9 @@ export class Verdict {
       this.#observationMs = Math.max(this.#observationMs, Math.min(failure.intervalMs + STABLE_MS, MAX_OBSERVATION_MS));
     }
     // A fence deletes the history of its target, and with it the failure that has caused it.
-    const fences = now.fencesSince(this.#before)      .map(({ target, cause }) => `Warning: ${target} was fenced${cause === undefined ? "." : `: ${cause.text}`}`);
+    const fences = now
+      .fencesSince(this.#before)
+      .map(({ target, cause }) => `Warning: ${target} was fenced${cause === undefined ? "." : `: ${cause.text}`}`);
     for (const text of [...failedFences(now.status), ...fences]) {
       if (!this.#notified.has(text)) this.#notices.push(text);
       this.#notified.add(text);

@@ -22,7 +22,7 @@ export function effectText({ kind, from, to, running }: ServiceChange, lost: str
   const target = someNames(to);
   const texts: Readonly<Record<EffectKind, string>> = {
     down: from.includes(lost) ? "stays down" : `stops on ${source}`,
-    unpromoted: "is not promoted anywhere",
+    unpromoted: "has no working primary",
     stalled: "accepts no writes",
     promoted: `is promoted on ${target}`,
     moved: `moves from ${source} to ${target}`,

@@ -52,7 +52,7 @@ function hasProgram({ entries }: FileList, path: string): boolean {
 function damagedFiles({ node, entries }: FileList): FileDifference[] {
   const damaged = entries.filter(({ kind }) => kind === "damaged");
   return damaged.map(({ path, state, access = "not examined" }) => {
-    const condition = state === "missing" || state === "empty" ? state : `unusable (${access})`;
+    const condition = state === "missing" || state === "empty" ? state : `incomplete or inaccessible (${access})`;
     return {
       path,
       code: "damaged",

@@ -96,3 +96,33 @@ test("the primary counts only on the sound replica", async () => {
   changeReading({ links: ["node2", "node3"].map((node) => ({ node, offset: 500, isAcknowledging: true })) });
   assert.deepEqual((await monitor()).failover?.candidates, ["node3"]);
 });
+
+test("a damaged replica waits for the crash recovery of the primary, but not while older data could win", async (t) => {
+  const advanceClock = useClock(t);
+  const { addPeer, isEligible, losePrimary } = await scannedStandby(DAMAGE);
+  losePrimary();
+  addPeer("node2", "running", { term: 1 });
+  assert.equal(await isEligible(), false);
+  advanceClock(300);
+  assert.equal(await isEligible(), false);
+
+  addPeer("node3", "running", { ...at(400), condition: "sound" });
+  assert.equal(await isEligible(), false);
+  advanceClock(10);
+  assert.equal(await isEligible(), true);
+});
+
+test("a damaged replica stays degraded after its promotion, until a scan finds it repaired", async (t) => {
+  const advanceClock = useClock(t);
+  const { answers, losePrimary, monitor, promote } = await scannedStandby(DAMAGE);
+  const isReported = async () => JSON.stringify(await monitor()).includes(DAMAGE.trim());
+  losePrimary();
+  await promote();
+  advanceClock(15);
+  assert.equal(await isReported(), true);
+
+  answers.set("-regextype", {});
+  advanceClock(15);
+  assert.equal(await isReported(), false);
+  assert.equal((await monitor()).state, "promoted");
+});

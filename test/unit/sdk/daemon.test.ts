@@ -209,6 +209,9 @@ test("a daemon without a health check has failed if it stays frozen", async () =
 });
 
 test("a file that the agent generates is not compared between nodes", async () => {
-  const agent = define({ command: "shop /srv/{node}.conf /srv/site.conf", permissions: { write: ["/srv/{node}.conf"] } });
+  const agent = define({
+    command: "shop /srv/{node}.conf /srv/site.conf",
+    permissions: { write: ["/srv/{node}.conf"] },
+  });
   assert.deepEqual((await agent.paths?.(createFakeWorld().context(params)))?.optional, ["/srv/site.conf"]);
 });

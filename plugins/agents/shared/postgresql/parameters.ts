@@ -158,6 +158,7 @@ export const permissions = {
     "find -L {dataDirectory}/pg_tblspc -mindepth 1 -maxdepth 1 ( -type l -o -empty )",
     "find -L {dataDirectory}/base {dataDirectory}/global {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* {dataDirectory}/pg_* -regextype posix-extended ! -regex * -prune -o ! ( -readable -writable ) -print -prune",
     "stat -c %s:%n {dataDirectory}/* ...",
+    "stat -c %.3W:%n {dataDirectory}/* ...",
     "realpath -m * ...",
     "mountpoint -q *",
     "test -e *",

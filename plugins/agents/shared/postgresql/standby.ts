@@ -120,7 +120,7 @@ async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRe
     }
     await followBacklog(ctx, reading, primary);
     await dropSupersededSlots(ctx, reading, primary);
-    await scanIfDue(ctx);
+    await scanIfDue(ctx, reading);
   }
 
   const logins = await checkLogins(ctx);

@@ -13,6 +13,10 @@ const WAITS_MS = {
   "awaits-sound-copy": 10_000,
   /** It outlasts the wait of the newer copy, which would otherwise lose to older data. */
   "awaits-newer-copy": 20_000,
+  /** For the restart of the last primary, whose node is online. */
+  "awaits-primary": 60_000,
+  /** For its crash recovery, which can take as long as the time between two checkpoints. */
+  "awaits-recovery": 600_000,
 } as const;
 type Wait = keyof typeof WAITS_MS;
 
@@ -44,6 +48,16 @@ async function mayReturn(ctx: Instance, { record: { primary }, peers }: Election
   return (await ctx.cluster.nodes()).some(({ name, online }) => name === primary && online);
 }
 
+/** Whether a damaged copy leaves the role to the last primary, which is on its way back. */
+async function awaitsPrimary(ctx: Instance, election: Election): Promise<boolean> {
+  const { record, peers, positions } = election;
+  if (positions.has(record.primary)) return false;
+
+  const notice = peers.find(({ node }) => node === record.primary)?.notice;
+  if (notice?.role === "replica" && !notice.isUnfit) return await isWaiting(ctx, record, "awaits-recovery");
+  return (await mayReturn(ctx, election)) && (await isWaiting(ctx, record, "awaits-primary"));
+}
+
 /** For a copy that may be promoted. */
 export async function precedenceOf(
   ctx: Instance,
@@ -64,6 +78,10 @@ export async function precedenceOf(
   if (isBehind && (await isWaiting(ctx, record, "awaits-newer-copy"))) return "withheld";
   if (!isDefective(condition)) return "normal";
 
+  // An older copy would not wait that long.
+  const older = peers.filter((peer) => leadOf(peer) < 0 && qualifies(peer));
+  if (condition === "damaged" && older.length === 0 && (await awaitsPrimary(ctx, election))) return "withheld";
+
   const sound = replicas.filter((peer) => !defective.includes(peer));
   const isMatched = sound.some((peer) => leadOf(peer) >= 0 && qualifies(peer));
   const mayMatch = (peer: Peer) =>
@@ -72,7 +90,7 @@ export async function precedenceOf(
   const hasProspect = isMatched || sound.some(mayMatch) || (await mayReturn(ctx, election));
 
   // An agent of 0.2.0 would not wait for this copy's newer data.
-  const risksWrites = peers.some((peer) => peer.notice?.condition === undefined && leadOf(peer) < 0 && qualifies(peer));
+  const risksWrites = older.some(({ notice }) => notice?.condition === undefined);
   if (hasProspect && !risksWrites && (await isWaiting(ctx, record, "awaits-sound-copy"))) return "withheld";
   return isMatched ? "second" : "normal";
 }

@@ -27,9 +27,12 @@ async function lastScan({ state }: Ctx) {
   return matchesSchema(Scan, scan) ? scan : { endedMs: 0, uncheckedCount: 0 };
 }
 
-export async function scanIfDue(ctx: Ctx): Promise<void> {
+/** A primary scans only while the damage lasts with which it was promoted. */
+export async function scanIfDue(ctx: Ctx, { isPrimary }: Reading): Promise<void> {
   const last = await lastScan(ctx);
   const hasNews = await storeLostFiles(ctx);
+  if (isPrimary && last.path === undefined && !hasNews) return;
+
   const intervalMs = last.path === undefined ? SCAN_INTERVAL_MS : RETRY_INTERVAL_MS;
   if (!hasNews && Math.abs(Date.now() - last.endedMs) < intervalMs) return;
 
@@ -39,7 +42,7 @@ export async function scanIfDue(ctx: Ctx): Promise<void> {
     const timeoutMs = Math.min(options?.timeoutMs ?? reservedMs, ctx.remainingMs() - reservedMs);
     return ctx.run(program, args, { ...options, timeoutMs: Math.max(1, Math.floor(timeoutMs)) });
   };
-  const { damaged: [path] = [], unchecked } = await findDamage({ ...ctx, run });
+  const { damaged: [path] = [], unchecked } = await findDamage({ ...ctx, run }, { mayBePrimary: isPrimary });
   if (unchecked === undefined) return;
   await storeLostFiles(ctx);
 
@@ -49,13 +52,16 @@ export async function scanIfDue(ctx: Ctx): Promise<void> {
   await ctx.state.set(DAMAGE_SCAN, JSON.stringify({ ...scan, endedMs: Date.now() }), { lazy: scan.path === last.path });
 }
 
-export async function damageProblem(ctx: Ctx): Promise<string | undefined> {
+export async function damageProblem(ctx: Ctx, { isPrimary }: Reading): Promise<string | undefined> {
   const { path } = await lastScan(ctx);
-  const advice = `Correct its owner and mode, or copy the data again: ${reinitCommand(ctx)}`;
+  const remedy = isPrimary
+    ? "switch over to a sound copy, or restore the relation from a backup. Until then, reinit would spread the damage."
+    : `copy the data again: ${reinitCommand(ctx)}`;
+  const advice = `Correct its owner and mode, or ${remedy}`;
   return path && `Its data is damaged: ${path} was lost or emptied, or is inaccessible. ${advice}`;
 }
 
 export async function conditionOf(ctx: Ctx, reading: Reading): Promise<Condition> {
   if ((await accessProblem(ctx, reading)) !== undefined) return "unreachable";
-  return (await damageProblem(ctx)) === undefined ? "sound" : "damaged";
+  return (await damageProblem(ctx, reading)) === undefined ? "sound" : "damaged";
 }

@@ -1,4 +1,4 @@
-// Finds damaged files of a running standby, which replay does not notice. See docs/internals/file-surveys.md.
+// Finds damaged files of a running server, which replay does not notice. See docs/internals/file-surveys.md.
 
 import { isStandby, STATUS_LINE } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
@@ -38,7 +38,7 @@ FROM pg_database, pg_control_system(), concat(CASE dattablespace WHEN 1663 THEN 
     dattablespace, current_setting('server_version_num')::int / 10000, catalog_version_no) END, '/', oid) dir,
   pg_read_binary_file(dir || '/pg_filenode.map', 0, 512, true) map, nullif(position(decode('eb040000', 'hex') IN map), 0) start,
   LATERAL (SELECT sum(get_byte(map, start + 3 + n)::int8 << 8 * n) AS class FROM generate_series(0, 3) n) mapped
-WHERE datallowconn AND datconnlimit <> -2 AND pg_is_in_recovery() ORDER BY oid LIMIT ${MAX_DATABASES + MAX_REPORTED}`;
+WHERE datallowconn AND datconnlimit <> -2 ORDER BY oid LIMIT ${MAX_DATABASES + MAX_REPORTED}`;
 
 const isEmptyPage = (offsetSql: string): string =>
   `pg_read_binary_file(path, ${offsetSql}, 24, true) = decode(repeat('00', 24), 'hex')`;
@@ -103,10 +103,10 @@ async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
 }
 
 /** Reports only what two passes find, because replay removes files during a pass. */
-export async function findDamage(ctx: Ctx): Promise<Partial<Findings>> {
+export async function findDamage(ctx: Ctx, { mayBePrimary = false } = {}): Promise<Partial<Findings>> {
   const lockFile = () => ctx.fs.readText(`${ctx.params.dataDirectory}/postmaster.pid`);
   const server = await lockFile();
-  if (server?.split("\n")[STATUS_LINE]?.trim() !== "ready" || !(await isStandby(ctx))) return {};
+  if (server?.split("\n")[STATUS_LINE]?.trim() !== "ready" || !(mayBePrimary || (await isStandby(ctx)))) return {};
 
   const first = await scan(ctx);
   const suspects = new Set([...first.lost, ...first.damaged]);

@@ -37,7 +37,7 @@ async function withUnusedSlots(ctx: Ctx, report: ResourceReport, { unusedSlots }
 }
 
 export async function withFindings(ctx: Ctx, report: ResourceReport, reading: Reading): Promise<ResourceReport> {
-  const problem = (await accessProblem(ctx, reading)) ?? (reading.isPrimary ? undefined : await damageProblem(ctx));
+  const problem = (await accessProblem(ctx, reading)) ?? (await damageProblem(ctx, reading));
   const outage = problem !== undefined && (await isCutOffPrimary(ctx, reading)) ? { unavailable: problem } : {};
   return await withUnusedSlots(ctx, { ...withProblem(report, problem), ...outage }, reading);
 }
