@@ -6,12 +6,15 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { isLastFailure } from "../../model/history/entries.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
+import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
 import { unseenDangers } from "../remote/unseen.ts";
+import { isManaged } from "../resources/state.ts";
 import type { Goal } from "../wait/goal.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
@@ -26,6 +29,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
     ...unseenDangers(change),
     ...(await endedInGuests(change)),
     ...(await futileStops(change)),
+    ...(await resumedRecoveries(change)),
     ...(await missedGoal(change, goal)),
   ];
 }
@@ -80,6 +84,32 @@ async function futileStops({ before, after }: CibPair): Promise<string[]> {
       ({ resource, node, reason }) =>
         `The stop of ${resource} will fail, which by default gets ${node} fenced. ${reason}`,
     );
+}
+
+/** A stop by hand is recorded as a failure, which the cluster acts on as soon as it manages the service again. */
+async function resumedRecoveries({ before, after }: CibPair): Promise<string[]> {
+  const isPossible = [...historyPlaces(before)].some(({ history }) => history.children.some(isLastFailure));
+  if (!isPossible) return [];
+
+  const unattended = unattendedFailures(clusterStatus(before).resources);
+  if (unattended.length === 0) return [];
+
+  const { planChange } = await import("./plan.ts");
+  const recoveries = planChange(before, after).actions.filter(({ verb, blocked }) => !blocked && verb === "Recover");
+  return unattended
+    .filter((id) => recoveries.some(({ subject }) => baseId(subject) === id))
+    .map(
+      (id) =>
+        `${id} has failed while it was unmanaged, and will be restarted. If it runs again, first run "systole resource cleanup ${id}".`,
+    );
+}
+
+function unattendedFailures(resources: readonly ResourceStatus[]): string[] {
+  return resources.flatMap((resource) => {
+    const { id, members, activities } = resource;
+    if (members.length > 0) return unattendedFailures(members);
+    return !isManaged(resource) && activities.some(({ failed }) => failed) ? [id] : [];
+  });
 }
 
 /** What a stop or a standby will not stop, and what a standby leaves without a node. */

@@ -380,3 +380,24 @@ test("the explanation of a service names the fence that the end of a maintenance
   assert.deepEqual(await fencesFor("c"), [{ effect: "fences", node: "n3" }]);
   assert.deepEqual(await fencesFor("a"), []);
 });
+
+test("resource manage warns that a service which was stopped by hand will be restarted", async (t) => {
+  const node = await cluster(t);
+  for (const id of ["a", "b"]) await node.run(`resource unmanage ${id}`);
+  const state = [{ name: "status" }, { name: "node_state", id: "1" }, { name: "lrm", id: "1" }];
+  const parent = [...state, { name: "lrm_resources" }, { name: "lrm_resource", id: "a" }];
+  const failure = `<lrm_rsc_op id="a_last_failure_0" operation="monitor" interval="10000" call-id="5" rc-code="7" op-status="0" transition-key="4:1:0:x"/>`;
+  const edited = applyEdits(node.cib, [{ edit: "put", parent, element: parseXml(failure) }]);
+  assert.ok(edited.ok);
+  node.cib = edited.cib;
+
+  assert.equal((await node.run("resource manage b")).err, "");
+  assert.match((await node.run("resource manage a")).err, /systole resource cleanup a/);
+});
+
+test("the undo of a deletion says how to start the service that comes back disabled", async (t) => {
+  const node = await cluster(t);
+  await node.run("resource stop b --no-wait --yes");
+  await node.run("resource delete b --no-wait --yes");
+  assert.match((await node.run(`cib undo ${node.history.length} --yes`)).out, /systole resource start b/);
+});

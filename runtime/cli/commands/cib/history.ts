@@ -63,9 +63,10 @@ export async function undoChange(io: CliIo, options: UndoFlags, argument: string
     if (options.dryRun || options.plan) return printDryRun(io, options, change);
     await printApplied(io, options, await applyChange(io, options, change), {
       data: ({ changed, version }) => ({ changed, version }),
-      lines: ({ changed, version, summary, warnings }) => [
+      lines: ({ changed, version, summary, notes, warnings }) => [
         ...warnings,
         changed ? `Change ${number} is undone; the configuration is now ${formatVersion(version)}.` : summary,
+        ...notes,
       ],
     });
   });
