@@ -73,6 +73,15 @@ test("a standby is rewound only if the primary still has the WAL from the fork o
   assert.deepEqual([await jobWith("0000000000000001"), await jobWith("0000000000000002")], ["/bin/pg_rewind", "sleep"]);
 });
 
+test("a standby is not rewound to a damaged primary, so that its files are kept", async () => {
+  const { world, answers, context, addPeer } = instance({ inSync: [] });
+  answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, oldest: "0000000000000001" }) }).set("rm -f", {});
+  addPeer("node2", "promoted", { condition: "damaged" });
+  await spec.start(context());
+  await spec.monitor(context());
+  assert.equal(world.daemon()?.program, "sleep");
+});
+
 test("a standby starts with its primary's limits, says so, and restarts once the primary has lowered them", async () => {
   const { world, answers, context, monitor, addPeer, changeReading } = instance();
   world.server.control["max_locks_per_xact setting"] = "128";

@@ -4,6 +4,7 @@ import { AgentError, pollUntil, type RunResult } from "systole/sdk";
 import { recordRestart } from "../replication/contact.ts";
 import type { Notice } from "../replication/peers.ts";
 import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
+import { isDamaged } from "./health/condition.ts";
 import type { Ctx } from "./parameters.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
@@ -61,9 +62,12 @@ export async function hasWrittenControl(ctx: Ctx): Promise<boolean> {
   return (await controlTime(ctx)) !== (await ctx.state.get(CONTROL_TIME));
 }
 
-export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server">> {
+export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server" | "condition">> {
   const version = await dataVersion(ctx);
-  return version === undefined ? {} : { server: { version, port: ctx.params.port } };
+  return {
+    ...(version !== undefined && { server: { version, port: ctx.params.port } }),
+    ...((await isDamaged(ctx)) && { condition: "damaged" }),
+  };
 }
 
 async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {

@@ -63,9 +63,9 @@ async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number)
     const record = await readRecord(ctx.record);
     if (!isAdmitted(record, primary))
       return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
-    // A rewind discards what a copy keeps.
-    if (diagnosis === "diverged" && isReady && !predatesManualPromotion(record, own))
-      return await beginRewind(ctx, primary.node);
+    // A rewind discards what a copy keeps, also the files that the primary has lost.
+    const mustKeep = predatesManualPromotion(record, own) || primary.notice?.condition === "damaged";
+    if (diagnosis === "diverged" && isReady && !mustKeep) return await beginRewind(ctx, primary.node);
     const why = diagnosis === "diverged" ? "has another history" : "has removed WAL that this standby needs";
     return await replaceData(ctx, `${primary.node} ${why}.`);
   } catch (error) {

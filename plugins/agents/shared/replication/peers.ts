@@ -51,7 +51,7 @@ const Notice = Type.Object({
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */
   refusedBy: Type.Optional(Type.Array(Type.String())),
-  /** For a replica: whether it would serve as the primary. Beside a position, only release 0.2.0 omits it. */
+  /** Whether it serves, or would serve, as the primary. Beside a position, only release 0.2.0 omits it. */
   condition: Type.Optional(Condition),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),

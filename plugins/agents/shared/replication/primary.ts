@@ -171,7 +171,7 @@ export async function supervise(
   ctx: Instance,
   measurement: Measurement,
   mayWait: (inSync: readonly string[]) => boolean,
-  notice: Pick<Notice, "backlog" | "server"> = {},
+  notice: Pick<Notice, "backlog" | "server" | "condition"> = {},
 ): Promise<{ readonly report: ResourceReport; readonly record: ReplicationRecord | undefined }> {
   const { first, last, caughtUp } = measurement;
   const agesMs = await recordCaughtUp(ctx, caughtUp);

@@ -52,6 +52,10 @@ export async function scanIfDue(ctx: Ctx, { isPrimary }: Reading): Promise<void>
   await ctx.state.set(DAMAGE_SCAN, JSON.stringify({ ...scan, endedMs: Date.now() }), { lazy: scan.path === last.path });
 }
 
+export async function isDamaged(ctx: Ctx): Promise<boolean> {
+  return (await lastScan(ctx)).path !== undefined;
+}
+
 export async function damageProblem(ctx: Ctx, { isPrimary }: Reading): Promise<string | undefined> {
   const { path } = await lastScan(ctx);
   const remedy = isPrimary
@@ -63,5 +67,5 @@ export async function damageProblem(ctx: Ctx, { isPrimary }: Reading): Promise<s
 
 export async function conditionOf(ctx: Ctx, reading: Reading): Promise<Condition> {
   if ((await accessProblem(ctx, reading)) !== undefined) return "unreachable";
-  return (await damageProblem(ctx, reading)) === undefined ? "sound" : "damaged";
+  return (await isDamaged(ctx)) ? "damaged" : "sound";
 }
