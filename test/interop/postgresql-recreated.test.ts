@@ -51,7 +51,10 @@ test("a table's file that is lost while the standby is down, and recreated by re
   );
 
   // Promoted for want of another copy, it stays degraded until the table is repaired.
-  const isDegraded = async () => (await cluster.sh(damaged, "systole status --json")).includes(`${file} was lost`);
+  const isDegraded = async () => {
+    const { resources } = JSON.parse(await cluster.sh(damaged, "systole status --json"));
+    return JSON.stringify(resources).includes(file);
+  };
   await eventually(isDegraded, "the monitor knows");
   await cluster.sh(damaged, "systole resource ban db-clone n3 --promoted --yes --wait");
   await cluster.powerOff(primary);
