@@ -99,6 +99,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       ],
     }),
     survey: async ({ calls }) => (await import("../node/rpc/surveys.ts")).collectSurveys(host, config, calls),
+    preflight: async (params) => (await import("../node/rpc/surveys.ts")).preflightOn(host, config, params),
     "service-check": async (query) => (await import("../node/rpc/service-check.ts")).relayCheck(host.rpc, query),
     "cluster-tool": async (query, caller) => {
       const { runClusterTool } = await import("./cluster-tool.ts");

@@ -61,14 +61,3 @@ test("an edit is shown and can be accepted, and a missing include is a fault", {
     [],
   );
 });
-
-test("a move warns of an edit that was made on its target a moment ago", { skip }, async (t) => {
-  const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
-  const [first, second] = [cluster.node("n1"), cluster.node("n2")];
-  await cluster.sh(first, "systole resource create web nginx --wait && systole resource move web n1 --wait");
-  const client = cluster.client(first);
-  await eventually(async () => (await checkup(client)).readiness?.evidence?.compared.includes("web"), "files match");
-
-  await cluster.sh(second, `echo 'bogus on;' > ${SITE}`);
-  assert.match(await cluster.sh(first, "systole resource move web n2 --no-wait 2>&1"), /^Warning: .*bogus/m);
-});

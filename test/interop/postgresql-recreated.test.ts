@@ -44,11 +44,16 @@ test("a table's file that is lost while the standby is down, and recreated by re
   await eventually(async () => (await rowsOf("young")) === "2260", "replay");
   assert.equal(await rowsOf("lost"), "1");
 
-  const { comparisons } = await compareFiles(operatorOf(cluster).session, "db");
-  assert.deepEqual(
-    comparisons.flatMap((pair) => pair.differences.map(({ code, node, path }) => `${code} ${node} ${path}`)),
-    [`damaged n2 ${file}`],
-  );
+  // On a busy machine, a scan may give up.
+  const { session } = operatorOf(cluster);
+  const differences = await eventually(async () => {
+    const { comparisons } = await compareFiles(session, "db");
+    const found = comparisons.flatMap((pair) =>
+      pair.differences.map(({ code, node, path }) => `${code} ${node} ${path}`),
+    );
+    return found.length > 0 ? found : undefined;
+  }, "a scan finds the loss");
+  assert.deepEqual(differences, [`damaged n2 ${file}`]);
 
   // Promoted for want of another copy, it stays degraded until the table is repaired.
   const isDegraded = async () => {

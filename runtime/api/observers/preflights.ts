@@ -59,6 +59,11 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
     (await import("../../node/rpc/surveys.ts")).surveyHere(deps.plugins, calls),
   );
 
+  scope.serve(host.rpc, "preflight", async (call) => {
+    const { result, paths } = await deps.plugins.preflight(call);
+    return { result, paths: [...paths] };
+  });
+
   const refreshReports = watchPrimaryReports(scope, scoped);
   return {
     ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),

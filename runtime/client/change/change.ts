@@ -66,6 +66,7 @@ export class Change {
   #draft: Promise<Draft> | undefined;
   /** Agents are asked only once, however often the change is computed. */
   #dataWarnings: readonly string[] | undefined;
+  #parameterDangers: readonly string[] | undefined;
 
   constructor(session: Session, spec: ChangeSpec) {
     this.#session = session;
@@ -131,7 +132,7 @@ export class Change {
     const plan = planChange(before, after);
     const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
     const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
-    const dangers = await dangersOf(draft, this.#spec.goal?.(before));
+    const dangers = await this.#dangers(draft);
     const denial = await aclRefusal(this.#session, draft);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
@@ -202,7 +203,7 @@ export class Change {
     let isWarned = false;
 
     const commitChecked: typeof commit = async (session, draft, commitOptions) => {
-      isWarned ||= await warnOfDangers(draft, goal?.(draft.before), options);
+      isWarned ||= await this.#warnOfDangers(draft, options);
       await confirm?.(draft);
 
       // An operator may have taken minutes to confirm, and agents must be asked about the present state.
@@ -228,6 +229,22 @@ export class Change {
       // Random, so that the losers of a race do not collide again.
       await sleep(Math.random() * Math.min(10 * 2 ** attempt, MAX_BACKOFF_MS));
     }
+  }
+
+  async #dangers(draft: Draft): Promise<string[]> {
+    if (configSection(draft.before, "resources") !== configSection(draft.after, "resources"))
+      this.#parameterDangers ??= await (await import("./new-parameters.ts")).unusableParameters(this.#session, draft);
+
+    return [...(this.#parameterDangers ?? []), ...(await dangersOf(draft, this.#spec.goal?.(draft.before)))];
+  }
+
+  /** True if there are any. */
+  async #warnOfDangers(draft: Draft, { onDanger }: ApplyOptions): Promise<boolean> {
+    if (onDanger === undefined) return false;
+
+    const dangers = await this.#dangers(draft);
+    if (dangers.length > 0) await onDanger(dangers);
+    return dangers.length > 0;
   }
 
   /** Does not ask again when a recomputed change has the same impact. */
@@ -265,13 +282,4 @@ export class Change {
       },
     };
   }
-}
-
-/** True if there are any. */
-async function warnOfDangers(draft: Draft, goal: Goal | undefined, { onDanger }: ApplyOptions): Promise<boolean> {
-  if (onDanger === undefined) return false;
-
-  const dangers = await dangersOf(draft, goal);
-  if (dangers.length > 0) await onDanger(dangers);
-  return dangers.length > 0;
 }

@@ -27,7 +27,7 @@ import type { CibPair } from "./types.ts";
 const MAX_RESOURCES = 100;
 
 /** Reads only the outermost resources that the other CIB does not have alike. */
-function differingCalls(cib: Element, other: Element) {
+export function differingPrimitives(cib: Element, other: Element) {
   const others = new Map(configSection(other, "resources")?.children.map((top) => [idOf(top), top]));
   const tops = (configSection(cib, "resources")?.children ?? []).filter((top) => {
     const counterpart = others.get(idOf(top));
@@ -35,8 +35,12 @@ function differingCalls(cib: Element, other: Element) {
   });
 
   const configuration = configurationAt(cib, momentNow());
-  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
-  return primitives.flatMap((resource) => {
+  return tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+}
+
+function differingCalls(cib: Element, other: Element) {
+  const configuration = configurationAt(cib, momentNow());
+  return differingPrimitives(cib, other).flatMap((resource) => {
     const parameters = readParameters(resource, configuration.input);
     const call = surveyCall({ resource, parameters, traits: traitsOf(agentOf(resource), cib) }, cib);
     return call === undefined || isPromotable(resource) ? [] : { resource, call };

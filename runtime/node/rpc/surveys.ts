@@ -1,4 +1,4 @@
-// Surveys resources that are not configured yet, on all members, for the warnings of a command.
+// Surveys and checks resources that are not configured yet, on the members, for the warnings of a command.
 
 import { FEATURES } from "../../kernel/release.ts";
 import type { SurveyCall } from "../../model/preflight/targets.ts";
@@ -6,7 +6,7 @@ import { nodeName } from "../../model/values/wording.ts";
 import { nowMs } from "../../os/clock.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
-import type { ApiResult } from "../../protocol/control/schema.ts";
+import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { SURVEY_TIMEOUT_MS } from "../../protocol/peer/readiness.ts";
 import type { NodeConfig } from "../config/config.ts";
 import type { NodeHost } from "../node-host.ts";
@@ -38,4 +38,16 @@ export async function collectSurveys(
   const members = standing?.view.members ?? [];
   const peers = members.filter(({ id, featureLevel }) => id !== rpc.self && featureLevel >= FEATURES.surveys);
   return { nodes: [local, ...(await Promise.all(peers.map(({ id }) => ask(id))))] };
+}
+
+export async function preflightOn(
+  { rpc, standing }: NodeHost,
+  { nodes }: NodeConfig,
+  { node, ...call }: ApiParams<"preflight">,
+): Promise<ApiResult<"preflight">> {
+  const member = standing?.view.members.find(
+    ({ id, featureLevel }) => nodeName(nodes, id) === node && featureLevel >= FEATURES.surveys,
+  );
+  const finding = member && (await rpc.call(member.id, "preflight", call));
+  return finding ?? { result: { unknown: "The node is no member of this release, or has not responded." }, paths: [] };
 }

@@ -32,7 +32,13 @@ import {
 import { heardSchema } from "../peer/links.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
-import { observationSchema, surveyRequest, surveyResponse } from "../peer/readiness.ts";
+import {
+  observationSchema,
+  preflightRequest,
+  preflightResponse,
+  surveyRequest,
+  surveyResponse,
+} from "../peer/readiness.ts";
 import { checkRequest, checkResponse } from "../peer/service-check.ts";
 import { BACKUP_METHODS } from "./backup.ts";
 import { fencingBoardSchema } from "./fencing-board.ts";
@@ -204,6 +210,12 @@ export const API = {
   survey: {
     params: closed(surveyRequest),
     result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...surveyResponse })) }),
+    access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
+  },
+  /** Feature level 7. Runs the preflight check of a resource on a member. The parameters need not be configured. */
+  preflight: {
+    params: closed({ node: Type.String(), ...preflightRequest }),
+    result: closed(preflightResponse),
     access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
   },
   /** Feature level 7. Has a member check a service at a virtual IP of the configuration, for a drill. */

@@ -48,3 +48,19 @@ export const surveyCallSchema = closed({
 });
 export const surveyRequest = { calls: Type.Array(surveyCallSchema, { maxItems: 256 }) };
 export const surveyResponse = { surveys: Type.Array(closed({ id: cibName, survey: surveySchema })) };
+
+const MAX_PREFLIGHT_PATHS = 64;
+
+export const preflightRequest = { resource: resourceSchema, parameters, meta: parameters };
+export const preflightResponse = {
+  result: Type.Union([
+    Type.Literal("ready"),
+    closed({ unknown: value }),
+    closed({
+      notReady: value,
+      cause: Type.Optional(Type.Enum(["file", "address", "interface", "local"])),
+      path: Type.Optional(value),
+    }),
+  ]),
+  paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
+};

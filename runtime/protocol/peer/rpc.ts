@@ -24,6 +24,8 @@ import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import {
   ownObservationSchema,
+  preflightRequest,
+  preflightResponse,
   publicationSchema,
   SURVEY_TIMEOUT_MS,
   surveyRequest,
@@ -157,6 +159,8 @@ const METHODS = {
   },
   /** Feature level 7. Tells where the data of resources would lie. */
   survey: { params: surveyRequest, result: surveyResponse, timeoutMs: SURVEY_TIMEOUT_MS + 500, isDiagnostic: true },
+  /** Feature level 7. With parameters that are not configured yet. */
+  preflight: { params: preflightRequest, result: preflightResponse, timeoutMs: 10_000, isDiagnostic: true },
   /** Feature level 7. Checks a service at its virtual IP, for a drill. */
   serviceCheck: { params: checkRequest, result: checkResponse, timeoutMs: 2 * CHECK_TIMEOUT_MS, isDiagnostic: true },
   /** Feature level 7. Starts the idle agents. The timeout is short, because a planned move waits for it. */

@@ -7,11 +7,10 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { filesRequestSchema, surveySchema } from "../../model/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
-import { attributeValue, type Infer, id, onlyTrue, parameters, text, value } from "../../services/wire/fields.ts";
-import { resourceSchema } from "../../services/wire/operations.ts";
+import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
 import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
-import { surveyCallSchema } from "../peer/readiness.ts";
+import { preflightRequest, preflightResponse, surveyCallSchema } from "../peer/readiness.ts";
 
 /** Of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
@@ -20,7 +19,6 @@ export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCh
 export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
-const MAX_PREFLIGHT_PATHS = 64;
 
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
 const optionalValue = { value: Type.Optional(value) };
@@ -103,19 +101,8 @@ const METHODS = {
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   preflight: {
     // A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service.
-    params: { resource: resourceSchema, parameters, meta: parameters, isRunning: Type.Optional(Type.Boolean()) },
-    result: {
-      result: Type.Union([
-        Type.Literal("ready"),
-        closed({ unknown: value }),
-        closed({
-          notReady: value,
-          cause: Type.Optional(Type.Enum(["file", "address", "interface", "local"])),
-          path: Type.Optional(value),
-        }),
-      ]),
-      paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
-    },
+    params: { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) },
+    result: preflightResponse,
   },
   survey: {
     params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },

@@ -14,7 +14,7 @@ const MAX_REPORTED = 16;
 const MAX_SPARSE = 64;
 /** No query begins later. Two passes then fit into the timeout of `paths`. */
 const PASS_MS = 3_000;
-const STAT_MS = 500;
+const STAT_MS = 1_000;
 /** Lets replay finish a transaction that has removed files. */
 const PAUSE_MS = 250;
 
@@ -99,7 +99,9 @@ async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
   }
 
   const { damaged, unchecked, lost, sparse } = findings;
-  return { damaged, unchecked, lost: [...lost, ...(await recreatedFiles(ctx, sparse.slice(0, MAX_SPARSE), STAT_MS))] };
+  const recreated = await recreatedFiles(ctx, sparse.slice(0, MAX_SPARSE), STAT_MS).catch(() => undefined);
+  if (recreated === undefined) add("unchecked", "base");
+  return { damaged, unchecked, lost: [...lost, ...(recreated ?? [])] };
 }
 
 /** Reports only what two passes find, because replay removes files during a pass. */

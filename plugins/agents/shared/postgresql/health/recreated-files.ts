@@ -8,7 +8,7 @@ const COPY_S = 3_600;
 
 const directoryOf = (path: string): string => path.slice(0, path.lastIndexOf("/"));
 
-/** `paths`: tables with empty pages, which a sound one has too until the server has written them. */
+/** `paths`: tables with empty pages, which a sound one has too until the server has written them. May time out. */
 export async function recreatedFiles(ctx: Ctx, paths: readonly string[], timeoutMs: number): Promise<string[]> {
   if (paths.length === 0) return [];
 
@@ -16,10 +16,10 @@ export async function recreatedFiles(ctx: Ctx, paths: readonly string[], timeout
   const lockFile = `${dataDirectory}/postmaster.pid`;
   const files = new Set([lockFile, ...paths.flatMap((path) => [path, `${path}_fsm`, directoryOf(path)])]);
   const options = { user, allowFailure: true, timeoutMs };
-  const result = await ctx.run("stat", ["-c", "%.3W:%n", ...files], options).catch(() => undefined);
+  const result = await ctx.run("stat", ["-c", "%.3W:%n", ...files], options);
 
   // A file system without birth times reports 0. No comparison with NaN is true.
-  const rows = result?.stdout.matchAll(/^([1-9]\d*)[.,](\d{3}):(.+)/gm) ?? [];
+  const rows = result.stdout.matchAll(/^([1-9]\d*)[.,](\d{3}):(.+)/gm);
   const births = new Map([...rows].map(([, seconds, fraction, path]) => [path, Number(`${seconds}.${fraction}`)]));
   const birthOf = (path: string): number => births.get(path) ?? Number.NaN;
 
