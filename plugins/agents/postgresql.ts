@@ -18,7 +18,7 @@ import { advanceTransfer, reinit, reportTransfer } from "./shared/postgresql/cop
 import { RESTARTED, repairFailedReplay } from "./shared/postgresql/failed-replay.ts";
 import { hasData, isReady, isStandby, postmasterStatus, readControl } from "./shared/postgresql/files.ts";
 import { monitorBusy } from "./shared/postgresql/health/busy.ts";
-import { scanIfDue } from "./shared/postgresql/health/condition.ts";
+import { isDamaged, scanIfDue } from "./shared/postgresql/health/condition.ts";
 import { isKnownAsPrimary, monitorDisks } from "./shared/postgresql/health/disks.ts";
 import { withFindings } from "./shared/postgresql/health/findings.ts";
 import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./shared/postgresql/jobs.ts";
@@ -90,7 +90,8 @@ async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: 
   if (reading?.isPrimary === true) {
     if (isRecurring) return await monitorPrimary(ctx, reading);
     await recordProbedPrimary(ctx, reading.history);
-    return "promoted";
+    // Neither a promotion nor a cleanup repairs damage.
+    return (await isDamaged(ctx)) ? { state: "promoted" } : "promoted";
   }
 
   const primary = primaryOf(await readPeers(ctx));
