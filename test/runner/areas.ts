@@ -63,7 +63,7 @@ export const AREAS = {
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
   operation: {
-    paths: /interop\/(compare|drill|patch|restart-checks)|process\/patch|defects/,
+    paths: /interop\/(change-warnings|compare|drill|patch|restart-checks)|process\/patch|defects/,
     gate: ["interop/compare", "process/patch"],
   },
   commands: {
