@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { AclGate } from "./api/acl/gate.ts";
-import { watchForBooth } from "./api/booth-access.ts";
+import { boothAtStart, watchForBooth } from "./api/booth-access.ts";
 import type { Invitations } from "./api/invitations.ts";
 import type { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import type { JoinServer } from "./api/joining/server.ts";
@@ -312,7 +312,7 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
     events: subscribers,
     onError: (error, method) => logFailedRequest(log, method, error),
     redactEvent: async (event) => ({ ...event, text: (await redactor.textRedactor(host.cib))(event.text) }),
-    access: await openAccess(config, log),
+    access: { ...(await openAccess(config, log)), ...given({ booth: await boothAtStart(host.cib) }) },
     acls: new AclGate(host),
     onCall: ({ role: _, ...call }) => audit?.write({ time: new Date().toISOString(), node: config.self.name, ...call }),
     warn: (text) => log.write("warn", text, { code: "access" }),

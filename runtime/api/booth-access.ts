@@ -6,13 +6,18 @@ import { configSection } from "../model/cib/sections.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { errorText } from "../os/errors.ts";
 import { nativeProblem } from "../os/native.ts";
-import { findUser } from "../os/system-names.ts";
+import { findUser, type User } from "../os/system-names.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";
 import type { Caller } from "./access.ts";
 import type { ApiServer } from "./server.ts";
 
 /** booth's default `site-user`. */
 const BOOTH_USER = "hacluster";
+
+/** Looked up before the socket opens, so that a restarted node never refuses booth. */
+export async function boothAtStart(cib: Element): Promise<User | undefined> {
+  return usesTickets(cib) && nativeProblem() === undefined ? await findUser(BOOTH_USER) : undefined;
+}
 
 /**
  * Returns a function that ends the watch. The user is looked up at each change of the configuration, until it exists.
