@@ -60,6 +60,8 @@ test("a hung node is cut off, exits when it resumes, and runs nothing before a r
   assert.equal(output.code, 0, output.err);
   cluster.start(home);
   await cluster.together(...cluster.nodes);
-  await cluster.until(`${home.name} is let in again`, () => (keys().includes(home.name) ? true : undefined));
-  assert.equal(switched().at(-1), `${home.name} on ${home.name}`);
+  // The agent logs an action after it has changed the key.
+  const unfencing = `${home.name} on ${home.name}`;
+  await cluster.until(`${home.name} is let in again`, () => (switched().at(-1) === unfencing ? true : undefined));
+  assert.ok(keys().includes(home.name));
 });
