@@ -16,6 +16,7 @@ import type { CibEdit } from "../../runtime/kernel/messages.ts";
 import { changeParams } from "../../runtime/protocol/control/change-check.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 import { type Scope, withScope } from "../scope.ts";
+import { reportPaired } from "./against.ts";
 import { median, percentile } from "./figures.ts";
 import { numberOption } from "./options.ts";
 import { benchPacemaker } from "./pacemaker.ts";
@@ -163,6 +164,8 @@ async function measure(scope: Scope, resources: number, options: Options): Promi
       parallelMs: middle((row) => row.parallelMs),
     };
     process.stdout.write(`  medians: ${line(medians)}; ${busyWith()} at the end\n`);
+    reportPaired(`${about}, time of one writer's change`, medians.p50);
+    reportPaired(`${about}, changes of ${WRITERS} writers in a second`, medians.rate);
   } finally {
     for (const client of clients) client.close();
   }

@@ -5,95 +5,37 @@
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
 import { alignedDelayMs } from "../timers.ts";
+import { createFlagPolicy, type V8Flags } from "./v8-flags.ts";
 
-/** V8's flags for a node that has CPU time to spare. */
-const SAVINGS = {
-  // The baseline and top-tier compilers take 8 MiB, and in time compile whatever runs now and then. Maglev stays on.
-  sparkplug: false,
-  turbofan: false,
-  // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
-  "force-emit-interrupt-budget-checks": true,
-  // Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB.
-  "optimize-for-size": true,
-};
-/** Optimised code is never flushed, and inlining multiplies it. TurboFan still inlines what is hot under load. */
-const SMALL_CODE = { "maglev-inlining": false };
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
-
-/** A process reaches a load once it has used `excessMs` of CPU time beyond `share` of a core. */
-interface Load {
-  readonly share: number;
-  readonly excessMs: number;
-}
-
-/** More than a small cluster needs to form or to fail over. */
-const BUSY: Load = { share: 0.1, excessMs: 3_000 };
-/** Enough for garbage collection to delay the work. */
-const SATURATED: Load = { share: 0.4, excessMs: 1_000 };
-/** Older work is forgotten, so that the end of a load is noticed within a minute or so. */
-const MAX_EXCESS_MS = 20_000;
-const LOAD_INTERVAL_MS = 1_000;
+const SAMPLE_INTERVAL_MS = 1_000;
 
 const RELEASE_INTERVAL_MS = 15_000;
 /** A message to another thread carries the whole pool in which it lies. Newer releases have eight times this. */
 const BUFFER_POOL_BYTES = 8_192;
 
-/** Takes the totals of a process. */
-type Gauge = (cpuMs: number, nowMs: number) => boolean;
+/** Module state, because V8's flags are process-wide. */
+let hasLargeWork = false;
 
-/** A leaky bucket of CPU time. The load lasts until the bucket is empty. */
-function loadGauge(load: Load): Gauge {
-  let last: { readonly cpuMs: number; readonly nowMs: number } | undefined;
-  let excessMs = 0;
-  let isLoaded = false;
-
-  return (cpuMs, nowMs) => {
-    if (last !== undefined) excessMs += cpuMs - last.cpuMs - load.share * (nowMs - last.nowMs);
-    excessMs = Math.min(Math.max(0, excessMs), MAX_EXCESS_MS);
-    last = { cpuMs, nowMs };
-
-    isLoaded = isLoaded ? excessMs > 0 : excessMs >= load.excessMs;
-    return isLoaded;
-  };
-}
-
-/** Whether to save memory. The first time takes more load, because the memory of the compilers does not come back. */
-export function savingsGauge(): Gauge {
-  const busy = loadGauge(BUSY);
-  const saturated = loadGauge(SATURATED);
-  let wasBusy = false;
-
-  return (cpuMs, nowMs) => {
-    wasBusy ||= busy(cpuMs, nowMs);
-    const isSaturated = saturated(cpuMs, nowMs);
-    return !(wasBusy && isSaturated);
-  };
-}
-
-/** Each flag is the opposite of its default. */
-function setFlags(flags: Readonly<Record<string, boolean>>, isOn: boolean): void {
-  for (const [name, value] of Object.entries(flags)) setFlagsFromString(value === isOn ? `--${name}` : `--no-${name}`);
+/** With large work, the compilers stay ready. */
+export function expectLargeWork(isExpected: boolean): void {
+  hasLargeWork = isExpected;
 }
 
 function followLoad(): void {
-  const gauge = savingsGauge();
-  let isSaving = false;
+  const policy = createFlagPolicy();
 
-  const apply = (shouldSave: boolean): void => {
-    if (shouldSave !== isSaving) setFlags(SAVINGS, shouldSave);
-    isSaving = shouldSave;
-  };
-
-  const measure = (): void => {
+  const adjust = (before: V8Flags): void => {
     const { user, system } = process.cpuUsage();
-    apply(gauge((user + system) / 1_000, performance.now()));
-    setTimeout(measure, alignedDelayMs(LOAD_INTERVAL_MS)).unref();
+    const flags = policy({ uptimeMs: performance.now(), cpuMs: (user + system) / 1_000, hasLargeWork });
+
+    for (const [name, isOn] of Object.entries(flags))
+      if (isOn !== before[name]) setFlagsFromString(isOn ? `--${name}` : `--no-${name}`);
+    setTimeout(adjust, alignedDelayMs(SAMPLE_INTERVAL_MS), flags).unref();
   };
 
-  setFlags(SMALL_CODE, true);
-  apply(true);
-  setTimeout(measure, LOAD_INTERVAL_MS).unref();
+  adjust({});
 }
 
 /** Call before the node's modules are loaded: that alone would bring in the compilers. */

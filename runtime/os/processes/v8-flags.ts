@@ -1,0 +1,79 @@
+// Decides which of V8's compilers run in a node, and whether its heap favours size or speed.
+// docs/internals/optimisations.md has the figures.
+
+/** A process reaches a load once it has used `excessMs` of CPU time beyond `share` of a core. */
+interface Load {
+  readonly share: number;
+  readonly excessMs: number;
+}
+
+/** More than a small cluster needs to form or to fail over. */
+const BUSY: Load = { share: 0.1, excessMs: 3_000 };
+/** Enough for garbage collection to delay the work. */
+const SATURATED: Load = { share: 0.4, excessMs: 1_000 };
+/** A whole core for ten seconds. No event in a small cluster takes that, only a flood of requests. */
+const OVERLOADED: Load = { share: 0.7, excessMs: 3_000 };
+/** Older work is forgotten, so that the end of a load is noticed within a minute or so. */
+const MAX_EXCESS_MS = 20_000;
+
+/** By then, what runs all the time is compiled. */
+const WARM_UP_MS = 10 * 60_000;
+/** Afterwards Maglev runs for one of so many seconds. A prime, so that no periodic work always meets it. */
+const MAGLEV_PERIOD_SECONDS = 61;
+
+export interface ProcessSample {
+  readonly uptimeMs: number;
+  /** The total of all threads. */
+  readonly cpuMs: number;
+  /** Its configuration is so large that a single failover has hot loops. */
+  readonly hasLargeWork: boolean;
+}
+
+export type V8Flags = Readonly<Record<string, boolean>>;
+
+/** A leaky bucket of CPU time. The load lasts until the bucket is empty. */
+function loadGauge(load: Load): (sample: ProcessSample) => boolean {
+  let last: ProcessSample | undefined;
+  let excessMs = 0;
+  let isLoaded = false;
+
+  return (sample) => {
+    if (last !== undefined) excessMs += sample.cpuMs - last.cpuMs - load.share * (sample.uptimeMs - last.uptimeMs);
+    excessMs = Math.min(Math.max(0, excessMs), MAX_EXCESS_MS);
+    last = sample;
+
+    isLoaded = isLoaded ? excessMs > 0 : excessMs >= load.excessMs;
+    return isLoaded;
+  };
+}
+
+/** Returns a function that takes a sample each second. */
+export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
+  const busy = loadGauge(BUSY);
+  const saturated = loadGauge(SATURATED);
+  const overloaded = loadGauge(OVERLOADED);
+  let wasBusy = false;
+
+  return (sample) => {
+    // The first time takes more load, because the memory of the compilers does not come back.
+    wasBusy ||= busy(sample);
+    const favoursSpeed = saturated(sample) && wasBusy;
+    // V8 counts calls without regard to time, and keeps what it compiles. Rare paths would fill the heap for days.
+    const compiles = overloaded(sample) || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
+    const usesAllCompilers = compiles && favoursSpeed;
+
+    return {
+      // A function that finds it off counts again. So only a frequent one gets through, as after a deoptimisation.
+      maglev: compiles || Math.floor(sample.uptimeMs / 1_000) % MAGLEV_PERIOD_SECONDS === 0,
+      // Inlining multiplies the code. TurboFan still inlines.
+      "maglev-inlining": false,
+      // The baseline and top-tier compilers take 8 MiB.
+      sparkplug: usesAllCompilers,
+      turbofan: usesAllCompilers,
+      // Otherwise what Maglev compiles meanwhile would never reach TurboFan.
+      "force-emit-interrupt-budget-checks": !usesAllCompilers,
+      // Collects garbage earlier, and shrinks the young generation, which otherwise grows to 128 MiB.
+      "optimize-for-size": !favoursSpeed,
+    };
+  };
+}
