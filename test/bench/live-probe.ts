@@ -6,8 +6,8 @@ import { setTimeout as wait } from "node:timers/promises";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { type Connection, connectApi } from "../../runtime/client/connection.ts";
 import { procText, threadsOf } from "../../runtime/os/processes/proc.ts";
+import { maintainPriority } from "../../runtime/os/scheduling-priority.ts";
 import { threadMs } from "./processes.ts";
-import { raisePriority } from "./with-cluster.ts";
 
 const ASK_EVERY_MS = 20;
 const TIMEOUT_MS = 60_000;
@@ -27,6 +27,7 @@ export interface LongestWait {
 export async function probeMainThreads(sockets: readonly string[]): Promise<() => Promise<readonly LongestWait[]>> {
   const entry = `import("tsx/esm/api").then(({ tsImport }) => tsImport(${JSON.stringify(import.meta.url)}, ${JSON.stringify(import.meta.url)}))`;
   const worker = new Worker(entry, { eval: true, workerData: sockets });
+  maintainPriority();
   await once(worker, "message");
   // A lost node fails the probe. That must not end this process before it has removed the cluster.
   const result = once(worker, "message");
@@ -69,7 +70,6 @@ async function longestWait(client: Connection, over: AbortSignal): Promise<Longe
 }
 
 if (!isMainThread) {
-  raisePriority();
   const sockets: readonly string[] = workerData;
   const clients = await Promise.all(sockets.map((socket) => connectApi(socket, { timeoutMs: TIMEOUT_MS })));
   const over = new AbortController();

@@ -8,6 +8,7 @@ import { change } from "../../runtime/cli/demo/operator.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
+import { raisePriority } from "../../runtime/os/scheduling-priority.ts";
 import { type Cluster, configuration, pairs } from "../lab/cluster.ts";
 import { reportComparison } from "./comparison.ts";
 import { percentile } from "./figures.ts";
@@ -15,7 +16,7 @@ import { dummies, startUnderPacemaker } from "./live-pacemaker.ts";
 import { probeMainThreads } from "./live-probe.ts";
 import { numberOption, numbersOption } from "./options.ts";
 import { cpuTimeMs, proportionalMebibytes } from "./processes.ts";
-import { type Member, raisePriority, withCluster } from "./with-cluster.ts";
+import { type Member, withCluster } from "./with-cluster.ts";
 
 const SIZES = [100, 1_000, 10_000];
 const LARGEST_OF_PACEMAKER = 1_000;
@@ -139,7 +140,9 @@ export async function benchLive(options: readonly string[]): Promise<void> {
   const config = { detectionTimeoutMs: numberOption(options, "detection", 1_000) };
   const stops = !options.includes("--no-stop");
   const runs = numbersOption(options, "runs", [1]);
-  raisePriority();
+  // The priority and time slices of a node. Above it, parsing a large status or waiting for a garbage collection would
+  // take whole cores from the nodes for longer than their detection time.
+  raisePriority({ realTimePriority: true });
 
   for (const [at, resources] of numbersOption(options, "resources", SIZES).entries()) {
     for (let run = 0; run < (runs[at] ?? runs.at(-1) ?? 1); run += 1) {
