@@ -4,7 +4,6 @@
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { isLarge } from "../../model/capacity.ts";
-import { expectLargeWork } from "../../os/processes/own-memory.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import { digestAhead } from "./digests.ts";
 import type { Planner } from "./planner.ts";
@@ -44,7 +43,8 @@ export class Housekeeping {
   async #run(): Promise<void> {
     const { self, machine, planner } = this.#deps;
     const { cib } = machine;
-    expectLargeWork(isLarge(cib));
+    // The command has loaded this before the node.
+    (await import("../../os/processes/own-memory.ts")).expectLargeWork(isLarge(cib));
     await digestAhead(cib);
     if (machine.standing?.established === true && machine.standing.coordinator !== self) await planner.stopThread();
 
