@@ -10,8 +10,8 @@ import { runsServices } from "../kernel/quorum/unfenced.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { concurrencyLimit } from "../os/concurrency.ts";
-import { refused, SystoleError } from "../os/errors.ts";
-import { environmentFor } from "../os/programs/environment.ts";
+import { errorText, refused, SystoleError } from "../os/errors.ts";
+import { runTool } from "../os/programs/run.ts";
 import { withClusterProperties } from "../pacemaker-tools/cib/presentation.ts";
 import type { CibStore, LocalNode, ToolContext } from "../pacemaker-tools/context.ts";
 import type { Placement } from "../pacemaker-tools/tool.ts";
@@ -165,14 +165,11 @@ async function runInProcess(
   resource: string | undefined,
   socket: string,
 ): Promise<ApiResult<"cluster-tool">> {
-  const { execFile } = await import("node:child_process");
   const program = releaseFile("dist/pacemaker-tools.mjs", "pacemaker-tools.mjs");
-  const env = environmentFor({ SYSTOLE_SOCKET: socket, OCF_RESOURCE_INSTANCE: resource ?? "" });
-  const limits = { env, timeout: PROCESS_TIMEOUT_MS, maxBuffer: MAX_OUTPUT_BYTES };
-  return new Promise((resolve) => {
-    const child = execFile(process.execPath, [program, ...args], limits, (_, out, err) =>
-      resolve({ code: Math.abs(child.exitCode ?? 1), out: toHex(out), err: toHex(err) }),
-    );
-    child.stdin?.end();
-  });
+  const env = { SYSTOLE_SOCKET: socket, OCF_RESOURCE_INSTANCE: resource ?? "" };
+  const options = { env, timeoutMs: PROCESS_TIMEOUT_MS, allowFailure: true };
+
+  const ran = runTool([process.execPath, program, ...args], options, { outputLimitBytes: MAX_OUTPUT_BYTES });
+  const { code, stdout, stderr } = await ran.catch((error) => ({ code: 1, stdout: "", stderr: errorText(error) }));
+  return { code: Math.abs(code), out: toHex(stdout), err: toHex(stderr) };
 }

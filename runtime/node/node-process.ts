@@ -12,7 +12,7 @@ import { exitImmediately, nativeProblem } from "../os/native.ts";
 import { adoptOrphans } from "../os/orphans.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
 import { claimNode } from "../os/processes/marks.ts";
-import { useQuickSpawn } from "../os/programs/child.ts";
+import { useForklessSpawn } from "../os/programs/spawn.ts";
 import { SpawnerProcess } from "../os/programs/spawner/spawner-process.ts";
 import { resourceStarts } from "../os/programs/spawner/start-queue.ts";
 import type { GrantedPriority } from "../os/scheduling-priority.ts";
@@ -48,7 +48,7 @@ export async function prepareProcess(stateDirectory: string): Promise<(log: Proc
   claimNode(stateDirectory);
   adoptOrphans();
   watchMarks();
-  useQuickSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
+  useForklessSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
   await prepareControlGroups(isDelegated);
 
   let opened: ProcessLog | undefined;

@@ -1,9 +1,8 @@
 // sd_notify client: sends datagrams to the Unix socket that systemd names in the environment of a Type=notify unit.
 // Node.js has no Unix datagram sockets, so this uses the C library, or the program systemd-notify without koffi.
 
-import { withDeadline } from "./deadline.ts";
 import { nativeProblem, sendDatagram } from "./native.ts";
-import { runCommand } from "./programs/run.ts";
+import { runTool } from "./programs/run.ts";
 
 /** systemd-notify waits until systemd has read the message. */
 const PROGRAM_TIMEOUT_MS = 5_000;
@@ -36,9 +35,7 @@ async function notifyNatively(path: string, lines: readonly string[]): Promise<b
 /** systemd-notify reports on behalf of its parent, which is this process. */
 export async function notifyByProgram(path: string, lines: readonly string[]): Promise<boolean> {
   try {
-    await withDeadline(PROGRAM_TIMEOUT_MS, (signal) =>
-      runCommand("systemd-notify", lines, { env: { NOTIFY_SOCKET: path } }, { signal, childEnvironment: {} }),
-    );
+    await runTool(["systemd-notify", ...lines], { env: { NOTIFY_SOCKET: path }, timeoutMs: PROGRAM_TIMEOUT_MS });
     return true;
   } catch {
     return false;

@@ -1,9 +1,8 @@
 // Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server
 // would otherwise block the node, and its peers would fence it.
 
-import { withDeadline } from "./deadline.ts";
 import { LOOKUP_TIMEOUT_MS } from "./group-name.ts";
-import { runCommand } from "./programs/run.ts";
+import { runTool } from "./programs/run.ts";
 
 export interface Group {
   readonly name: string;
@@ -17,9 +16,8 @@ const NOT_FOUND = 2;
 
 /** Undefined if it cannot run, or times out. */
 function getent(database: Database, names: readonly string[]) {
-  const run = (signal: AbortSignal) =>
-    runCommand("getent", [database, ...names], { allowFailure: true }, { signal, childEnvironment: {} });
-  return withDeadline(LOOKUP_TIMEOUT_MS, run).catch(() => undefined);
+  const options = { allowFailure: true, timeoutMs: LOOKUP_TIMEOUT_MS };
+  return runTool(["getent", database, ...names], options).catch(() => undefined);
 }
 
 /** False if the lookup fails. */

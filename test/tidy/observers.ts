@@ -112,3 +112,24 @@ test("the code that the main thread loads at its start does not grow", () => {
   }
   assert.ok(lines <= MAX_MAIN_THREAD_LINES, `${lines} lines. Load what few nodes need with import().`);
 });
+
+/** Files of a node that may import `node:child_process`, each with its reason. */
+const MAY_FORK = {
+  "runtime/os/programs/spawn.ts": "machines without posix_spawn",
+  "runtime/plugin-host/sandbox/privileges.ts": "machines without setpriv",
+  "runtime/plugin-host/package/source.ts": "npm, which only commands call",
+  "runtime/os/group-name.ts": "a message of commands",
+  "runtime/pacemaker-tools/corosync/original.ts": "a tool that runs in a process of its own",
+  "runtime/pacemaker-tools/pcs/sbd-status.ts": "a tool that runs in a process of its own",
+  "runtime/pacemaker-tools/programs/crm_shadow.ts": "a tool that runs in a process of its own",
+};
+
+test("a node starts processes through os/programs/spawn.ts, because a fork stops its heartbeats", () => {
+  const loaded = new Set(["runtime/main.ts"]);
+  for (const path of loaded) for (const next of loadedBy(byPath.get(path) ?? assert.fail(path))) loaded.add(next);
+
+  const forking = [...loaded].filter((path) =>
+    byPath.get(path)?.imports.some(({ specifier, typeOnly }) => specifier === "node:child_process" && !typeOnly),
+  );
+  assert.deepEqual(forking.sort(), Object.keys(MAY_FORK).sort());
+});

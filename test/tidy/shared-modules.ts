@@ -87,7 +87,7 @@ const DIRECT_ACCESS: Readonly<Record<string, string>> = {
   "runtime/plugin-host/capabilities/state.ts": "the state directory",
   "runtime/plugin-host/classes/systemd-units.ts": "/run/systemd",
   "runtime/os/programs/user.ts": "/etc/passwd",
-  "runtime/os/programs/child.ts": "the spawn that run.ts has prepared",
+  "runtime/os/programs/spawn.ts": "the spawn that run.ts has prepared",
   "runtime/os/programs/posix-spawn.ts": "the pipes of that spawn",
   "runtime/os/programs/spawner/main.ts": "the node's descriptors",
 };

@@ -4,9 +4,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
-import { withDeadline } from "../../os/deadline.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 import { createProject } from "../new.ts";
 import { agentText, type OcfOrigin, readmeText, testText } from "./templates.ts";
 
@@ -31,9 +30,7 @@ async function metadataOf(reference: string, path: string, root: string): Promis
   let printed: string;
   try {
     const how = { env: { OCF_ROOT: root, OCF_RESOURCE_INSTANCE: ANY_RESOURCE }, allowFailure: true };
-    printed = await withDeadline(METADATA_TIMEOUT_MS, async (signal) => {
-      return (await runCommand(path, ["meta-data"], how, { signal, childEnvironment: {} })).stdout;
-    });
+    printed = (await runTool([path, "meta-data"], { ...how, timeoutMs: METADATA_TIMEOUT_MS })).stdout;
   } catch (error) {
     throw new SystoleError("request-invalid", `${reference} did not print its metadata: ${errorText(error)}`);
   }

@@ -8,8 +8,7 @@ import { join } from "node:path";
 import { DISCARDED_PREFIX } from "../../kernel/cib/discarded.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
-import { withDeadline } from "../../os/deadline.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 import { grantedPriority } from "../../os/scheduling-priority.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
@@ -131,6 +130,5 @@ async function checkWatchdog({ watchdog: { device } }: CheckedNode, cib: Element
 
 /** Rejects if the program fails, is missing or times out. */
 async function output(program: string, ...args: readonly string[]): Promise<string> {
-  const run = (signal: AbortSignal) => runCommand(program, args, {}, { signal, childEnvironment: {} });
-  return (await withDeadline(PROGRAM_TIMEOUT_MS, run)).stdout;
+  return (await runTool([program, ...args], { timeoutMs: PROGRAM_TIMEOUT_MS })).stdout;
 }

@@ -8,9 +8,8 @@ import { formatXml } from "../../formats/xml.ts";
 import { type Element, withAttributes } from "../../kernel/cib/element.ts";
 import { BLOT, withoutMarked } from "../../model/secrets.ts";
 import { isSecretName } from "../../model/values/secret-name.ts";
-import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { DisturbingPlan } from "../../services/messages.ts";
@@ -98,8 +97,7 @@ async function logOf({ config, unit = ownUnit() }: NodeReportDeps): Promise<stri
   if (unit === undefined)
     return 'The log goes to stderr, so this report cannot include it. Set "log.file" in the configuration.\n';
   const args = ["--unit", unit, "--lines", `${JOURNAL_LINES}`, "--output", "short-iso", "--no-pager", "--quiet"];
-  const run = (signal: AbortSignal) => runCommand("journalctl", args, {}, { signal, childEnvironment: {} });
-  return (await withDeadline(JOURNAL_TIMEOUT_MS, run)).stdout;
+  return (await runTool(["journalctl", ...args], { timeoutMs: JOURNAL_TIMEOUT_MS })).stdout;
 }
 
 /** The last whole lines of a file. */

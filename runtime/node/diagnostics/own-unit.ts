@@ -2,8 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts";
-import { withDeadline } from "../../os/deadline.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 
 /** Bounds the delay of a node's start by an unresponsive systemd. */
@@ -31,8 +30,8 @@ export async function isDelegated(): Promise<boolean> {
   const unit = ownUnit();
   if (unit === undefined) return false;
   const args = ["show", "--property=Delegate,MainPID", unit];
-  const show = (signal: AbortSignal) => runCommand("systemctl", args, {}, { signal, childEnvironment: {} });
-  const { stdout } = await withDeadline(DELEGATION_TIMEOUT_MS, show).catch(() => ({ stdout: "" }));
+  const show = runTool(["systemctl", ...args], { timeoutMs: DELEGATION_TIMEOUT_MS });
+  const { stdout } = await show.catch(() => ({ stdout: "" }));
   return propertyOf(stdout, "Delegate") === "yes" && propertyOf(stdout, "MainPID") === `${process.pid}`;
 }
 

@@ -1,12 +1,11 @@
 // The node's end of the file helper: starts it on demand, sends it calls, and ends it when it is idle.
 
-import type { ChildProcess } from "node:child_process";
 import { EventEmitter } from "node:events";
 import { nowMs } from "../clock.ts";
-import { concurrencyLimit } from "../concurrency.ts";
-import { startHelper } from "../processes/helpers.ts";
+import { concurrencyLimit, withResolvers } from "../concurrency.ts";
+import { type Helper, startHelper } from "../processes/helpers.ts";
 import { type Arguments, type Call, type CallName, callHere, type Results } from "./calls.ts";
-import { type FileOutcome, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
+import { type FileOutcome, type FileRequest, type FromHelper, PROTOCOL } from "./helper-protocol.ts";
 
 /** Longer than the usual intervals of monitors. */
 const IDLE_MS = 90_000;
@@ -20,7 +19,7 @@ class HelperProcess {
   /** False if it has ended before it could take a call. */
   readonly started: Promise<boolean>;
   hasEnded = false;
-  readonly #process: ChildProcess;
+  readonly #helper: Helper<FileRequest>;
   /** One listener for each pending call, by its id. */
   readonly #replies = new EventEmitter();
   readonly #idleTimer: NodeJS.Timeout;
@@ -28,24 +27,26 @@ class HelperProcess {
   #openFiles = 0;
 
   constructor() {
-    this.#process = startHelper("file-helper", [PROTOCOL, `${process.pid}`], { UV_THREADPOOL_SIZE: `${THREADS}` });
+    const { promise, resolve } = withResolvers<boolean>();
+    this.started = promise;
+
+    const start = { args: [PROTOCOL, `${process.pid}`], env: { UV_THREADPOOL_SIZE: `${THREADS}` } };
+    this.#helper = startHelper("file-helper", start, (message: FromHelper) => {
+      if (message === "ready") resolve(true);
+      else this.#replies.emit(`${message.id}`, message.outcome);
+    });
     this.#idleTimer = setTimeout(() => this.#endIfIdle(), IDLE_MS).unref();
 
-    this.started = new Promise((resolve) => {
-      this.#process.on("message", (message: FromHelper) => {
-        if (message === "ready") resolve(true);
-        else this.#replies.emit(`${message.id}`, message.outcome);
-      });
-      for (const event of ["error", "exit", "disconnect"])
-        this.#process.on(event, () => {
-          resolve(false);
-          this.#end();
-        });
-    });
+    const onEnd = (): void => {
+      resolve(false);
+      this.#end();
+    };
+    this.#helper.process.on("error", onEnd).on("exit", onEnd);
+    this.#helper.channel?.on("close", onEnd);
   }
 
   get pid(): number | undefined {
-    return this.#process.pid;
+    return this.#helper.process.pid;
   }
 
   async call<Name extends CallName>(name: Name, args: Arguments[Name]): Promise<Results[Name]> {
@@ -54,7 +55,7 @@ class HelperProcess {
     const outcome = await new Promise<FileOutcome<Name>>((resolve) => {
       if (this.hasEnded) return resolve(ENDED);
       this.#replies.once(`${id}`, resolve);
-      this.#process.send({ id, name, args });
+      this.#helper.send({ id, name, args });
     });
 
     this.#idleTimer.refresh();
@@ -70,7 +71,7 @@ class HelperProcess {
 
   #end(): void {
     this.hasEnded = true;
-    this.#process.kill("SIGKILL");
+    this.#helper.process.kill("SIGKILL");
     for (const id of this.#replies.eventNames()) this.#replies.emit(id, ENDED);
   }
 }

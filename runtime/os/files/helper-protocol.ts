@@ -6,7 +6,7 @@ import type { Arguments, CallName, Results } from "./calls.ts";
  * An upgrade replaces the files under a running node, so a helper refuses a node with another value. Raise the number
  * with every change of the calls.
  */
-export const PROTOCOL = `2/${process.version}`;
+export const PROTOCOL = `3/${process.version}`;
 
 export interface FileRequest {
   readonly id: number;

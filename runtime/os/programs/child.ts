@@ -1,8 +1,7 @@
 // Starts one service or program in this process, with its mark, at ordinary priority and in a session of its own. The
 // node and its spawner both use this.
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { type EventEmitter, once } from "node:events";
+import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { withResolvers } from "../concurrency.ts";
@@ -10,22 +9,19 @@ import { type Mark, startMarked } from "../processes/marks.ts";
 import { processFacts, trySignal } from "../processes/proc.ts";
 import { startUnprotected } from "../scheduling-priority.ts";
 import { discardOutput } from "./leftover-output.ts";
-import type { ProgramStart } from "./user.ts";
+import { type SpawnedProcess, type SpawnRequest, spawnProcess } from "./spawn.ts";
 
 /** How long to wait for output after the exit: a leftover process may hold the pipe open. */
 const OUTPUT_GRACE_MS = 200;
 
 /** Plain data, so that it can be sent to the spawner. */
-export type ChildRequest = ProgramStart & { readonly directory: string } & (
+export type ChildRequest = Omit<SpawnRequest, "stdio"> &
+  (
     | {
         readonly role: "program";
         readonly hasInput: boolean;
-        /** The path of `file`, if it is known. */
-        readonly executable?: string | undefined;
         /** These do not time out after the exit, until `releaseOutput`. */
         readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
-        /** Runs as this user, without supplementary groups. */
-        readonly user?: { readonly uid: number; readonly gid: number } | undefined;
       }
     | {
         readonly role: "service";
@@ -37,20 +33,6 @@ export type ChildRequest = ProgramStart & { readonly directory: string } & (
         readonly output: number | string;
       }
   );
-
-export type ProgramRequest = Extract<ChildRequest, { role: "program" }>;
-
-/** Emits `exit` and `close` like a `ChildProcess`. */
-export type SpawnedProcess = EventEmitter & Pick<ChildProcess, "pid" | "stdin" | "stdout" | "stderr">;
-
-/** Starts a program without a fork (posix-spawn.ts). Undefined if it has not. */
-export type QuickSpawn = (request: ProgramRequest) => SpawnedProcess | undefined;
-
-let quickSpawn: QuickSpawn | undefined;
-
-export function useQuickSpawn(wanted: QuickSpawn | undefined): void {
-  quickSpawn = wanted;
-}
 
 /** A started process. A service has no pipes, and does not keep this process alive. */
 export interface Child {
@@ -76,24 +58,15 @@ export function killGroup(leader: number, signal: string): void {
   trySignal(-leader, signal);
 }
 
-function spawnProcess(request: ChildRequest): SpawnedProcess {
-  const { file, args, directory: cwd, env } = request;
-  const common = { cwd, env, detached: true };
-  if (request.role === "service") {
-    const { mark } = request;
-    const output = typeof request.output === "number" ? request.output : "ignore";
-    const service = startMarked(mark, () =>
-      startUnprotected(() => spawn(file, args, { ...common, stdio: ["ignore", output, output] })),
-    );
-    service.unref();
-    return service;
-  }
-
+function spawnForRole(request: ChildRequest): SpawnedProcess {
+  const spawn = (stdio: SpawnRequest["stdio"]) => startUnprotected(() => spawnProcess({ ...request, stdio }));
   // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
-  const stdin = request.hasInput ? "pipe" : "ignore";
-  return startUnprotected(
-    () => quickSpawn?.(request) ?? spawn(file, args, { ...common, stdio: [stdin, "pipe", "pipe"], ...request.user }),
-  );
+  if (request.role === "program") return spawn([request.hasInput ? "pipe" : "ignore", "pipe", "pipe"]);
+
+  const output = typeof request.output === "number" ? request.output : "ignore";
+  const service = startMarked(request.mark, () => spawn(["ignore", output, output]));
+  service.unref();
+  return service;
 }
 
 /** Call at the exit. */
@@ -118,7 +91,7 @@ function awaitedOutputClosed(child: SpawnedProcess, request: ChildRequest): Prom
  * `onLeftover` takes each output pipe when the child has finished.
  */
 export async function spawnChild(request: ChildRequest, onLeftover = discardOutput): Promise<Child> {
-  const child = spawnProcess(request);
+  const child = spawnForRole(request);
   const { pid, stdin, stdout, stderr } = child;
   if (pid === undefined) throw (await once(child, "error"))[0];
   // The exit status is more informative than a broken pipe.

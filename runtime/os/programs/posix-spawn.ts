@@ -1,18 +1,21 @@
-// Starts programs with posix_spawn(3). `node:child_process` forks instead: that copies the node's page tables, and
-// then every page that any thread writes takes a fault. A failover waits for a dozen programs, one after the other.
-//
-// A program gets the same process either way. Whatever is unusual, and every error, is left to `node:child_process`.
+// Starts processes with posix_spawn(3), because `node:child_process` forks. Each gets the same process either way.
 
 import { EventEmitter } from "node:events";
 import { closeSync, constants as fileConstants } from "node:fs";
 import { Socket } from "node:net";
 import { constants } from "node:os";
+import { getSystemErrorName } from "node:util";
 import { tryOrUndefined } from "../best-effort.ts";
+import { LONGEST_TIMER_MS } from "../deadline.ts";
 import { loadKoffi } from "../native.ts";
-import type { ProgramRequest, QuickSpawn, SpawnedProcess } from "./child.ts";
+import { trySignal } from "../processes/proc.ts";
+import { placesOf } from "./find-program.ts";
+import type { ForklessSpawn, SpawnedProcess, SpawnRequest } from "./spawn.ts";
 
-// Linux: spawn.h, sys/socket.h, sys/wait.h.
+// Linux: spawn.h, fcntl.h, sys/socket.h, sys/wait.h.
 const SETSIGDEF_SETSIGMASK_SETSID = 0x04 | 0x08 | 0x80;
+const F_GETFL = 3;
+const F_SETFL = 4;
 const AF_UNIX = 1;
 const SOCK_STREAM_CLOEXEC = 1 | 0x8_0000;
 const SOL_SOCKET = 1;
@@ -22,8 +25,10 @@ const WNOHANG = 1;
 const STRUCT_BYTES = 512;
 /** As in libuv. Readers rely on a bound for what an exited program has left in a pipe. */
 const PIPE_BYTES = Int32Array.of(64 * 1024);
-/** A signal handler does not keep this process alive, so a timer does. Any interval works. */
-const KEEP_ALIVE_MS = 1_000;
+const STANDARD_DESCRIPTORS = 3;
+const SHELL = "/bin/sh";
+
+const { EACCES, ENOENT, ENOEXEC, ENOTDIR } = constants.errno;
 
 type Calls = ReturnType<typeof declareCalls>;
 
@@ -43,35 +48,61 @@ function declareCalls(koffi: typeof import("koffi")) {
     destroyActions: call("posix_spawn_file_actions_destroy(void *)"),
     socketPair: call("socketpair(int, int, int, int *)"),
     setOption: call("setsockopt(int, int, int, int *, int)"),
+    control: call("fcntl(int, int, int)"),
     waitFor: call("waitpid(int, int *, int)"),
+    errno: () => koffi.errno(),
   };
 }
 
+function signalName(number: number): NodeJS.Signals | null {
+  const isMatch = (name: string): name is NodeJS.Signals => Reflect.get(constants.signals, name) === number;
+  return Object.keys(constants.signals).find(isMatch) ?? null;
+}
+
 class Program extends EventEmitter implements SpawnedProcess {
-  readonly pid: number;
+  readonly pid: number | undefined;
+  readonly stdio: readonly (Socket | null)[];
   readonly stdin: Socket | null;
   readonly stdout: Socket | null;
   readonly stderr: Socket | null;
+  exitCode: number | null = null;
+  signalCode: NodeJS.Signals | null = null;
+  /** While it runs. A signal handler does not keep this process alive, so a timer does. */
+  #keepAlive: NodeJS.Timeout | undefined;
 
   /** `pipes`: this process's ends, by the descriptor in the program. */
-  constructor(pid: number, pipes: ReadonlyMap<number, number>) {
+  constructor(pid: number | undefined, pipes: readonly (number | undefined)[]) {
     super();
-    const open = (descriptor: number): Socket | null => {
-      const fd = pipes.get(descriptor);
-      return fd === undefined ? null : new Socket({ fd, readable: descriptor > 0 });
-    };
     this.pid = pid;
-    this.stdin = open(0);
-    this.stdout = open(1);
-    this.stderr = open(2);
+    this.stdio = pipes.map((fd, descriptor) =>
+      fd === undefined ? null : new Socket({ fd, readable: descriptor > 0 }),
+    );
+    [this.stdin = null, this.stdout = null, this.stderr = null] = this.stdio;
+    if (pid !== undefined) this.#keepAlive = setInterval(() => undefined, LONGEST_TIMER_MS);
+  }
+
+  ref(): void {
+    this.#keepAlive?.ref();
+  }
+
+  unref(): void {
+    this.#keepAlive?.unref();
+  }
+
+  /** Does nothing after the exit, when the pid may be another's. */
+  kill(signal: NodeJS.Signals): void {
+    if (this.pid !== undefined && this.#keepAlive !== undefined) trySignal(this.pid, signal);
   }
 
   /** `status`: as in wait(2). */
   exited(status: number): void {
-    const number = status & 0x7f;
-    const signal = Object.entries(constants.signals).find(([, value]) => value === number)?.[0] ?? null;
+    clearInterval(this.#keepAlive);
+    this.#keepAlive = undefined;
+    const signal = status & 0x7f;
+    this.exitCode = signal === 0 ? status >> 8 : null;
+    this.signalCode = signalName(signal);
     this.stdin?.destroy();
-    this.emit("exit", number === 0 ? status >> 8 : null, signal);
+    this.emit("exit", this.exitCode, this.signalCode);
 
     const open = [this.stdout, this.stderr].flatMap((pipe) => (pipe?.closed === false ? pipe : []));
     const closed = open.map((pipe) => new Promise((resolve) => pipe.once("close", resolve).resume()));
@@ -79,43 +110,104 @@ class Program extends EventEmitter implements SpawnedProcess {
   }
 }
 
-/** Undefined if the program has not been executed. */
-function start(c: Calls, attributes: Buffer, request: ProgramRequest): Program | undefined {
-  const { executable, file, args, env, directory, hasInput, user } = request;
-  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-  // C would end a text at a null character, and so run another command than the permitted one.
-  const hasNull = [file, directory, ...args, ...variables].some((text) => text.includes("\0"));
-  if (executable === undefined || user !== undefined || hasNull) return undefined;
+function failedProgram(file: string, errorNumber: number): Program {
+  const code = getSystemErrorName(-errorNumber);
+  const program = new Program(undefined, []);
+  process.nextTick(() => program.emit("error", Object.assign(new Error(`spawn ${file} ${code}`), { code })));
+  return program;
+}
 
-  const actions = Buffer.alloc(STRUCT_BYTES);
-  const pipes = new Map<number, number>();
-  const programEnds: number[] = [];
-  const addPipe = (descriptor: number): boolean => {
+/** What the new process does before it loads the program. Methods return an error number, or 0. */
+class FileActions {
+  readonly struct = Buffer.alloc(STRUCT_BYTES);
+  /** This process's ends, by the descriptor in the program. */
+  readonly pipes: (number | undefined)[] = [];
+  readonly #programEnds: number[] = [];
+  readonly #c: Calls;
+
+  constructor(c: Calls) {
+    this.#c = c;
+    c.initActions(this.struct);
+  }
+
+  add({ stdio, directory }: SpawnRequest): number {
+    for (const [descriptor, source] of stdio.entries()) {
+      this.pipes.push(undefined);
+      const errorNumber = this.#addDescriptor(descriptor, source);
+      if (errorNumber !== 0) return errorNumber;
+    }
+    return this.#c.addChdir(this.struct, directory);
+  }
+
+  #addDescriptor(descriptor: number, source: SpawnRequest["stdio"][number]): number {
+    const c = this.#c;
+    const isStandard = descriptor < STANDARD_DESCRIPTORS;
+    if (source === "pipe") return this.#addPipe(descriptor);
+    if (source === "ignore") {
+      const mode = descriptor === 0 ? fileConstants.O_RDONLY : fileConstants.O_RDWR;
+      return isStandard ? c.addOpen(this.struct, descriptor, "/dev/null", mode, 0) : 0;
+    }
+
+    // Programs expect their output to block.
+    if (isStandard) c.control(source, F_SETFL, c.control(source, F_GETFL, 0) & ~fileConstants.O_NONBLOCK);
+    return c.addDup(this.struct, source, descriptor);
+  }
+
+  #addPipe(descriptor: number): number {
+    const c = this.#c;
     const ends = new Int32Array(2);
-    if (c.socketPair(AF_UNIX, SOCK_STREAM_CLOEXEC, 0, ends) !== 0) return false;
+    if (c.socketPair(AF_UNIX, SOCK_STREAM_CLOEXEC, 0, ends) !== 0) return c.errno();
     for (const end of ends) c.setOption(end, SOL_SOCKET, SO_SNDBUF, PIPE_BYTES, PIPE_BYTES.byteLength);
 
     const [nodeEnd = -1, programEnd = -1] = ends;
-    pipes.set(descriptor, nodeEnd);
-    programEnds.push(programEnd);
-    return c.addDup(actions, programEnd, descriptor) === 0;
-  };
+    this.pipes[descriptor] = nodeEnd;
+    this.#programEnds.push(programEnd);
+    return c.addDup(this.struct, programEnd, descriptor);
+  }
 
+  release({ keepsPipes }: { readonly keepsPipes: boolean }): void {
+    this.#c.destroyActions(this.struct);
+    for (const end of [...this.#programEnds, ...(keepsPipes ? [] : this.pipes)]) if (end !== undefined) closeSync(end);
+  }
+}
+
+/** Searches the program's own PATH, by the rules of execvp(3). Returns an error number, or 0. */
+function execute(
+  { executable, file, args, env, directory }: SpawnRequest,
+  spawn: (path: string, words: readonly string[]) => number,
+): number {
+  const places = file.includes("/") ? [file] : placesOf({ program: file, directory, path: env["PATH"] });
+  let isDenied = false;
+  let errorNumber = 0;
+
+  for (const place of new Set(executable === undefined ? places : [executable, ...places])) {
+    errorNumber = spawn(place, [file, ...args]);
+    if (errorNumber === ENOEXEC) return spawn(SHELL, [SHELL, place, ...args]);
+    if (![EACCES, ENOENT, ENOTDIR].includes(errorNumber)) return errorNumber;
+    isDenied ||= errorNumber === EACCES;
+  }
+  return isDenied ? EACCES : errorNumber;
+}
+
+function start(c: Calls, attributes: Buffer, request: SpawnRequest): Program | undefined {
+  const { file, args, env, directory, user } = request;
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+  // C would end a text at a null character, and so run another command than the permitted one. Node.js refuses it.
+  const hasNull = [file, directory, ...args, ...variables].some((text) => text.includes("\0"));
+  if (user !== undefined || hasNull) return undefined;
+
+  const actions = new FileActions(c);
   const pid = new Int32Array(1);
-  const isStarted =
-    c.initActions(actions) === 0 &&
-    (hasInput ? addPipe(0) : c.addOpen(actions, 0, "/dev/null", fileConstants.O_RDONLY, 0) === 0) &&
-    [1, 2].every(addPipe) &&
-    c.addChdir(actions, directory) === 0 &&
-    c.spawn(pid, executable, actions, attributes, [file, ...args, null], [...variables, null]) === 0;
+  const spawn = (path: string, words: readonly string[]): number =>
+    c.spawn(pid, path, actions.struct, attributes, [...words, null], [...variables, null]);
+  const errorNumber = actions.add(request) || execute(request, spawn);
 
-  c.destroyActions(actions);
-  for (const end of isStarted ? programEnds : [...programEnds, ...pipes.values()]) closeSync(end);
-  return isStarted && pid[0] !== undefined ? new Program(pid[0], pipes) : undefined;
+  actions.release({ keepsPipes: errorNumber === 0 });
+  return errorNumber === 0 ? new Program(pid[0], actions.pipes) : failedProgram(file, errorNumber);
 }
 
 /** For the main thread. Undefined without native calls. */
-export function openPosixSpawn(): QuickSpawn | undefined {
+export function openPosixSpawn(): ForklessSpawn | undefined {
   const koffi = loadKoffi();
   const c = "problem" in koffi ? undefined : tryOrUndefined(() => declareCalls(koffi));
   if (c === undefined) return undefined;
@@ -126,20 +218,20 @@ export function openPosixSpawn(): QuickSpawn | undefined {
   c.setDefaultSignals(attributes, Buffer.alloc(STRUCT_BYTES, 0xff));
   if (c.setFlags(attributes, SETSIGDEF_SETSIGMASK_SETSID) !== 0) return undefined;
 
-  const running = new Map<Program, NodeJS.Timeout>();
+  const running = new Map<number, Program>();
   const status = new Int32Array(1);
-  const reap = (program: Program): void => {
-    if (c.waitFor(program.pid, status, WNOHANG) !== program.pid) return;
-    clearInterval(running.get(program));
-    running.delete(program);
-    program.exited(status[0] ?? -1);
-  };
   // At every signal, because ../orphans.ts takes a zombie that survives one for an orphan.
-  process.on("SIGCHLD", () => [...running.keys()].forEach(reap));
+  process.on("SIGCHLD", () => {
+    for (const [pid, program] of [...running]) {
+      if (c.waitFor(pid, status, WNOHANG) !== pid) continue;
+      running.delete(pid);
+      program.exited(status[0] ?? -1);
+    }
+  });
 
   return (request) => {
     const program = start(c, attributes, request);
-    if (program !== undefined) running.set(program, setInterval(reap, KEEP_ALIVE_MS, program));
+    if (program?.pid !== undefined) running.set(program.pid, program);
     return program;
   };
 }

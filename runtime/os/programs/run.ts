@@ -3,7 +3,7 @@
 import { AgentError } from "../../../sdk/errors.ts";
 import type { RunOptions, RunResult } from "../../../sdk/mod.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { unlessAborted } from "../deadline.ts";
+import { unlessAborted, withDeadline } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
@@ -13,7 +13,7 @@ import { checkStart, findProgram, locateStart, type ProgramSearch } from "./find
 import { indirectStart } from "./indirect-start.ts";
 import { interpreterProblem } from "./interpreter.ts";
 import { resourceStarts } from "./spawner/start-queue.ts";
-import { startWith } from "./user.ts";
+import { startAs, startWith } from "./user.ts";
 
 /** For stdout and stderr each. */
 const OUTPUT_LIMIT_BYTES = 1024 * 1024;
@@ -114,15 +114,14 @@ export function terminateGroup(child: Child): void {
 }
 
 /** Collects a stream up to the limit, then calls `overflow`. Without `overflow`, drops the oldest output. */
-function collect(stream: NodeJS.ReadableStream | null, overflow?: () => void): () => string {
+function collect(stream: NodeJS.ReadableStream | null, limitBytes: number, overflow?: () => void): () => string {
   const chunks: Buffer[] = [];
   let size = 0;
   stream?.on("data", (chunk: Buffer) => {
     size += chunk.length;
-    if (size <= OUTPUT_LIMIT_BYTES || overflow === undefined) chunks.push(chunk);
+    if (size <= limitBytes || overflow === undefined) chunks.push(chunk);
     else overflow();
-    while (overflow === undefined && size > OUTPUT_LIMIT_BYTES && chunks.length > 1)
-      size -= chunks.shift()?.length ?? 0;
+    while (overflow === undefined && size > limitBytes && chunks.length > 1) size -= chunks.shift()?.length ?? 0;
   });
   return () => Buffer.concat(chunks.splice(0)).toString("utf8");
 }
@@ -138,6 +137,7 @@ export interface RunContext {
   readonly forResource?: string | undefined;
   /** The caller repeats its call if the spawner dies. Otherwise the node starts the program itself. */
   readonly isRepeatable?: boolean | undefined;
+  readonly outputLimitBytes?: number;
   /** Receives stderr as it arrives. */
   readonly onErrorOutput?: (chunk: Buffer) => void;
 }
@@ -152,15 +152,16 @@ export async function runCommand(
   options: RunOptions,
   context: RunContext,
 ): Promise<CommandResult> {
-  const { signal, childEnvironment, user, isAgent = false } = context;
+  const { signal, childEnvironment, user, isAgent = false, outputLimitBytes = OUTPUT_LIMIT_BYTES } = context;
   const { directory = "/", input } = options;
   signal.throwIfAborted();
 
   const started = startWith(options, { program, args }, (variables) =>
     environmentFor(childEnvironment, { LC_ALL: "C", ...variables, ...options.env }),
   );
+  const command = user === undefined ? started : startAs(user, started);
   const hasInput = input !== undefined;
-  const child = await startChild(program, { role: "program", ...started, directory, hasInput, user }, context);
+  const child = await startChild(program, { role: "program", ...command, directory, hasInput }, context);
 
   return await new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
@@ -172,9 +173,9 @@ export async function runCommand(
     const onAbort = (): void => (isAgent ? child.signalGroup("SIGKILL") : fail(signal.reason));
 
     const tooMuch = (): void =>
-      fail(new AgentError("generic", `${program} printed more than ${OUTPUT_LIMIT_BYTES} bytes and was terminated.`));
-    const stdout = collect(child.stdout, isAgent ? undefined : tooMuch);
-    const stderr = collect(child.stderr, isAgent ? undefined : tooMuch);
+      fail(new AgentError("generic", `${program} printed more than ${outputLimitBytes} bytes and was terminated.`));
+    const stdout = collect(child.stdout, outputLimitBytes, isAgent ? undefined : tooMuch);
+    const stderr = collect(child.stderr, outputLimitBytes, isAgent ? undefined : tooMuch);
     if (context.onErrorOutput !== undefined) child.stderr?.on("data", context.onErrorOutput);
 
     void child.finished.then((status) => {
@@ -190,6 +191,16 @@ export async function runCommand(
     signal.addEventListener("abort", onAbort, { once: true });
     child.stdin?.end(input);
   });
+}
+
+/** Runs a command outside the call of a plugin, so with a deadline of its own. */
+export function runTool(
+  [program = "", ...args]: readonly string[],
+  options: RunOptions & { readonly timeoutMs: number },
+  { signal: outer, ...context }: Partial<RunContext> = {},
+): Promise<CommandResult> {
+  const run = (signal: AbortSignal) => runCommand(program, args, options, { childEnvironment: {}, ...context, signal });
+  return withDeadline(options.timeoutMs, run, outer);
 }
 
 function failure(program: string, result: RunResult, ended: string | undefined): string {

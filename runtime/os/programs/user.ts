@@ -86,6 +86,16 @@ export function startWith(
   return { file, args: rest, env: environment(variables) };
 }
 
+type UserIds = Pick<Account, "uid" | "gid">;
+
+/** Runs it as that user, without supplementary groups. Without `setpriv`, the spawn changes the user. */
+export function startAs(user: UserIds, start: ProgramStart): ProgramStart & { readonly user?: UserIds } {
+  if (!existsSync(SETPRIV)) return { ...start, user };
+
+  const flags = [`--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
+  return { file: SETPRIV, args: [...flags, "--", start.file, ...start.args], env: start.env };
+}
+
 /** The flags of `setpriv`. None if the node has that identity itself. */
 function identityFlags(account: Account | undefined, gid: number | undefined): string[] {
   if (account !== undefined && account.uid !== process.getuid?.())

@@ -5,10 +5,9 @@ import { escapeXml } from "../../formats/xml.ts";
 import { element } from "../../kernel/cib/element.ts";
 import { plugArgument } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { FENCE_DIRECTORIES } from "../../os/paths.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 import { InstalledFenceAgents } from "../../plugin-host/describing.ts";
 import { isBlocking } from "../../protocol/control/change-check.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";
@@ -54,9 +53,7 @@ async function agentProblems({ agent: type, parameters }: Device, timeoutMs: num
   const all = { ...parameters, ...(plug?.isFixed === false ? { [plug.name]: "node1" } : {}) };
   const lines = Object.entries(all).flatMap((pair) => (NOT_FOR_AGENTS.test(pair[0]) ? [] : [pair.join("=")]));
   const options = { input: `${[...lines, "action=validate-all"].join("\n")}\n`, allowFailure: true };
-  return withDeadline(timeoutMs, (signal) =>
-    runCommand(agent.path, [], options, { signal, childEnvironment: {} }),
-  ).then(
+  return runTool([agent.path], { ...options, timeoutMs }).then(
     ({ code, stderr }) => (code === 0 ? [] : [stderr.trim() || `${type} has exited with ${code}.`]),
     (error: unknown) => [errorText(error)],
   );

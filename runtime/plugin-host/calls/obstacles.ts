@@ -1,8 +1,7 @@
 // Tells an agent that cannot be called from a node that is broken.
 
-import { withDeadline } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
-import { runCommand } from "../../os/programs/run.ts";
+import { runTool } from "../../os/programs/run.ts";
 
 /** Disk errors, a file system that hangs, and the lack of processes, memory or descriptors. */
 const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)\b|file system does not respond/;
@@ -13,8 +12,7 @@ const TRIAL_TIMEOUT_MS = 5_000;
 export async function isNodeBroken(reason: string, callSignal: AbortSignal): Promise<boolean> {
   if (FAULTS_OF_NODE.test(reason)) return true;
 
-  const trial = (signal: AbortSignal) => runCommand("/bin/sh", ["-c", ": | :"], {}, { signal, childEnvironment: {} });
-  return await withDeadline(TRIAL_TIMEOUT_MS, trial, callSignal).then(
+  return await runTool(["/bin/sh", "-c", ": | :"], { timeoutMs: TRIAL_TIMEOUT_MS }, { signal: callSignal }).then(
     () => false,
     // A container may have no shell.
     (error: unknown) => !(error instanceof Error && systemCode(error.cause) === "ENOENT"),

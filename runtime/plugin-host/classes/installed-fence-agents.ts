@@ -6,10 +6,9 @@ import { AgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { agentRefusal, SBD_REFUSAL } from "../../model/fence-agents.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
-import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { firstFile, visibleFacts } from "../../os/files/resource-files.ts";
-import { type RunContext, runCommand } from "../../os/programs/run.ts";
+import { type RunContext, runTool } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 /** Agents for clouds load large libraries first. */
@@ -82,9 +81,8 @@ export async function fenceMetadataText(
   path: string,
   childEnvironment: RunContext["childEnvironment"],
 ): Promise<string> {
-  const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
-    runCommand(path, [], { input: "action=metadata\n" }, { signal, childEnvironment }),
-  ).catch((cause: unknown) => {
+  const options = { input: "action=metadata\n", timeoutMs: METADATA_TIMEOUT_MS };
+  const { stdout } = await runTool([path], options, { childEnvironment }).catch((cause: unknown) => {
     throw new AgentError("generic", `The metadata of ${type} cannot be read: ${errorText(cause)}`, { cause });
   });
   return stdout;

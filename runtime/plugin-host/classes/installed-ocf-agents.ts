@@ -6,9 +6,8 @@ import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { REMOTE_AGENT } from "../../model/agent-names.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import { withDeadline } from "../../os/deadline.ts";
 import { fileCall, firstFile, visibleFacts } from "../../os/files/resource-files.ts";
-import { type RunContext, runCommand } from "../../os/programs/run.ts";
+import { type RunContext, runTool } from "../../os/programs/run.ts";
 import { ResourceError } from "../plugin-error.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 import { REMOTE_METADATA } from "./remote-agent.ts";
@@ -111,10 +110,8 @@ export function apiVariables({ path, root }: FoundAgent): Readonly<Record<string
 /** What the agent prints for `meta-data`. */
 export async function ocfMetadataText(agent: FoundAgent, environment: RunContext["childEnvironment"]): Promise<string> {
   const childEnvironment = { ...environment, ...apiVariables(agent) };
-  const { stdout } = await withDeadline(METADATA_TIMEOUT_MS, (signal) =>
-    runCommand(agent.path, ["meta-data"], { allowFailure: true }, { signal, childEnvironment, isAgent: true }),
-  );
-  return stdout;
+  const options = { allowFailure: true, timeoutMs: METADATA_TIMEOUT_MS };
+  return (await runTool([agent.path, "meta-data"], options, { childEnvironment, isAgent: true })).stdout;
 }
 
 async function entries(directory: string): Promise<string[]> {

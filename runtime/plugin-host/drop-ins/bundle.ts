@@ -1,7 +1,6 @@
 // Bundles a drop-in by running `systole plugin bundle`. That never blocks the node, and gives the same bytes as
 // `plugin add` and `plugin sign`.
 
-import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { copyFile, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { basename, join, relative } from "node:path";
@@ -9,8 +8,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { given } from "../../kernel/objects.ts";
 import { errorText } from "../../os/errors.ts";
-import { environmentFor } from "../../os/programs/environment.ts";
-import { startUnprotected } from "../../os/scheduling-priority.ts";
+import { runTool } from "../../os/programs/run.ts";
 import { markClosed } from "../package/known-closed.ts";
 import { ownershipProblem } from "../package/ownership.ts";
 import { FROM_SOURCE, releaseFile } from "../package/release-file.ts";
@@ -134,19 +132,11 @@ async function runBundler(
     "--no-workspace",
     "--json",
   ];
-  const options = {
-    env: environmentFor({}),
-    cwd: "/",
-    timeout: BUNDLE_TIMEOUT_MS,
-    killSignal: "SIGKILL",
-    signal,
-  } as const;
 
-  const { error, stdout } = await new Promise<{ error: unknown; stdout: string }>((resolve) => {
-    startUnprotected(() => execFile(process.execPath, args, options, (error, stdout) => resolve({ error, stdout })));
-  });
+  const ran = runTool([process.execPath, ...args], { timeoutMs: BUNDLE_TIMEOUT_MS, allowFailure: true }, { signal });
+  const { stdout, stderr } = await ran.catch((error) => ({ stdout: "", stderr: errorText(error) }));
 
   const response: unknown = stdout.endsWith("}\n") ? JSON.parse(stdout) : undefined;
   if (Compile(resultSchema).Check(response)) return response;
-  throw new DropInRefusal(`The bundler failed: ${errorText(error).slice(0, 300)}.`, true);
+  throw new DropInRefusal(`The bundler failed: ${stderr.trim().slice(0, 300) || "it has printed no result"}.`, true);
 }

@@ -3,11 +3,10 @@
 //
 // It is probed once, because containers often forbid it. Guests then run without it, and the log says why.
 
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { promisify } from "node:util";
 import { errorText } from "../../os/errors.ts";
+import { runTool } from "../../os/programs/run.ts";
 
 const BUBBLEWRAP = "/usr/bin/bwrap";
 const SETPRIV = "/usr/bin/setpriv";
@@ -20,11 +19,9 @@ export type Bubblewrap = { readonly command: readonly string[] } | { readonly pr
 
 const probed = new Map<string, Promise<Bubblewrap>>();
 
-const run = promisify(execFile);
-
 async function librariesOf(programs: readonly string[]): Promise<string[]> {
   const found = new Set<string>();
-  const { stdout } = await run("ldd", programs, { timeout: PROBE_TIMEOUT_MS });
+  const { stdout } = await runTool(["ldd", ...programs], { timeoutMs: PROBE_TIMEOUT_MS });
   for (const [, file = ""] of stdout.matchAll(/(?:^|\s)(\/\S+)/g)) found.add(file);
   return [...found].filter((file) => existsSync(file)).sort();
 }
@@ -87,20 +84,16 @@ async function probeBubblewrap(executable: string, uid: number): Promise<Bubblew
   for (const method of methodsFor(executable, uid)) {
     try {
       const command = await method();
-      const [program = "", ...args] = command;
-      await run(program, [...args, "--version"], { env: {}, timeout: PROBE_TIMEOUT_MS });
-      return { command };
+      const options = { timeoutMs: PROBE_TIMEOUT_MS, allowFailure: true };
+      const { code, stderr } = await runTool([...command, "--version"], options);
+      if (code === 0) return { command };
+      firstError ??= stderr || `exit code ${code}`;
     } catch (error) {
       firstError ??= error;
     }
   }
 
-  const stderr = firstError instanceof Error && "stderr" in firstError ? firstError.stderr : "";
-  return {
-    problem: `bubblewrap does not work here (${errorText(stderr || firstError)
-      .trim()
-      .slice(0, 300)})`,
-  };
+  return { problem: `bubblewrap does not work here (${errorText(firstError).trim().slice(0, 300)})` };
 }
 
 export function bubblewrapFor(executable: string, uid: number): Promise<Bubblewrap> {

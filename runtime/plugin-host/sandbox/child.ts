@@ -1,10 +1,10 @@
 // A guest's child process: bounded line I/O, the tail of stderr, and termination. session.ts interprets the lines.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { oneLine } from "../../model/one-line.ts";
 import { errorText } from "../../os/errors.ts";
 import { trySignal } from "../../os/processes/proc.ts";
+import { type SpawnedProcess, spawnProcess } from "../../os/programs/spawn.ts";
 import { startUnprotected } from "../../os/scheduling-priority.ts";
 import { debuggerAddress } from "./debugging.ts";
 import type { GuestProgram } from "./program.ts";
@@ -33,7 +33,7 @@ export interface ChildListener {
 
 export class GuestChild {
   readonly pid: number | undefined;
-  readonly #child: ChildProcess;
+  readonly #child: SpawnedProcess;
   readonly #listener: ChildListener;
   #pieces: Buffer[] = [];
   #piecesBytes = 0;
@@ -48,16 +48,11 @@ export class GuestChild {
 
   constructor(program: GuestProgram, directory: string, listener: ChildListener) {
     this.#listener = listener;
-    const [command, ...args] = program.command;
+    const { env, user } = program;
+    const [file, ...args] = program.command;
     const executable = program.executable === undefined ? undefined : openSync(program.executable, "r");
-    const start = (): ChildProcess =>
-      spawn(command, args, {
-        cwd: directory,
-        env: program.env,
-        stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"],
-        detached: true,
-        ...program.user,
-      });
+    const start = (): SpawnedProcess =>
+      spawnProcess({ file, args, directory, env, user, stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"] });
     try {
       // Failover needs the plugins, so they share the node's OOM score, unless they can start processes by themselves.
       this.#child = program.confinement === "sandboxed" ? start() : startUnprotected(start);
@@ -67,7 +62,7 @@ export class GuestChild {
 
     this.pid = this.#child.pid;
     this.exited = new Promise((resolve) => {
-      this.#child.once("exit", (code, signal) => {
+      this.#child.once("exit", (code: number | null, signal: NodeJS.Signals | null) => {
         clearTimeout(this.#killTimer);
         this.#finish(code, signal);
         resolve();

@@ -7,8 +7,7 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
 import { errorText } from "../../os/errors.ts";
-
-const run = promisify(execFile);
+import { runTool } from "../../os/programs/run.ts";
 
 const SETPRIV = "/usr/bin/setpriv";
 /** This executable, also for a user without access to its directory. */
@@ -37,7 +36,7 @@ const PARENT_DEATH_SIGNAL = "--pdeathsig=KILL";
 /** Tests the options by letting setpriv start itself. */
 async function works(options: readonly string[]): Promise<boolean> {
   try {
-    await run(SETPRIV, [...options, "--", SETPRIV, "--version"], { timeout: PROBE_TIMEOUT_MS, env: {} });
+    await runTool([SETPRIV, ...options, "--", SETPRIV, "--version"], { timeoutMs: PROBE_TIMEOUT_MS });
     return true;
   } catch {
     return false;
@@ -58,7 +57,7 @@ async function findPrivilegeDrop(user: GuestUser, isPrivileged: boolean): Promis
   }
   if (!isPrivileged) return { command: [], description: "", isRoot: false };
   try {
-    await run(OWN_PROGRAM, ["--version"], { timeout: PROBE_TIMEOUT_MS, env: {}, cwd: "/", ...user });
+    await promisify(execFile)(OWN_PROGRAM, ["--version"], { timeout: PROBE_TIMEOUT_MS, env: {}, cwd: "/", ...user });
     return { command: [], user, description: `${who}, without setpriv`, isRoot: false };
   } catch (error) {
     return { command: [], description: `user root, as it cannot become ${who}: ${errorText(error)}`, isRoot: true };

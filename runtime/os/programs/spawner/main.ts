@@ -7,8 +7,10 @@ import type { Readable } from "node:stream";
 import { concurrencyLimit } from "../../concurrency.ts";
 import { errorText, systemCode } from "../../errors.ts";
 import { dieWithParent } from "../../native.ts";
+import { CHANNEL_DESCRIPTOR, openChannel } from "../../processes/helper-channel.ts";
 import { raisePriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, spawnChild } from "../child.ts";
+import { discardOutput } from "../leftover-output.ts";
 import { type FromSpawner, type OutputName, PROTOCOL, type ToChild, type ToSpawner } from "./protocol.ts";
 
 /**
@@ -22,19 +24,17 @@ const children = new Map<number, Child>();
 /** Each start is reported before the next can block. */
 const oneAtATime = concurrencyLimit(1);
 
-function send(message: FromSpawner, pipe?: Socket): void {
-  process.send?.(message, pipe);
-}
+/** The node keeps this process meanwhile, or the leftover would die of SIGPIPE. */
+function drainLeftover(pipe: Readable | null): void {
+  discardOutput(pipe);
+  if (pipe?.destroyed !== false) return;
 
-/** The node drains it, so that this process can end without a SIGPIPE for the leftover. */
-function handOver(pipe: Readable | null): void {
-  if (!(pipe instanceof Socket) || pipe.destroyed) return;
-  pipe.removeAllListeners("data").pause();
-  send({ kind: "leftover" }, pipe);
+  send({ kind: "leftover-pipes", change: 1 });
+  pipe.once("close", () => send({ kind: "leftover-pipes", change: -1 }));
 }
 
 async function spawnForNode(request: ChildRequest): Promise<Child> {
-  if (request.role === "program") return await spawnChild(request, handOver);
+  if (request.role === "program") return await spawnChild(request, drainLeftover);
   if (typeof request.output === "string") return await spawnChild(request);
   // The very file that the node has opened and checked, whatever its name refers to by now.
   const flags = constants.O_WRONLY | constants.O_APPEND | constants.O_NONBLOCK;
@@ -95,7 +95,8 @@ if (protocol !== PROTOCOL || !dieWithParent() || `${process.ppid}` !== nodePid) 
 readlinkSync(`/proc/${nodePid}/fd/0`);
 process.title = "systole-spawner";
 raisePriority({ realTimePriority: cpuPriority !== "ordinary" });
-process.on("message", (message: ToSpawner) => {
+
+const send = openChannel<ToSpawner, FromSpawner>(new Socket({ fd: CHANNEL_DESCRIPTOR }), (message) => {
   if (message.kind === "start") return void oneAtATime(() => start(message.id, message.request));
   const child = children.get(message.id);
   if (child !== undefined) forward(message.id, child, message);

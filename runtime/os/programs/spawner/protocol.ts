@@ -7,7 +7,7 @@ import type { ChildRequest } from "../child.ts";
  * An upgrade replaces the files under a running node, so a spawner refuses a node with another value. Raise the number
  * with every change of the messages or arguments.
  */
-export const PROTOCOL = `4/${process.version}`;
+export const PROTOCOL = `5/${process.version}`;
 
 export type OutputName = "stdout" | "stderr";
 
@@ -34,8 +34,8 @@ export type ToSpawner = { readonly id: number } & (
 
 export type FromSpawner =
   | { readonly kind: "ready" }
-  /** Comes with a pipe that a leftover process holds open. */
-  | { readonly kind: "leftover" }
+  /** The number of pipes that leftover processes hold open has changed. */
+  | { readonly kind: "leftover-pipes"; readonly change: number }
   | ({ readonly id: number } & (
       | FromChild
       | { readonly kind: "started"; readonly pid: number; readonly startTicks: number }

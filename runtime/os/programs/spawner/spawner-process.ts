@@ -1,13 +1,10 @@
 // The node's end of one spawner process: sends it starts, tracks its children, and ends it when it is idle or stuck.
 
-import type { ChildProcess } from "node:child_process";
-import { Socket } from "node:net";
 import { errorText } from "../../errors.ts";
-import { startHelper } from "../../processes/helpers.ts";
+import { type Helper, startHelper } from "../../processes/helpers.ts";
 import { allPids, processFacts, trySignal } from "../../processes/proc.ts";
 import { grantedPriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, killGroup } from "../child.ts";
-import { discardOutput } from "../leftover-output.ts";
 import { type FromSpawner, PROTOCOL, type ToSpawner } from "./protocol.ts";
 import { RemoteChild } from "./remote-child.ts";
 import { NotBegunError, type OnSpawnerEnd, type Spawner, SpawnerLostError } from "./start-queue.ts";
@@ -31,7 +28,7 @@ interface PendingStart {
 }
 
 export class SpawnerProcess implements Spawner {
-  readonly #process: ChildProcess;
+  readonly #helper: Helper<ToSpawner>;
   readonly #onEnd: OnSpawnerEnd;
   readonly #pending = new Map<number, PendingStart>();
   readonly #children = new Map<number, RemoteChild>();
@@ -44,18 +41,16 @@ export class SpawnerProcess implements Spawner {
   #notBegunFrom = Number.POSITIVE_INFINITY;
   /** Pending starts and unfinished programs. Only these keep the node alive. */
   #awaited = 0;
+  #leftoverPipes = 0;
 
   constructor(onEnd: OnSpawnerEnd, { idleMs = IDLE_MS, stuckMs = STUCK_MS } = {}) {
     this.#onEnd = onEnd;
     // It protects itself, and passes on to its children what it started with.
-    this.#process = startHelper("spawner", [PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"]);
-    this.#process.on("message", (message: FromSpawner, pipe) => this.#receive(message, pipe));
+    const args = [PROTOCOL, `${process.pid}`, grantedPriority()?.cpu ?? "ordinary"];
+    this.#helper = startHelper("spawner", { args }, (message: FromSpawner) => this.#receive(message));
     // After its last messages have been read.
-    this.#process.once("exit", (code, signal) => setImmediate(() => this.#end(signal ?? `exit code ${code}`)));
-    this.#process.on("error", (error) => {
-      // Otherwise a message could not be sent, and the exit follows.
-      if (this.#process.pid === undefined) this.#end(errorText(error));
-    });
+    this.#helper.process.once("exit", (code, signal) => setImmediate(() => this.#end(signal ?? `exit code ${code}`)));
+    this.#helper.process.once("error", (error) => this.#end(errorText(error)));
     this.#idleTimer = setTimeout(() => this.#endIfIdle(), idleMs).unref();
     this.#stuckTimer = setTimeout(() => this.#checkProgress(), stuckMs).unref();
     this.#await(0);
@@ -76,7 +71,7 @@ export class SpawnerProcess implements Spawner {
     this.#await(1);
     return new Promise((resolve, reject) => {
       this.#pending.set(id, { request, resolve, reject });
-      this.#send({ id, kind: "start", request });
+      this.#helper.send({ id, kind: "start", request });
     });
   }
 
@@ -92,9 +87,11 @@ export class SpawnerProcess implements Spawner {
   #kill(): void {
     this.#state = "stuck";
     // Stopped first: it must start no more, but remain the parent by which its unreported children are found.
-    this.#process.kill("SIGSTOP");
+    this.#helper.process.kill("SIGSTOP");
     const reported = new Set([...this.#children.values()].map(({ pid }) => pid));
-    const unreported = allPids().filter((pid) => !reported.has(pid) && processFacts(pid)?.parent === this.#process.pid);
+    const unreported = allPids().filter(
+      (pid) => !reported.has(pid) && processFacts(pid)?.parent === this.#helper.process.pid,
+    );
     // It begins its starts in order, and even a child that has exited stays as a zombie now.
     this.#notBegunFrom = [...this.#pending.keys()][unreported.length] ?? Number.POSITIVE_INFINITY;
     for (const pid of unreported) {
@@ -102,30 +99,26 @@ export class SpawnerProcess implements Spawner {
       trySignal(pid, "SIGKILL");
       killGroup(pid, "SIGKILL");
     }
-    this.#process.kill("SIGKILL");
-  }
-
-  #send(message: ToSpawner): void {
-    if (this.#process.connected) this.#process.send(message);
+    this.#helper.process.kill("SIGKILL");
   }
 
   #await(change: number): void {
     this.#awaited += change;
-    for (const handle of [this.#process, this.#process.channel]) {
+    for (const handle of [this.#helper.process, this.#helper.channel]) {
       if (this.#awaited > 0) handle?.ref();
       else handle?.unref();
     }
   }
 
-  #receive(message: FromSpawner, pipe: unknown): void {
-    if (message.kind === "leftover") {
-      if (pipe instanceof Socket) discardOutput(pipe);
-      return;
-    }
+  #receive(message: FromSpawner): void {
     if (this.#state === "ended" || this.#state === "stuck") return;
     this.#idleTimer.refresh();
     if (message.kind === "ready") {
       this.#state = "ready";
+      return;
+    }
+    if (message.kind === "leftover-pipes") {
+      this.#leftoverPipes += message.change;
       return;
     }
     const { id } = message;
@@ -151,7 +144,7 @@ export class SpawnerProcess implements Spawner {
       start.reject(Object.assign(new Error(message.message), { code: message.code }));
       return;
     }
-    const child = new RemoteChild(start.request, message, (toChild) => this.#send({ id, ...toChild }));
+    const child = new RemoteChild(start.request, message, (toChild) => this.#helper.send({ id, ...toChild }));
     this.#children.set(id, child);
     if (child.isProgram) this.#await(1);
     start.resolve(child);
@@ -159,8 +152,8 @@ export class SpawnerProcess implements Spawner {
 
   /** Only a parent learns an exit status, so it stays while one of its services runs. */
   #endIfIdle(): void {
-    if (!this.isReady || this.#pending.size > 0 || this.#children.size > 0) return;
-    this.#process.kill("SIGKILL");
+    if (!this.isReady || this.#pending.size > 0 || this.#children.size > 0 || this.#leftoverPipes > 0) return;
+    this.#helper.process.kill("SIGKILL");
     this.#end(undefined);
   }
 

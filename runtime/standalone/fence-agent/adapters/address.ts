@@ -2,8 +2,7 @@
 
 import { lookup } from "node:dns/promises";
 import { AgentError } from "../../../../sdk/mod.ts";
-import { withDeadline } from "../../../os/deadline.ts";
-import { runCommand } from "../../../os/programs/run.ts";
+import { runTool } from "../../../os/programs/run.ts";
 import type { AgentOption, OptionValues } from "../options.ts";
 
 export function accessOptions(port: string): readonly AgentOption[] {
@@ -56,9 +55,7 @@ export async function resolvedAddress(
 export async function secretOf(values: OptionValues, name: string, script: string): Promise<string | undefined> {
   const command = values.text(script);
   if (command === undefined) return values.text(name);
-  const { stdout } = await withDeadline(SCRIPT_TIMEOUT_MS, (signal) =>
-    runCommand("/bin/sh", ["-c", command], {}, { signal, childEnvironment: {} }),
-  );
+  const { stdout } = await runTool(["/bin/sh", "-c", command], { timeoutMs: SCRIPT_TIMEOUT_MS });
   return stdout.trim();
 }
 

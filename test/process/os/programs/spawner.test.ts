@@ -7,7 +7,7 @@ import { existsSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { claimNode, markOf } from "../../../../runtime/os/processes/marks.ts";
 import { allPids, isAlive, processFacts, procText } from "../../../../runtime/os/processes/proc.ts";
@@ -120,15 +120,16 @@ test("a service writes to its log file, is reaped, and its exit status is report
   assert.equal(daemons.has("c"), false);
 });
 
-test("an idle spawner ends, and a leftover can still write to its pipe", LIMIT, async (t) => {
+test("an idle spawner ends only when no leftover can write to its pipe any more", LIMIT, async (t) => {
   const { spawner, daemons } = await setUp(t, { idleMs: 1_000 });
   const [go, done] = [join(daemons.directory, "go"), join(daemons.directory, "done")];
   const script = `(while [ ! -e ${go} ] && [ -d ${daemons.directory} ]; do sleep 0.05; done; echo late && touch ${done}) &`;
   await sh(script);
-  await spawner.end();
-  await until(() => !runs(spawner.pid), "its process is gone");
+  await wait(2_500);
   writeFileSync(go, "");
   await until(() => existsSync(done), "the leftover has written");
+  await spawner.end();
+  await until(() => !runs(spawner.pid), "its process is gone");
   assert.deepEqual(spawner.problems, []);
 });
 
