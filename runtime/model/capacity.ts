@@ -4,6 +4,7 @@
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
 import { bytesOf, MAX_CIB_BYTES } from "../kernel/cib/size.ts";
 import { CIB_LIMITS } from "../kernel/limits.ts";
+import { memoize } from "../kernel/objects.ts";
 import { lastWritten } from "./cib/moment.ts";
 import { propertiesOf } from "./cib/properties.ts";
 import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
@@ -82,10 +83,13 @@ function membersIn(cib: Element): number {
   return memberEntries(cib).length;
 }
 
+const countPrimitives = memoize((resources: Element) => primitivesIn(resources).length);
+
 /** True if scheduling takes too long to block other work. */
 export function isLarge(cib: Element): boolean {
   const nodes = membersIn(cib) + remoteNodes(cib).size;
-  return primitivesIn(configSection(cib, "resources")).length * nodes >= LARGE_FROM;
+  const resources = configSection(cib, "resources");
+  return resources !== undefined && countPrimitives(resources) * nodes >= LARGE_FROM;
 }
 
 /** Otherwise only the scheduler could predict the number of histories. */

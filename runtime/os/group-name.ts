@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { tryOrUndefined } from "./best-effort.ts";
 
 /** A directory server that is down must not hold up a command. */
-export const LOOKUP_TIMEOUT_MS = 3_000;
+const LOOKUP_TIMEOUT_MS = 3_000;
 
 /** Falls back to the number. Blocks, so it is for commands, not for nodes. */
 export function groupName(id: number): string {

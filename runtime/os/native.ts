@@ -33,6 +33,8 @@ const WEXITED = 4;
 const WNOWAIT = 0x100_0000;
 const P_ALL = 0;
 const SIGINFO_BYTES = 128;
+/** The pid follows three integers, and is aligned like a pointer. */
+const SIGINFO_PID_WORD = ["arm", "ia32"].includes(process.arch) ? 3 : 4;
 const PR_SET_PDEATHSIG = 1;
 const PR_SET_CHILD_SUBREAPER = 36;
 const F_GETFL = 3;
@@ -207,10 +209,11 @@ export function reapChild(pid: number): boolean {
   return library()?.waitFor(pid, null, WNOHANG) === pid;
 }
 
-/** Whether a child is waiting to be reaped. Does not reap it. */
-export function hasZombieChild(): boolean {
+/** The pid of a child that is waiting to be reaped, if any. Does not reap it. */
+export function zombieChild(): number | undefined {
   const info = new Int32Array(new ArrayBuffer(SIGINFO_BYTES));
-  return library()?.waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT) === 0 && info[0] === constants.signals.SIGCHLD;
+  library()?.waitId(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT);
+  return info[SIGINFO_PID_WORD] || undefined;
 }
 
 /**

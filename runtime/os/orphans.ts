@@ -4,7 +4,7 @@
 // Node.js reaps its own children at each SIGCHLD, so a zombie that survives one is an orphan. Children of worker
 // threads are listed under those threads, so they are never mistaken for orphans.
 
-import { becomeSubreaper, hasZombieChild, reapChild } from "./native.ts";
+import { becomeSubreaper, reapChild, zombieChild } from "./native.ts";
 import { childrenOf, processFacts } from "./processes/proc.ts";
 
 /** Batches the signals of many exits. Short, because an agent takes a zombie for a running daemon. */
@@ -21,7 +21,7 @@ export function reapOrphans(
 
 /** Zombie children of the main thread. */
 function zombiesHere(): number[] {
-  if (!hasZombieChild()) return [];
+  if (zombieChild() === undefined) return [];
   return childrenOf(process.pid)?.filter((pid) => processFacts(pid)?.ended === true) ?? [];
 }
 

@@ -1,7 +1,6 @@
 // Resolves users and groups through NSS (files, LDAP, ...). The lookup runs in another process: an unresponsive server
 // would otherwise block the node, and its peers would fence it.
 
-import { LOOKUP_TIMEOUT_MS } from "./group-name.ts";
 import { runTool } from "./programs/run.ts";
 
 export interface Group {
@@ -11,6 +10,7 @@ export interface Group {
 
 type Database = "group" | "passwd" | "initgroups";
 
+const LOOKUP_TIMEOUT_MS = 3_000;
 /** The exit code of getent for an unknown name. */
 const NOT_FOUND = 2;
 

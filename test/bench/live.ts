@@ -119,6 +119,8 @@ async function measure(
   const logs = cluster.nodes.map(({ logPath }) => readFileSync(logPath, "utf8")).join();
   const count = (code: string) => logs.split(`"code":"${code}"`).length - 1;
   print("taken for hung", `${count("main-hung")} times; evicted for silence: ${count("slept")} times`);
+  // Each survivor misses the dead coordinator once. Any further report is about a healthy node, also a returning one.
+  print("missed by a peer", `${count("peer-silent") - watched.length} times`);
   return seconds;
 }
 

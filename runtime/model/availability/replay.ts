@@ -49,6 +49,8 @@ export class Replay {
   readonly #evictions = new Map<string, GrowingIncident>();
   /** The resources that each incident has taken down. */
   readonly #affected = new Map<GrowingIncident, Set<string>>();
+  /** Those of `#affected` that have not been found to be back. */
+  readonly #unrecovered = new Map<GrowingIncident, Set<string>>();
   /** When each resource last began to serve, and the incident whose outage that ended. */
   readonly #starts = new Map<string, { readonly epochMs: number; readonly incident: GrowingIncident | undefined }>();
   /** The planned stops of enabled services that have not started again yet, as in a move. */
@@ -96,13 +98,17 @@ export class Replay {
   }
 
   #blame(incident: GrowingIncident, resource: string): string {
-    this.#affected.set(incident, (this.#affected.get(incident) ?? new Set<string>()).add(resource));
+    for (const resources of [this.#affected, this.#unrecovered])
+      resources.set(incident, (resources.get(incident) ?? new Set<string>()).add(resource));
     return incident.id;
   }
 
   #hasOpenOutage(incident: GrowingIncident): boolean {
-    for (const resource of this.#affected.get(incident) ?? [])
+    const resources = this.#unrecovered.get(incident) ?? new Set<string>();
+    for (const resource of resources) {
       if (this.outages.open(resource)?.incident === incident.id) return true;
+      resources.delete(resource);
+    }
     return false;
   }
 

@@ -8,7 +8,7 @@ import { CHANNEL_DESCRIPTOR, openChannel } from "./helper-channel.ts";
 
 const SOURCES = { spawner: "../programs/spawner/main.ts", "file-helper": "../files/helper-main.ts" } as const;
 
-/** A small heap and few threads: a helper holds little, and each fork copies its page tables. */
+/** A small heap and few threads: a helper holds little. */
 const NODE_FLAGS = ["--max-semi-space-size=1", "--v8-pool-size=1"];
 
 export interface Helper<Outgoing> {

@@ -7,7 +7,7 @@ import { constants } from "node:os";
 import { getSystemErrorName } from "node:util";
 import { tryOrUndefined } from "../best-effort.ts";
 import { LONGEST_TIMER_MS } from "../deadline.ts";
-import { loadKoffi } from "../native.ts";
+import { loadKoffi, zombieChild } from "../native.ts";
 import { trySignal } from "../processes/proc.ts";
 import { placesOf } from "./find-program.ts";
 import type { ForklessSpawn, SpawnedProcess, SpawnRequest } from "./spawn.ts";
@@ -220,13 +220,20 @@ export function openPosixSpawn(): ForklessSpawn | undefined {
 
   const running = new Map<number, Program>();
   const status = new Int32Array(1);
+  const reap = (pid: number): boolean => {
+    const program = running.get(pid);
+    if (program === undefined || c.waitFor(pid, status, WNOHANG) !== pid) return false;
+    running.delete(pid);
+    program.exited(status[0] ?? -1);
+    return true;
+  };
   // At every signal, because ../orphans.ts takes a zombie that survives one for an orphan.
   process.on("SIGCHLD", () => {
-    for (const [pid, program] of [...running]) {
-      if (c.waitFor(pid, status, WNOHANG) !== pid) continue;
-      running.delete(pid);
-      program.exited(status[0] ?? -1);
-    }
+    // Asking about each of thousands of services would take longer than their stops.
+    let zombie = zombieChild();
+    while (zombie !== undefined && reap(zombie)) zombie = zombieChild();
+    // A zombie that is not ours hides the others.
+    if (zombie !== undefined) for (const pid of [...running.keys()]) reap(pid);
   });
 
   return (request) => {

@@ -193,14 +193,13 @@ export async function runCommand(
   });
 }
 
+type ToolOptions = RunOptions & { readonly timeoutMs: number };
+
 /** Runs a command outside the call of a plugin, so with a deadline of its own. */
-export function runTool(
-  [program = "", ...args]: readonly string[],
-  options: RunOptions & { readonly timeoutMs: number },
-  { signal: outer, ...context }: Partial<RunContext> = {},
-): Promise<CommandResult> {
+export function runTool(command: readonly string[], options: ToolOptions, context: Partial<RunContext> = {}) {
+  const [program = "", ...args] = command;
   const run = (signal: AbortSignal) => runCommand(program, args, options, { childEnvironment: {}, ...context, signal });
-  return withDeadline(options.timeoutMs, run, outer);
+  return withDeadline(options.timeoutMs, run, context.signal);
 }
 
 function failure(program: string, result: RunResult, ended: string | undefined): string {

@@ -27,7 +27,7 @@ export type ForklessSpawn = (request: SpawnRequest) => SpawnedProcess | undefine
 
 let forklessSpawn: ForklessSpawn | undefined;
 
-/** Without this, as in commands and in the spawner, processes are forked. */
+/** Without this, as in commands, processes are forked. */
 export function useForklessSpawn(wanted: ForklessSpawn | undefined): void {
   forklessSpawn = wanted;
 }

@@ -11,6 +11,8 @@ import { CHANNEL_DESCRIPTOR, openChannel } from "../../processes/helper-channel.
 import { raisePriority } from "../../scheduling-priority.ts";
 import { type Child, type ChildRequest, spawnChild } from "../child.ts";
 import { discardOutput } from "../leftover-output.ts";
+import { openPosixSpawn } from "../posix-spawn.ts";
+import { useForklessSpawn } from "../spawn.ts";
 import { type FromSpawner, type OutputName, PROTOCOL, type ToChild, type ToSpawner } from "./protocol.ts";
 
 /**
@@ -95,6 +97,7 @@ if (protocol !== PROTOCOL || !dieWithParent() || `${process.ppid}` !== nodePid) 
 readlinkSync(`/proc/${nodePid}/fd/0`);
 process.title = "systole-spawner";
 raisePriority({ realTimePriority: cpuPriority !== "ordinary" });
+useForklessSpawn(openPosixSpawn());
 
 const send = openChannel<ToSpawner, FromSpawner>(new Socket({ fd: CHANNEL_DESCRIPTOR }), (message) => {
   if (message.kind === "start") return void oneAtATime(() => start(message.id, message.request));

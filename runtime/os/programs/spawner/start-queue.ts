@@ -6,8 +6,7 @@
 //
 // Fence agents, alert programs and sandboxes bypass the queue, so that they never wait behind resources.
 //
-// A thread would not do: a mark is a limit of the whole process, `fork` blocks all threads, and a hung thread cannot be
-// killed.
+// A thread would not do: a mark is a limit of the whole process, and a hung thread cannot be killed.
 //
 // The node does without a spawner if native calls are missing, if that may not read the node's descriptors, or if an
 // upgrade has changed its protocol or Node.js. If a spawner is killed between starting a program and reporting it, that
