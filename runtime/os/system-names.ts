@@ -10,6 +10,7 @@ export interface Group {
 
 type Database = "group" | "passwd" | "initgroups";
 
+/** A directory server that is down must not hold up a request. */
 const LOOKUP_TIMEOUT_MS = 3_000;
 /** The exit code of getent for an unknown name. */
 const NOT_FOUND = 2;
