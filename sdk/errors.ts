@@ -81,7 +81,7 @@ export const PLUGIN_ERRORS = {
   "plugin-outside":
     "Put its imports into the package's own directory (a package's dependencies into its own node_modules, listed as bundledDependencies).",
   "plugin-closed": "A plugin reaches the system only through `ctx`; declare what it needs in `permissions`.",
-  "plugin-syntax": "Correct the error shown; `npx tsc --noEmit` in the plugin's directory finds more.",
+  "plugin-syntax": "Correct the error shown; in a plugin's project, `npm install && npm run types` finds more.",
   "plugin-import":
     "Loading a plugin must have no side effects: move the code that throws into a function that uses `ctx`.",
   "plugin-kind":

@@ -249,8 +249,8 @@ export interface ResourceAgentSpec<
   /** Resolves when the service works. A promotable service ends unpromoted. */
   start(ctx: Context<Static<Schema>, P>): Promise<void>;
   /**
-   * Resolves when nothing of the service is left, by force if necessary. The node is fenced if this times out, or if it
-   * rejects and `monitor` does not then return `stopped`.
+   * Resolves when nothing of the service is left, by force if necessary. The node is fenced if this times out, or if
+   * `monitor` does not then return `stopped`.
    */
   stop(ctx: Context<Static<Schema>, P>): Promise<void>;
   /** For services with a promoted role. */

@@ -34,10 +34,7 @@ async function notifyNatively(path: string, lines: readonly string[]): Promise<b
 
 /** systemd-notify reports on behalf of its parent, which is this process. */
 export async function notifyByProgram(path: string, lines: readonly string[]): Promise<boolean> {
-  try {
-    await runTool(["systemd-notify", ...lines], { env: { NOTIFY_SOCKET: path }, timeoutMs: PROGRAM_TIMEOUT_MS });
-    return true;
-  } catch {
-    return false;
-  }
+  const options = { env: { NOTIFY_SOCKET: path }, timeoutMs: PROGRAM_TIMEOUT_MS };
+  const result = await runTool(["systemd-notify", ...lines], options).catch(() => undefined);
+  return result !== undefined;
 }

@@ -135,12 +135,14 @@ test("a drop-in that cannot be approved shows the reason, and editor leftovers a
   drop(node, "folder/lib/lamp.ts", lamp("in a folder", "folder"));
   drop(node, "twin-a.ts", lamp("a", "twin"));
   drop(node, "twin-b.ts", lamp("b", "twin"));
+  drop(node, "torch.ts", lamp("has another name than its file", "beacon"));
   drop(node, "dummy.ts", lamp("a name of the release", "dummy"));
   drop(node, "native/package.json", JSON.stringify({ systole: { fullTrust: true } }));
   drop(node, "native/mod.ts", lamp("asks for full trust", "native"));
   chmodSync(drop(node, "open.ts", lamp("anybody can change it", "open")), 0o666);
   for (const [name, why] of [
     ["twin", /twin-b\.ts defines/],
+    ["torch", /"beacon"/],
     ["dummy", /The release has/],
     ["native", /trustedPlugins/],
     ["open", /chmod o-w/],

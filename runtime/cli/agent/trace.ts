@@ -96,7 +96,7 @@ export class TracePrinter {
     const time = span(`${tookMs.toFixed(0)} ms  `.padStart(TIME_COLUMNS + 2), "dim");
     this.#print([time, span(`${name}(${args.map(formatValue).join(", ")})`)]);
     const indent = span(" ".repeat(TIME_COLUMNS + 2));
-    if (cutOff) this.#print([indent, span("aborted, because its call returned without awaiting it", "dim")]);
+    if (cutOff) this.#print([indent, span("aborted: its call timed out, or returned without awaiting it", "dim")]);
     else if (failure !== undefined)
       this.#print([indent, span(`${failure.denied ? "denied" : "failed"}: ${failure.text}`, "bad")]);
     else if (result !== undefined && result !== null) this.#print([indent, span(`= ${formatValue(result)}`, "dim")]);

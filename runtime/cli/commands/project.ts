@@ -47,7 +47,7 @@ export const newCommand = verb("new", "create a plugin or cluster project from a
         : await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from);
     await warnOfMissingTypes(io);
     if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
-    else io.out(`${path} is a ${kind} that works already. Try it: cd ${path} && npm test\n`);
+    else io.out(`The ${kind} in ${path} works already. Try it: cd ${path} && npm test\n`);
   });
 
 export const vendorCommand = verb("vendor", "copy this release into a project, for its tests and types", [

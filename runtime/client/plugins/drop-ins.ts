@@ -25,12 +25,21 @@ export async function findDropIn(
   const named = all.filter((one) => one.name === name && (kind === undefined || one.kind === kind));
   if (new Set(named.map((one) => one.kind)).size > 1)
     throw refused("ambiguous", `There are several drop-ins "${name}". Choose one with --kind.`);
-  const byFile = all.find((one) => one.name === undefined && nameOfDropIn(one) === name);
-  return named.find(({ state }) => state === "refused") ?? named[0] ?? byFile;
+  const found = named.find(({ state }) => state === "refused") ?? named[0];
+  if (found !== undefined) return found;
+
+  const byFile = all.find(({ file }) => nameOfFile(file) === name);
+  if (byFile?.name === undefined) return byFile;
+  if (byFile.name === name) return undefined;
+  throw refused("not-found", `${byFile.file} defines the plugin "${byFile.name}". Use that name instead of "${name}".`);
 }
 
 export function nameOfDropIn({ name, file }: DropIn): string {
-  return name ?? file.replace(/^.*\//, "").replace(/\.([cm]?[jt]s|tgz|tar\.gz)$/, "");
+  return name ?? nameOfFile(file);
+}
+
+function nameOfFile(file: string): string {
+  return file.replace(/^.*\//, "").replace(/\.([cm]?[jt]s|tgz|tar\.gz)$/, "");
 }
 
 /** Downloads the bundle that the node built from the drop-in, with its signatures. */

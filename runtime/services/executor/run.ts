@@ -26,6 +26,8 @@ export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
 /** Backoff between read-backs; the first is immediate. */
 export const READ_BACK_FIRST_MS = 20;
 export const READ_BACK_MAX_MS = 1000;
+/** The last read before a deadline gets less time than this. */
+const SHORT_READ_MS = 2 * READ_BACK_MAX_MS;
 /** Added to a reload's timeout, so that the service is checked even if the reload used all of it. */
 export const RELOAD_READ_BACK_MS = 10_000;
 /**
@@ -133,11 +135,10 @@ export class OperationRun {
     const read = this.#lastRead === "" ? "" : `; last read: ${this.#lastRead}`;
     const diagnosis = this.#diagnosis === "" ? "" : `; ${this.#diagnosis}`;
     const { action, resource } = this.operation;
-    return {
-      rc: OCF.genericError,
-      status: "timeout",
-      reason: `${action} of ${resource.id} did not end within ${took} ms${read}${diagnosis}`,
-    };
+    const hasReturned = action === "stop" && this.#phase === "read" && !this.#isUnanswered && !this.#failedStop;
+    const what = hasReturned ? "has returned, but its monitor did not confirm it" : "did not end";
+    const reason = `${action} of ${resource.id} ${what} within ${took} ms${read}${diagnosis}`;
+    return { rc: OCF.genericError, status: "timeout", reason };
   }
 
   #act(nowMs: number): Next {
@@ -243,6 +244,9 @@ export class OperationRun {
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) return SUCCESS;
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown") return { next: "end", exit: this.#failedStop };
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
+    // The operation's deadline cuts the last read short. Its timeout would hide what the earlier ones have found.
+    if (outcome.outcome === "timeout" && this.#lastRead !== "" && this.#deadlineMs - this.#calledMs < SHORT_READ_MS)
+      return this.#pause(nowMs);
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
     if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))

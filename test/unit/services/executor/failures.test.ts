@@ -21,6 +21,20 @@ test("at the deadline the call is aborted, the result is a timeout, and a late o
   assert.equal(harness.calls.length, 2);
 });
 
+test("a stop that the monitor cannot confirm names the monitor's error, although the last read is cut short", () => {
+  const harness = new Harness();
+  harness.run(operation("stop", { timeoutMs: 1_500 }));
+  const startedMs = harness.nowMs;
+  harness.answer({ outcome: "done" });
+  harness.answer({ outcome: "error", code: "generic", reason: "controller offline" });
+  harness.tickTo(startedMs + READ_BACK_FIRST_MS);
+  harness.answer({ outcome: "timeout", reason: "cut short" });
+  harness.tickTo(startedMs + 1_500);
+
+  assert.equal(harness.last.status, "timeout");
+  assert.match(harness.last.reason, /has returned, but its monitor .*controller offline$/);
+});
+
 test("an aborted call that never returns blocks the next one for a bounded time", () => {
   const harness = new Harness();
   harness.run(operation("stop", { timeoutMs: 5000 }));
