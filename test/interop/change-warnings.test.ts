@@ -17,6 +17,11 @@ test("a move warns of an edit that was made on its target a moment ago", { skip 
   const client = cluster.client(first);
   await eventually(async () => (await checkup(client)).readiness?.evidence?.compared.includes("web"), "files match");
 
+  await cluster.sh(second, `echo 'mistyped on;' > ${SITE}`);
+  const plan = await cluster.sh(first, "systole resource move web n2 --plan 2>&1");
+  assert.match(plan, /mistyped/);
+  assert.doesNotMatch(plan, /estimate/);
+
   await cluster.sh(second, `echo 'bogus on;' > ${SITE}`);
   assert.match(await cluster.sh(first, "systole resource move web n2 --no-wait 2>&1"), /^Warning: .*bogus/m);
 });
@@ -28,6 +33,7 @@ test("an update warns of a mistyped device, and not of a new address", { skip },
   await checkup(cluster.client(cluster.node("n1")));
 
   assert.doesNotMatch(await systole("resource update ip --param address=192.0.2.11/24 --plan"), /^Warning/m);
+  assert.doesNotMatch(await systole("resource update ip --param device=eht0 --plan"), /estimate/);
   for (const flag of ["--plan", "--yes"])
     assert.match(await systole(`resource update ip --param device=eht0 ${flag}`), /^Warning: .*eht0/m);
 });

@@ -22,7 +22,7 @@ import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
 import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
-import { unreadyTargets } from "./unready-targets.ts";
+import { recheckTargets, unreadyTargets } from "./unready-targets.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
 
 /** How often a change is recomputed because the configuration changed under it. */
@@ -44,6 +44,8 @@ export interface ChangeSpec {
   readonly goal?: (cib: Element) => Goal | undefined;
   /** A step that `apply` runs first, and `preview` leaves out. It applies its own change with `applyStep`. */
   readonly prepare?: (options: ApplyOptions, applyStep: (step: Change) => Promise<Applied>) => Promise<void>;
+  /** The targets repeat their preflight checks before a preview, and before a warning. */
+  readonly rechecksTargets?: boolean;
   /** The change that `prepare` applies, so that `review` can show what it interrupts. */
   readonly step?: Change;
   /** Ties the change to this CIB: after another operator's change it fails with `stale` instead of being recomputed. */
@@ -122,6 +124,7 @@ export class Change {
 
   /** What would change, and what the cluster would do then. Changes nothing. */
   async preview(options: PreviewOptions = {}): Promise<Preview> {
+    if (this.#spec.rechecksTargets) await recheckTargets(this.#session);
     const draft = await this.draft();
     const { before, after } = draft;
     const veto = await previewVeto(this.#session, before, after, options, this.#spec.goal?.(before));
@@ -130,9 +133,12 @@ export class Change {
     );
     requireValid(after);
     const plan = planChange(before, after);
-    const interruptions = await estimateDowntime(this.#session, draft, plan.actions);
-    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...(await unreadyTargets(draft))];
+    const unready = await unreadyTargets(draft);
+    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...unready];
     const dangers = await this.#dangers(draft);
+    // The estimate assumes that each start succeeds.
+    const mayFail = [...unready, ...(this.#parameterDangers ?? [])].length > 0;
+    const interruptions = mayFail ? [] : await estimateDowntime(this.#session, draft, plan.actions);
     const denial = await aclRefusal(this.#session, draft);
     const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
@@ -199,6 +205,7 @@ export class Change {
   /** The coordinator refuses a draft after another operator's change, so what `check` has seen holds at the commit. */
   async #commit(options: ApplyOptions, check?: (draft: Draft) => Promise<void>): Promise<Applied> {
     const { base, goal, force } = this.#spec;
+    if (this.#spec.rechecksTargets && options.onDanger !== undefined) await recheckTargets(this.#session);
     const confirm = this.#confirmer(options);
     let isWarned = false;
 

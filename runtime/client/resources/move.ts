@@ -10,7 +10,6 @@ import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../mode
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
-import { recheckTargets } from "../change/unready-targets.ts";
 import type { Drill, DrillOptions } from "../drill/types.ts";
 import type { Session } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -31,9 +30,7 @@ export function moveResource(session: Session, id: string, { lifetime, ...target
   return new Change(session, {
     edit: (cib) => refusedInBundle(cib, id, target.to) ?? moveEdits(cib, id, { ...target, ...given({ until }) }),
     goal: (cib) => moveGoal(cib, id, target),
-    prepare: async ({ onDanger }) => {
-      if (onDanger !== undefined) await recheckTargets(session);
-    },
+    rechecksTargets: true,
   });
 }
 

@@ -130,7 +130,9 @@ function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
   const blocked = (now.isPartial ? [] : now.explained(missing))
     .flatMap(({ actions }) => actions)
     .find(({ operation, state }) => state === "blocked" && operation === (promoted ? "demote" : "stop"));
-  const cause = blocked?.because[0] ?? (place === "absent" ? undefined : there?.excluded) ?? instance?.because[0];
+  // The reason for a placement on the wanted node does not explain why it is not there.
+  const placement = place !== "absent" && !promoted && instance?.node === node ? undefined : instance?.because[0];
+  const cause = blocked?.because[0] ?? (place === "absent" ? undefined : there?.excluded) ?? placement;
   const because = cause === undefined ? "" : `, because ${cause.text}`;
   const change = there?.changes.find((one) => one.goal === place)?.change;
   const commands = (change?.parts ?? []).map(({ command, text }) => command ?? text);

@@ -4,7 +4,7 @@ import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { isPromotable } from "../../model/status/resources.ts";
 import type { InstanceExplanation, Reason } from "../../services/scheduler/mod.ts";
 import { isOnlyProbed } from "../resources/state.ts";
-import type { Failure } from "./failures.ts";
+import { type Failure, failuresIn } from "./failures.ts";
 import { notRunning, notStopped, type Problem } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -37,7 +37,9 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
   const isStuck = ({ node }: { readonly node: string }): boolean =>
     [...stops, ...failures].some((one) => one.operation === "stop" && one.node === node) &&
     now.activities(resource).some((one) => one.node === node && one.failed && !isOnlyProbed(one));
-  const reloads = failures.filter(({ keepsRunning }) => keepsRunning);
+  // A reload for an earlier change may have failed, and a later one succeeded.
+  const isStillFailed = ({ attempt }: Failure): boolean => failuresIn(now).some((one) => one.attempt === attempt);
+  const reloads = failures.filter((failure) => failure.keepsRunning && isStillFailed(failure));
   return [
     ...notStopped(now, resource, isStuck),
     ...missingInstances(subject, timeline),

@@ -47,8 +47,8 @@ const STATUS_TEXTS = { timeout: "Timed Out", error: "Error", "not-installed": "N
 function factsOf(alert: Alert): Record<string, string> {
   switch (alert.kind) {
     case "node": {
-      const risk = alert.atRisk !== undefined && { at_risk: `${alert.atRisk}`, text: alert.text };
-      return { node: alert.node, nodeid: `${alert.nodeId}`, desc: alert.state, ...risk };
+      const more = { primary: `${alert.primary}`, text: alert.text, ...given({ at_risk: alert.atRisk?.toString() }) };
+      return { node: alert.node, nodeid: `${alert.nodeId}`, desc: alert.state, ...more };
     }
     case "fencing": {
       const by = alert.by === undefined ? "" : ` by ${alert.by}`;

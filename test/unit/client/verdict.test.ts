@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planChange, reelectionWarnings } from "../../../runtime/client/change/plan.ts";
+import { failuresIn } from "../../../runtime/client/wait/failures.ts";
 import type { Goal } from "../../../runtime/client/wait/goal.ts";
+import { shortfallsOf } from "../../../runtime/client/wait/shortfalls.ts";
 import { Snapshot } from "../../../runtime/client/wait/snapshot.ts";
 import { Verdict } from "../../../runtime/client/wait/verdict.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
@@ -73,6 +75,20 @@ test("a failure that the cluster recovers from is a warning", () => {
     "reached",
     /start of web failed on n1.*on n2 now/s,
   );
+});
+
+test("a failed reload fails a change only until a later reload has succeeded", () => {
+  const { cib } = new FaultyCluster(service("web"), ON_N1);
+  const withFailedReload = (part: Element): Element =>
+    part.attributes["operation"] === "start"
+      ? { ...part, attributes: { ...part.attributes, "exit-reason": "its url fails" } }
+      : { ...part, children: part.children.map(withFailedReload) };
+  const snapshot = (of: Element) => new Snapshot(of, clusterStatus(of, undefined, { epochMs: EPOCH_MS }));
+  const [healthy, failed] = [snapshot(cib), snapshot(withFailedReload(cib))];
+
+  const subject = { id: "web", isRequested: false, isEnabled: false, failures: failuresIn(failed) };
+  const problems = (now: Snapshot) => shortfallsOf(subject, { before: healthy, after: healthy, now });
+  assert.deepEqual([problems(failed).length, problems(healthy).length], [1, 0]);
 });
 
 test("a stop succeeds although a start that was pending fails", () => {

@@ -67,7 +67,9 @@ function statusLines({ board: { nodes, silent }, ratings }: RatedFencing): strin
     ...missing,
     ...(nodes.every(({ devices }) => devices.every(({ machine }) => machine === "same"))
       ? ["Nothing was switched."]
-      : ["Nothing was switched. Only a test shows that a device switches the right machine: systole fence NODE"]),
+      : [
+          "Nothing was switched. Only a test shows that a device switches the right machine: systole fence NODE --action reboot",
+        ]),
   ];
 }
 

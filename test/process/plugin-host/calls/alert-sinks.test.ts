@@ -258,6 +258,19 @@ test("a program gets the alert in Pacemaker's variables, and runs unprivileged",
   assert.equal(argumentCount, "0");
 });
 
+test("a program can tell the loss of quorum from the test of an alert", async () => {
+  const file = join(directory, "quorum");
+  writeFileSync(file, "");
+  chmodSync(file, 0o666);
+  const path = program("quorum.sh", `echo "$CRM_alert_desc $CRM_alert_primary $CRM_alert_text" > ${file}`);
+  const alert = { ...exampleAlerts(file).node, primary: false, text: "no quorum" };
+
+  nextId += 1;
+  const sink = { id: "ops", path, parameters: {} };
+  await host.call("alert", { id: nextId, sink, timeoutMs: 120_000, verb: "deliver", alert });
+  assert.equal(readFileSync(file, "utf8"), "member false no quorum\n");
+});
+
 test("a program that fails or times out is reported; one with unsuitable permissions is refused", async () => {
   const fails = await call({ path: program("fails.sh", "echo broken >&2; exit 3") });
   assert.equal(fails.outcome, "error");
