@@ -93,7 +93,8 @@ export function startAs(user: UserIds, start: ProgramStart): ProgramStart & { re
   if (!existsSync(SETPRIV)) return { ...start, user };
 
   const flags = [`--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
-  return { file: SETPRIV, args: [...flags, "--", start.file, ...start.args], env: start.env };
+  // The first setpriv still has root's capabilities at its exec, so it would run what the user may not execute.
+  return { file: SETPRIV, args: [...flags, "--", SETPRIV, "--", start.file, ...start.args], env: start.env };
 }
 
 /** The flags of `setpriv`. None if the node has that identity itself. */

@@ -3,7 +3,17 @@
 import assert from "node:assert/strict";
 import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
-import { closeSync, constants, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  copyFileSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -137,6 +147,11 @@ test("without a fork, a program runs as another user", { skip: process.getuid?.(
 
   await assertSameWithoutFork(identity);
   assert.equal(await identity(), "65534\n65533\n");
+
+  const forRoot = join(directory, "for-root");
+  copyFileSync("/bin/true", forRoot);
+  chmodSync(forRoot, 0o700);
+  await assert.rejects(runCommand(forRoot, [], {}, context));
 });
 
 test("beside the reaper of orphans, every exit code arrives, and no descriptor is left", async () => {
