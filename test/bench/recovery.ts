@@ -3,7 +3,6 @@
 // with their defaults, and meet each fault in turn.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { QUIET_MS } from "../../runtime/plugin-host/calls/watches.ts";
 import { eventually } from "../eventually.ts";
 import { gapsBetween } from "../lab/client.ts";
 import { requires } from "../lab/requires.ts";
@@ -129,11 +128,8 @@ export async function benchRecovery(options: readonly string[]): Promise<void> {
       const gapsMs = new Map(started.map(({ product }): [string, number[]] => [product, []]));
       for (let run = 1; run <= count; run += 1) {
         if (fault.movesService) await untilIdle(options);
-        for (const { product, ...contender } of started) {
-          // Otherwise the events would back off.
-          if (product === IN_GROUP && run % 4 === 0) await sleep(QUIET_MS + MONITOR_INTERVAL_MS);
+        for (const { product, ...contender } of started)
           gapsMs.get(product)?.push(await measure(scope, contender, product, fault));
-        }
       }
       report(fault, gapsMs);
     }

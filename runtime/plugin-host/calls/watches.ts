@@ -1,7 +1,8 @@
 // Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service
 // has failed.
 //
-// The events of a resource back off while they keep coming, so a crash loop or a flapping link degrades to polling.
+// The events of a running service back off while they keep coming, so a flapping link degrades to polling. A stop resets
+// that: the coordinator delays the starts of a crash loop, and a delayed event would show a dead service as running.
 
 import { posix } from "node:path";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -16,11 +17,11 @@ import type { Cancel, Source } from "../../os/watch/source.ts";
 import { watchUnits } from "../../os/watch/units.ts";
 
 /** So many events in a row trigger a monitor without delay. */
-export const PROMPT_EVENTS = 5;
+const PROMPT_EVENTS = 5;
 const FIRST_DELAY_MS = 1_000;
 const MAX_DELAY_MS = 60_000;
 /** An event counts as the next in a row unless this much time has passed after the previous one's delay. */
-export const QUIET_MS = 60_000;
+const QUIET_MS = 60_000;
 
 /** What a running service has to be watched by. */
 export interface Watched {
@@ -82,7 +83,6 @@ export class Watches {
   readonly #nowMs: () => number;
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #daemons = new Map<string, Cancel | undefined>();
-  /** They outlive the subscriptions, which each recovery ends. */
   readonly #streaks = new Map<string, Streak>();
 
   /** `onEvent` requests a monitor after a delay, which may be 0. */
@@ -150,6 +150,7 @@ export class Watches {
     this.#daemons.get(resource)?.();
     this.#subscriptions.delete(resource);
     this.#daemons.delete(resource);
+    this.#streaks.delete(resource);
   }
 
   close(): void {
@@ -158,9 +159,8 @@ export class Watches {
 
   #report(resource: string): void {
     const atMs = this.#nowMs();
-    for (const [other, { endsMs }] of this.#streaks) if (endsMs <= atMs) this.#streaks.delete(other);
-
-    const count = this.#streaks.get(resource)?.count ?? 0;
+    const streak = this.#streaks.get(resource);
+    const count = streak !== undefined && atMs < streak.endsMs ? streak.count : 0;
     const delayMs = count < PROMPT_EVENTS ? 0 : backoff(count - PROMPT_EVENTS, FIRST_DELAY_MS, MAX_DELAY_MS);
     this.#streaks.set(resource, { count: count + 1, endsMs: atMs + delayMs + QUIET_MS });
 

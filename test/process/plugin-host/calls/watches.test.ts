@@ -27,7 +27,7 @@ function open(t) {
   return { delaysMs, clock, watches, follow };
 }
 
-test("exits are reported at once, back off in a crash loop, and are prompt again after a quiet minute", async (t) => {
+test("events that a service survives back off, and are prompt again after a quiet minute", async (t) => {
   const { delaysMs, clock, watches, follow } = open(t);
   for (const pauseMs of [0, 10, 10, 10, 10, 10, 1_000, 2_000, 64_000]) {
     clock.nowMs += pauseMs;
@@ -38,10 +38,20 @@ test("exits are reported at once, back off in a crash loop, and are prompt again
     child.kill();
     await eventually(() => delaysMs.length > count, "the event");
     assert.equal(watches.isDue("web", false), true);
-    watches.end("web");
   }
 
   assert.deepEqual(delaysMs, [0, 0, 0, 0, 0, 1_000, 2_000, 4_000, 0]);
+});
+
+test("every exit of a crash loop is reported at once", async (t) => {
+  const { delaysMs, watches, follow } = open(t);
+  for (let count = 0; count < 8; count += 1) {
+    follow().kill();
+    await eventually(() => delaysMs.length > count, "the event");
+    watches.end("web");
+  }
+
+  assert.deepEqual(delaysMs, Array(8).fill(0));
 });
 
 test("an exit before the subscription is an event, and one during a stop is none", async (t) => {
