@@ -19,12 +19,13 @@ import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { statusOf } from "./api/status-report.ts";
 import { ViewFormation } from "./api/view-formation.ts";
-import { emptyCib } from "./kernel/cib/version.ts";
+import { emptyCib, versionOf } from "./kernel/cib/version.ts";
 import { STARVATION_FACTOR } from "./kernel/membership/contract.ts";
 import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
 import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
+import { isLarge } from "./model/capacity.ts";
 import { operationParameterNames } from "./model/cib/operation-parameters.ts";
 import { sharedRecord } from "./model/records/shared-record.ts";
 import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
@@ -68,6 +69,7 @@ import { epochMs, nowMs } from "./os/clock.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
+import type { Workload } from "./os/processes/v8-flags.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
@@ -85,6 +87,7 @@ import { createValidator, quorumUnder, wantedVoters } from "./services/validatio
 
 export interface RunningNode {
   readonly log: ProcessLog;
+  workload(): Workload;
   /** Reopens the log and the audit file after log rotation. */
   reopenFiles(): void;
   /** Moves resources away, leaves the view, and resolves `ended`. */
@@ -381,7 +384,7 @@ async function assemble(
   start: NodeStart,
   parts: ProcessParts,
   closers: Closers,
-): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles">> {
+): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles" | "workload">> {
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
@@ -481,5 +484,6 @@ async function assemble(
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });
   const reopenFiles = openService(served, parts, closers);
-  return { ended, shutdown: () => host.shutdown(), reopenFiles };
+  const workload = () => ({ hasLargeWork: isLarge(host.cib), changes: versionOf(host.cib).epoch });
+  return { ended, shutdown: () => host.shutdown(), reopenFiles, workload };
 }

@@ -14,7 +14,7 @@ export const HISTORY_CHANGES = 1000;
 export const HISTORY_CHARACTERS = 6_000_000;
 /** Larger changes keep only who, when and why, and can be neither shown nor undone. */
 export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
-/** Evict in batches, to do it rarely. */
+/** The fewest entries that are evicted together. All releases must agree on it. */
 const EVICTION_BATCH = 50;
 /** The newest entries are not folded, because requests and files may be based on them. */
 const UNFOLDED_ENTRIES = 1000;
@@ -51,20 +51,23 @@ export class History {
 
     if (this.#foldable > MAX_FOLDABLE) this.#replace(folded(this.#changes, after, UNFOLDED_ENTRIES));
     if (this.#foldable > 0 && this.#characters > HISTORY_CHARACTERS) this.#replace(folded(this.#changes, after, 0));
-    if (this.#counted > HISTORY_CHANGES || this.#characters > HISTORY_CHARACTERS) this.#evict();
+    if (this.#isFull) this.#evict();
+  }
+
+  get #isFull(): boolean {
+    return this.#counted > HISTORY_CHANGES || this.#characters > HISTORY_CHARACTERS;
   }
 
   #evict(): void {
-    let characters = this.#characters;
-    let counted = this.#counted;
-    let evicted = 0;
-    for (const change of this.#changes.slice(0, -1)) {
-      if (evicted >= EVICTION_BATCH && characters <= HISTORY_CHARACTERS && counted <= HISTORY_CHANGES) break;
-      characters -= change.characters;
-      if (!isByAgent(change)) counted -= 1;
-      evicted += 1;
+    for (let evicted = 0; evicted < EVICTION_BATCH || this.#isFull; evicted += 1) {
+      const [oldest, next] = this.#changes;
+      if (oldest === undefined || next === undefined) return;
+
+      this.#changes.shift();
+      this.#characters -= oldest.characters;
+      if (!isByAgent(oldest)) this.#counted -= 1;
+      else if (isFoldable(oldest, next)) this.#foldable -= 1;
     }
-    this.#replace(this.#changes.slice(evicted));
   }
 
   #replace(changes: readonly PastChange[]): void {

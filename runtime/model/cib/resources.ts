@@ -1,7 +1,7 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
-import { flatMap } from "../../kernel/objects.ts";
+import { append, flatMap, groupBy, memoize } from "../../kernel/objects.ts";
 import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
@@ -129,14 +129,15 @@ export interface ConfiguredResource extends Lineage {
   readonly foreignReferences: readonly string[];
 }
 
-const templatesOf = cachedPerConfiguration(({ element }) => {
-  const templates = childrenNamed(childNamed(element, "resources"), "template");
-  return new Map(templates.map((template) => [template.attributes["id"] ?? "", template]));
-});
+const NO_RESOURCES = element("resources");
 
-function templateOf(configuration: Configuration, { attributes }: Element): Element | undefined {
+const resourcesOf = (configuration: Configuration) => childNamed(configuration.element, "resources") ?? NO_RESOURCES;
+
+const templatesIn = memoize((resources: Element) => groupBy(childrenNamed(resources, "template"), idOf));
+
+function templateOf(resources: Element, { attributes }: Element): Element | undefined {
   const id = attributes["template"];
-  return id === undefined ? undefined : templatesOf(configuration).get(id);
+  return id === undefined ? undefined : templatesIn(resources).get(id)?.at(-1);
 }
 
 /** The element that a primitive and its template mean together. Of the primitive's XML attributes, only the id counts. */
@@ -189,7 +190,7 @@ export function readResource(
   written: Element,
   parent?: ConfiguredResource,
 ): ConfiguredResource {
-  const template = templateOf(configuration, written);
+  const template = templateOf(resourcesOf(configuration), written);
   const merged = template === undefined ? written : withTemplate(written, template);
   const foreignReferences: string[] = [];
   const config = hasReferences(merged) ? withoutForeignSets(merged, (id) => foreignReferences.push(id)) : merged;
@@ -225,9 +226,8 @@ export function readPrimitives(
   configuration: Configuration,
   isCandidate: (written: Element) => boolean = () => true,
 ): ConfiguredResource[] {
-  return (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter((top) => primitivesIn(top).some(isCandidate))
-    .flatMap((top) => primitivesOf(readResource(configuration, top)));
+  const tops = resourcesOf(configuration).children.filter((top) => primitivesIn(top).some(isCandidate));
+  return tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
 }
 
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */
@@ -240,17 +240,35 @@ export function isDisabled({ meta }: Lineage): boolean {
   return meta.get("target-role")?.toLowerCase() === "stopped";
 }
 
-function isFenceDevice(configuration: Configuration, primitive: Element): boolean {
-  return (templateOf(configuration, primitive) ?? primitive).attributes["class"] === "stonith";
-}
-
-/** All primitives of class stonith, disabled ones included. */
-export const fenceDevicesOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] => {
-  const candidates = readPrimitives(configuration, (written) => isFenceDevice(configuration, written));
-  return candidates.filter(({ config }) => config.attributes["class"] === "stonith");
+/** The positions of the top-level resources that use each agent. */
+const usersByAgent = memoize((resources: Element) => {
+  const users = new Map<string, number[]>();
+  for (const [position, top] of resources.children.entries())
+    for (const primitive of primitivesIn(top))
+      append(users, agentOf({ config: templateOf(resources, primitive) ?? primitive }), position);
+  return users;
 });
 
-/** Whether there is a primitive that is not a fence device. */
-export const hasServicesIn = cachedPerConfiguration((configuration) =>
-  primitivesIn(childNamed(configuration.element, "resources")).some((one) => !isFenceDevice(configuration, one)),
+/** In document order. The other primitives cost nothing, unless the resources have changed. */
+export function primitivesWith(
+  configuration: Configuration,
+  isAgent: (agent: string) => boolean,
+): ConfiguredResource[] {
+  const resources = resourcesOf(configuration);
+  const positions = new Set([...usersByAgent(resources)].flatMap(([agent, users]) => (isAgent(agent) ? users : [])));
+  const tops = [...positions].sort((a, b) => a - b).flatMap((position) => resources.children[position] ?? []);
+  const primitives = tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+  return primitives.filter((primitive) => isAgent(agentOf(primitive)));
+}
+
+const isFenceAgent = (agent: string): boolean => /^stonith(:|$)/.test(agent);
+
+/** All primitives of class stonith, disabled ones included. */
+export const fenceDevicesOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
+  primitivesWith(configuration, isFenceAgent),
 );
+
+/** Whether there is a primitive that is not a fence device. */
+export function hasServicesIn(configuration: Configuration): boolean {
+  return ![...usersByAgent(resourcesOf(configuration)).keys()].every(isFenceAgent);
+}

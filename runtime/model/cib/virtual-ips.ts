@@ -10,24 +10,23 @@ import {
   type ConfiguredResource,
   hasParameterRules,
   isDisabled,
+  primitivesWith,
   readParameters,
-  readPrimitives,
 } from "./resources.ts";
 
-function isVirtualIp(config: Element, source: Element | Configuration): boolean {
-  const { supplies, addressParameter } = traitsOf(agentOf({ config }), source);
+function isVirtualIp(agent: string, source: Element | Configuration): boolean {
+  const { supplies, addressParameter } = traitsOf(agent, source);
   return supplies === "address" && addressParameter !== undefined;
 }
 
 /** Only plugins get defaults and warnings, so that foreign agents behave as under Pacemaker. */
 export function isVirtualIpPlugin(primitive: Element, source: Element | Configuration): boolean {
-  return primitive.attributes["provider"] === "systole" && isVirtualIp(primitive, source);
+  return primitive.attributes["provider"] === "systole" && isVirtualIp(agentOf({ config: primitive }), source);
 }
 
-export const virtualIpsOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] => {
-  const isCandidate = (written: Element) => isVirtualIp(written, configuration) || "template" in written.attributes;
-  return readPrimitives(configuration, isCandidate).filter(({ config }) => isVirtualIp(config, configuration));
-});
+export const virtualIpsOf = cachedPerConfiguration((configuration): readonly ConfiguredResource[] =>
+  primitivesWith(configuration, (agent) => isVirtualIp(agent, configuration)),
+);
 
 export interface Binding {
   /** Without their prefix lengths. */

@@ -113,6 +113,11 @@ function isFromPacemaker(cib: Element): boolean {
   return literalValue(configSection(cib, "crm_config"), "cluster_property_set", "dc-version") !== undefined;
 }
 
+/** Most changes alter neither the services nor the record, and both can have thousands of ids. */
+const deletedFrom = memoize((services: ReadonlyMap<string, Service>) =>
+  memoize((listed: ReadonlySet<string>) => [...listed].filter((id) => !services.has(id))),
+);
+
 /** Completes a change: lists the resources that it adds or alters. One that it deletes stays if a stop may yet fail. */
 export function withNewResources(previous: Element, next: Element): Element {
   const [before, after] = [configuredServices(previous), configuredServices(next)];
@@ -128,7 +133,7 @@ export function withNewResources(previous: Element, next: Element): Element {
     if (!isSame && !listed.has(id)) added.push(id);
   }
 
-  const edits = delistingEdits(next, new Set([...listed].filter((id) => !after.has(id) && hasEndedWell(next, id))));
+  const edits = delistingEdits(next, new Set(deletedFrom(after)(listed).filter((id) => hasEndedWell(next, id))));
   while (added.length > 0) {
     const name = `${NEVER_RUN.name}${versionOf(previous).epoch}-${edits.length}`;
     edits.push(clusterRecordEdit(next, name, added.splice(0, IDS_PER_PROPERTY).join(" ")));

@@ -129,7 +129,8 @@ export class KnownSecrets {
   #scan(): void {
     if (this.#configuration !== undefined)
       this.#scanElement(this.#configuration, { inAlerts: false, inParameters: false, isPast: false });
-    const unseen = (this.#store?.history ?? []).filter((change) => !this.#scanned.has(change));
+    const history = this.#store?.history ?? [];
+    const unseen = history.slice(history.findLastIndex((change) => this.#scanned.has(change)) + 1);
     for (const change of unseen) this.#scanned.add(change);
     const changes = unseen.flatMap(({ patch }) => (patch ? [...patch.forth.changes, ...patch.back.changes] : []));
     // Created elements first, because they carry the names.

@@ -1,9 +1,7 @@
-// Work that follows changes of the CIB: reports its size to the memory policy, computes its digests, and stops the
-// planner thread of a former coordinator.
+// Work that follows changes of the CIB: computes its digests, and stops the planner thread of a former coordinator.
 
 import type { Timers } from "../../kernel/driver.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { isLarge } from "../../model/capacity.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import { digestAhead } from "./digests.ts";
 import type { Planner } from "./planner.ts";
@@ -43,8 +41,6 @@ export class Housekeeping {
   async #run(): Promise<void> {
     const { self, machine, planner } = this.#deps;
     const { cib } = machine;
-    // The command has loaded this before the node.
-    (await import("../../os/processes/own-memory.ts")).expectLargeWork(isLarge(cib));
     await digestAhead(cib);
     if (machine.standing?.established === true && machine.standing.coordinator !== self) await planner.stopThread();
 

@@ -5,7 +5,7 @@
 import { setFlagsFromString } from "node:v8";
 import { releaseFreeMemory } from "../native.ts";
 import { alignedDelayMs } from "../timers.ts";
-import { createFlagPolicy, type V8Flags } from "./v8-flags.ts";
+import { createFlagPolicy, type V8Flags, type Workload } from "./v8-flags.ts";
 
 /** The release that the package ships. Earlier ones have no Maglev, and the flags of later ones are unknown. */
 const TUNED_NODE = "24.";
@@ -16,11 +16,11 @@ const RELEASE_INTERVAL_MS = 15_000;
 const BUFFER_POOL_BYTES = 8_192;
 
 /** Module state, because V8's flags are process-wide. */
-let hasLargeWork = false;
+let readWorkload = (): Workload => ({ hasLargeWork: false, changes: 0 });
 
-/** With large work, the compilers stay ready. */
-export function expectLargeWork(isExpected: boolean): void {
-  hasLargeWork = isExpected;
+/** Without this, only the CPU time decides. */
+export function followWorkload(read: () => Workload): void {
+  readWorkload = read;
 }
 
 function followLoad(): void {
@@ -28,7 +28,7 @@ function followLoad(): void {
 
   const adjust = (before: V8Flags): void => {
     const { user, system } = process.cpuUsage();
-    const flags = policy({ uptimeMs: performance.now(), cpuMs: (user + system) / 1_000, hasLargeWork });
+    const flags = policy({ uptimeMs: performance.now(), cpuMs: (user + system) / 1_000, ...readWorkload() });
 
     for (const [name, isOn] of Object.entries(flags))
       if (isOn !== before[name]) setFlagsFromString(isOn ? `--${name}` : `--no-${name}`);

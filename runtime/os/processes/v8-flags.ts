@@ -21,12 +21,22 @@ const WARM_UP_MS = 10 * 60_000;
 /** Afterwards Maglev runs for one of so many seconds. A prime, so that no periodic work always meets it. */
 const MAGLEV_PERIOD_SECONDS = 61;
 
-export interface ProcessSample {
+/** In a second. Only a program makes so many changes of the configuration. */
+const FLOOD_CHANGES = 50;
+/** A node that catches up gets all that it has missed at once, which is no flood. */
+const FLOOD_SECONDS = 2;
+
+export interface Workload {
+  /** The configuration is so large that a single failover has hot loops. */
+  readonly hasLargeWork: boolean;
+  /** A counter of the changes of the configuration. */
+  readonly changes: number;
+}
+
+export interface ProcessSample extends Workload {
   readonly uptimeMs: number;
   /** The total of all threads. */
   readonly cpuMs: number;
-  /** Its configuration is so large that a single failover has hot loops. */
-  readonly hasLargeWork: boolean;
 }
 
 export type V8Flags = Readonly<Record<string, boolean>>;
@@ -47,19 +57,33 @@ function loadGauge(load: Load): (sample: ProcessSample) => boolean {
   };
 }
 
+/** Members take turns with the coordinator and their disks. So each delays a flood of changes without being saturated. */
+function floodGauge(): (sample: ProcessSample) => boolean {
+  let last = 0;
+  let seconds = 0;
+
+  return ({ changes }) => {
+    seconds = changes - last >= FLOOD_CHANGES ? seconds + 1 : 0;
+    last = changes;
+    return seconds >= FLOOD_SECONDS;
+  };
+}
+
 /** Returns a function that takes a sample each second. */
 export function createFlagPolicy(): (sample: ProcessSample) => V8Flags {
   const busy = loadGauge(BUSY);
   const saturated = loadGauge(SATURATED);
   const overloaded = loadGauge(OVERLOADED);
+  const flooded = floodGauge();
   let wasBusy = false;
 
   return (sample) => {
     // The first time takes more load, because the memory of the compilers does not come back.
     wasBusy ||= busy(sample);
-    const favoursSpeed = saturated(sample) && wasBusy;
+    const isFlooded = flooded(sample);
+    const favoursSpeed = (saturated(sample) && wasBusy) || isFlooded;
     // V8 counts calls without regard to time, and keeps what it compiles. Rare paths would fill the heap for days.
-    const compiles = overloaded(sample) || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
+    const compiles = overloaded(sample) || isFlooded || sample.hasLargeWork || sample.uptimeMs < WARM_UP_MS;
     const usesAllCompilers = compiles && favoursSpeed;
 
     return {

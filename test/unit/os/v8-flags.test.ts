@@ -12,7 +12,7 @@ function switches(seconds: readonly number[], flag = "optimize-for-size", hasLar
   let cpuMs = 0;
   const states = seconds.map((usedMs, second) => {
     cpuMs += usedMs;
-    return policy({ cpuMs, uptimeMs: 1_000 * second, hasLargeWork })[flag];
+    return policy({ cpuMs, uptimeMs: 1_000 * second, hasLargeWork, changes: 0 })[flag];
   });
   return [...states.keys()].filter((second) => second > 0 && states[second] !== states[second - 1]);
 }
@@ -59,4 +59,14 @@ test("an old node gets all compilers under a lasting overload", () => {
 test("with a large configuration, an old node compiles like a new one", () => {
   assert.deepEqual(switches([...WARM_UP, ...BURST], "maglev", true), []);
   assert.deepEqual(switches([...WARM_UP, ...BURST], "turbofan", true), [603, 619]);
+});
+
+test("a flood of changes frees heap and compilers at a moderate load, but a catch-up does not", () => {
+  const policy = createFlagPolicy();
+  const states = [7_000, 7_000, 9_000, 9_010, 9_200, 9_400, 9_600, 9_600].map((changes, second) => {
+    const flags = policy({ cpuMs: 300 * second, uptimeMs: 1_000 * (700 + second), hasLargeWork: false, changes });
+    return flags.maglev && flags.turbofan && !flags["optimize-for-size"];
+  });
+
+  assert.deepEqual(states, [false, false, false, false, false, true, true, false]);
 });
