@@ -1,9 +1,8 @@
 // Checks clones against their agents' requirements (`promotion`, `cloneMeta` and `exclusive` in the SDK).
 
 import type { Exclusive } from "../../sdk/mod.ts";
-import { childNamed } from "../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration } from "./cib/configuration.ts";
-import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResource } from "./cib/resources.ts";
+import { agentOf, type ConfiguredResource, isClone, primitivesOf, readResources } from "./cib/resources.ts";
 import { canBePromoted } from "./order-graph.ts";
 import { parseScore } from "./values/score.ts";
 import { parseBoolean } from "./values/text.ts";
@@ -19,8 +18,7 @@ export interface Cloned {
 
 /** By the id of the primitive. */
 export const clonedIn = cachedPerConfiguration((configuration): ReadonlyMap<string, Cloned> => {
-  const written = (childNamed(configuration.element, "resources")?.children ?? []).filter(isClone);
-  const clones = written.map((element) => readResource(configuration, element));
+  const clones = readResources(configuration, isClone);
   return new Map(
     clones.flatMap((clone) => primitivesOf(clone).map((primitive) => [primitive.id, { clone, primitive }])),
   );
@@ -72,12 +70,8 @@ export function exclusiveProblem(
 
 /** The primitives in promotable clones and bundles, by id. */
 export const promotablesIn = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
-  const tops = childNamed(configuration.element, "resources")?.children ?? [];
-  const primitives = tops
-    .filter((top) => isClone(top) || top.name === "bundle")
-    .map((top) => readResource(configuration, top))
-    .filter(canBePromoted)
-    .flatMap(primitivesOf);
+  const tops = readResources(configuration, (top) => isClone(top) || top.name === "bundle");
+  const primitives = tops.filter(canBePromoted).flatMap(primitivesOf);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
 

@@ -1,17 +1,10 @@
 // The parameters that a resource has on a node, for requests to its agent.
 
-import { childNamed, type Element } from "../kernel/cib/element.ts";
+import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
 import type { Moment } from "../model/cib/moment.ts";
 import { parametersByNode } from "../model/cib/node-attributes.ts";
-import {
-  baseId,
-  isResource,
-  primitiveIds,
-  primitivesOf,
-  readParameters,
-  readResource,
-} from "../model/cib/resources.ts";
+import { baseId, readParameters, readPrimitive } from "../model/cib/resources.ts";
 
 /** Undefined for a fence device, and for a resource that is not configured. */
 export function parametersOn(
@@ -21,10 +14,7 @@ export function parametersOn(
   moment: Moment,
 ): Record<string, string> | undefined {
   const configuration = configurationAt(cib, moment);
-  const resource = (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter((top) => isResource(top) && primitiveIds(top).includes(baseId(instance)))
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
-    .find(({ id }) => id === baseId(instance));
+  const resource = readPrimitive(configuration, baseId(instance));
   if (resource === undefined || resource.config.attributes["class"] === "stonith") return undefined;
 
   const values = parametersByNode(cib, moment, resource)?.get(node) ?? readParameters(resource, configuration.input);

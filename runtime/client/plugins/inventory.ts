@@ -4,7 +4,7 @@
 import { childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { agentOf, isResource, primitivesOf, readResource } from "../../model/cib/resources.ts";
+import { agentOf, readPrimitives } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
 import { KINDS, SANDBOXED_KINDS } from "../../model/plugin-kinds.ts";
@@ -92,9 +92,7 @@ const MISSING = {
 
 function usersOf(cib: Element) {
   const configuration = configurationAt(cib, momentNow());
-  const primitives = (configSection(cib, "resources")?.children ?? [])
-    .filter(isResource)
-    .flatMap((top) => primitivesOf(readResource(configuration, top)).map(({ config }) => config));
+  const primitives = readPrimitives(configuration).map(({ config }) => config);
   const all = [...primitives, ...childrenNamed(configSection(cib, "alerts"), "alert")];
   const used = SANDBOXED_KINDS.flatMap((kind) =>
     idsBy(all, KINDS[kind].usedBy).map(([name, users]) => ({ kind, name, users })),

@@ -3,7 +3,7 @@
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { type ConfiguredResource, fenceDevicesOf, isResource, readResource } from "../../model/cib/resources.ts";
+import { type ConfiguredResource, fenceDevicesOf, readResources } from "../../model/cib/resources.ts";
 import { refusedDevice } from "../../model/edits/fence-level.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { createCibRedactor, isDistinctive } from "../../model/secrets.ts";
@@ -58,8 +58,7 @@ export function chosen(
   of: "resources" | "devices" = "resources",
 ): readonly ConfiguredResource[] {
   const configuration = configurationAt(cib, momentNow());
-  const written = childNamed(configuration.element, "resources")?.children ?? [];
-  const all = written.filter(isResource).map((one) => readResource(configuration, one));
+  const all = readResources(configuration);
   if (id === undefined) return of === "devices" ? fenceDevicesOf(configuration) : all;
   const place = orThrow((of === "devices" ? refusedDevice(cib, id) : undefined) ?? findResource(cib, id));
   return all.flatMap(withMembers).filter((one) => one.id === place.element.attributes["id"]);

@@ -1,6 +1,6 @@
 // A snapshot of the cluster for waiting: what runs where, and what the scheduler would do next.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type ImplicitResource, implicitResource } from "../../model/cib/implicit-resources.ts";
@@ -9,10 +9,9 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import {
   baseId,
   type ConfiguredResource,
-  isResource,
   primitiveIds,
   primitivesOf,
-  readResource,
+  readResources,
 } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { hostOf } from "../../model/edits/move.ts";
@@ -132,11 +131,8 @@ export class Snapshot {
 
   configured(primitive: string): ConfiguredResource | undefined {
     if (this.#configured === undefined) {
-      const configuration = configurationAt(this.cib, this.moment);
-      const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-      const all = tops
-        .map((top) => readResource(configuration, top))
-        .flatMap((top) => [...(top.config.name === "bundle" ? [top] : []), ...primitivesOf(top)]);
+      const tops = readResources(configurationAt(this.cib, this.moment));
+      const all = tops.flatMap((top) => [...(top.config.name === "bundle" ? [top] : []), ...primitivesOf(top)]);
       this.#configured = new Map(all.map((one) => [one.id, one]));
     }
     return this.#configured.get(primitive);

@@ -1,13 +1,13 @@
 // Finds the machines and containers that must keep running, because their guests run services that the cluster must not
 // stop. The scheduler, the controller and the status all count them as unmanaged.
 
-import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import { nodeAttributes } from "./node-attributes.ts";
 import { remoteNodesIn } from "./remote-nodes.ts";
 import { replicaAddress } from "./replicas.ts";
-import { baseId, isResource, primitivesOf, readResource } from "./resources.ts";
+import { baseId, primitivesOf, readResources } from "./resources.ts";
 import { nodeState } from "./status-section.ts";
 
 export interface GuestHold {
@@ -22,8 +22,7 @@ export type Departure = "staying" | "leaving" | "left";
 /** The primitives that their meta attributes make unmanaged, each with the id of its top-level resource. */
 export const unmanagedPrimitives = cachedPerConfiguration((configuration): ReadonlyMap<string, string> => {
   const unmanaged = new Map<string, string>();
-  for (const element of childNamed(configuration.element, "resources")?.children.filter(isResource) ?? []) {
-    const top = readResource(configuration, element);
+  for (const top of readResources(configuration)) {
     for (const { id, meta } of primitivesOf(top))
       if (parseBoolean(meta.get("is-managed")) === false || isTrue(meta.get("maintenance"))) unmanaged.set(id, top.id);
   }

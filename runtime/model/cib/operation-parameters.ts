@@ -3,7 +3,7 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { lastWritten } from "./moment.ts";
-import { baseId, readPrimitives } from "./resources.ts";
+import { baseId, readPrimitive } from "./resources.ts";
 
 const knownNames = cachedPerConfiguration(() => new Map<string, ReadonlySet<string>>());
 
@@ -18,8 +18,7 @@ export function operationParameterNames(cib: Element, resource: string): Readonl
 
 function namesIn(configuration: Configuration, resource: string): ReadonlySet<string> {
   const resolved = (part: Element): Element => configuration.input.resolve(part) ?? part;
-  const candidates = readPrimitives(configuration, ({ attributes }) => attributes["id"] === baseId(resource));
-  const primitive = candidates.find(({ id }) => id === baseId(resource));
+  const primitive = readPrimitive(configuration, baseId(resource));
   const operations = childrenNamed(primitive?.config, "operations").flatMap((list) => resolved(list).children);
   const sets = operations.flatMap((operation) => childrenNamed(operation, "instance_attributes"));
   const pairs = sets.flatMap((set) => childrenNamed(resolved(set), "nvpair"));

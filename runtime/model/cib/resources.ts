@@ -221,13 +221,20 @@ export function primitivesOf(resource: ConfiguredResource): ConfiguredResource[]
   return resource.config.name === "primitive" ? [resource] : flatMap(resource.children, primitivesOf);
 }
 
-/** The primitives in document order. A top-level resource is skipped unless `isCandidate` accepts a primitive in it. */
-export function readPrimitives(
-  configuration: Configuration,
-  isCandidate: (written: Element) => boolean = () => true,
-): ConfiguredResource[] {
-  const tops = resourcesOf(configuration).children.filter((top) => primitivesIn(top).some(isCandidate));
-  return tops.flatMap((top) => primitivesOf(readResource(configuration, top)));
+/** The top-level resources, in document order. */
+export function readResources(configuration: Configuration, isWanted = isResource): ConfiguredResource[] {
+  const tops = resourcesOf(configuration).children.filter(isWanted);
+  return tops.map((top) => readResource(configuration, top));
+}
+
+/** In document order. */
+export function readPrimitives(configuration: Configuration): ConfiguredResource[] {
+  return readResources(configuration).flatMap(primitivesOf);
+}
+
+export function readPrimitive(configuration: Configuration, id: string): ConfiguredResource | undefined {
+  const tops = readResources(configuration, (top) => primitiveIds(top).includes(id));
+  return tops.flatMap(primitivesOf).find((primitive) => primitive.id === id);
 }
 
 /** CLASS:PROVIDER:TYPE, or CLASS:TYPE. */

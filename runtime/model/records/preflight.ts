@@ -18,10 +18,9 @@ import {
   agentOf,
   baseId,
   type ConfiguredResource,
-  isResource,
   primitivesOf,
   readParameters,
-  readResource,
+  readResources,
 } from "../cib/resources.ts";
 import { findNodeState } from "../cib/status-section.ts";
 import { redactPasswordsInValue } from "../embedded-passwords.ts";
@@ -83,10 +82,8 @@ const OMITTED_SURVEY: Survey = { data: [], failure: "Too many resources have dat
 
 /** All primitives by id, in document order. The containers and addresses of bundles are among them. */
 export const primitivesById = cachedPerConfiguration((configuration): ReadonlyMap<string, ConfiguredResource> => {
-  const tops = childNamed(configuration.element, "resources")?.children.filter(isResource) ?? [];
-  const primitives = tops
-    .map((top) => readResource(configuration, top))
-    .flatMap((top) => [...impliedPrimitives(configuration, top), ...primitivesOf(top)]);
+  const tops = readResources(configuration);
+  const primitives = tops.flatMap((top) => [...impliedPrimitives(configuration, top), ...primitivesOf(top)]);
   return new Map(primitives.map((primitive) => [primitive.id, primitive]));
 });
 

@@ -5,7 +5,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { readSets } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { parametersByNode } from "../../model/cib/node-attributes.ts";
-import { isResource, primitivesOf, readParameters, readResource } from "../../model/cib/resources.ts";
+import { readParameters, readPrimitives } from "../../model/cib/resources.ts";
 import { KINDS } from "../../model/plugin-kinds.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { alertsSection } from "../../services/alerts/sinks.ts";
@@ -13,7 +13,6 @@ import { ownParameters } from "../../services/fencer/devices.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters as validateParameters } from "../catalogue/parameters.ts";
 import { type ReadSecret, resolveSecrets } from "../catalogue/secret-references.ts";
-import { resourcesOf } from "../catalogue/used.ts";
 import { PluginError } from "../plugin-error.ts";
 
 /** A resource, device, alert recipient or arbiter, with one set of parameters. */
@@ -30,9 +29,7 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
   const configuration = configurationAt(cib, moment);
   const isUser = (element: Element): boolean => KINDS[kind].usedBy(element) === name;
 
-  const resources = (resourcesOf(cib)?.children ?? [])
-    .filter(isResource)
-    .flatMap((top) => primitivesOf(readResource(configuration, top)))
+  const resources = readPrimitives(configuration)
     .filter(({ config }) => isUser(config))
     .flatMap((resource): Use[] => {
       const use = (values: ReadonlyMap<string, string>): Use => {

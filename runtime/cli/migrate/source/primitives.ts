@@ -1,15 +1,12 @@
 // Lists the primitives of a CIB, with their templates and inherited meta attributes.
 
-import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { Element } from "../../../kernel/cib/element.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
-import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
+import { type ConfiguredResource, readPrimitives } from "../../../model/cib/resources.ts";
 
 export function configuredPrimitives(cib: Element): ConfiguredResource[] {
-  const configuration = configurationAt(cib, lastWritten(cib));
-  return (childNamed(configuration.element, "resources")?.children ?? [])
-    .filter(isResource)
-    .flatMap((top) => primitivesOf(readResource(configuration, top)));
+  return readPrimitives(configurationAt(cib, lastWritten(cib)));
 }
 
 export function isFenceDevice({ config }: ConfiguredResource): boolean {
