@@ -251,7 +251,7 @@ function failedOperationText(same: SameFailure): string {
   return `${operation.resource}: ${operation.operation}${every} on ${nodes}: ${operation.result} (${operation.rc})${when}${because}`;
 }
 
-/** "web is kept on node1 by a move, for 3 days; "systole resource clear web" ends it" */
+/** "web prefers node1 because of a move, for 3 days; "systole resource clear web" ends it" */
 export function leftBehindText({ text, command, sinceEpochMs }: LeftBehind, nowEpochMs: number): string {
   const age =
     sinceEpochMs === undefined ? "" : `, for ${formatRoughDuration(Math.round((nowEpochMs - sinceEpochMs) / 1000))}`;

@@ -97,8 +97,8 @@ function resourceLeftover(id: string, { name, value, ...source }: Option): Overr
 /** Constraints from `resource move`, Systole's or Pacemaker's, and that of a rolling restart. */
 export function moveLeftover(location: Element, epochMs: number): Override[] {
   const { id = "", rsc } = location.attributes;
-  const kept = id.startsWith("cli-prefer-") ? "on" : id.startsWith("cli-ban-") ? "off" : undefined;
-  if (rsc === undefined || (kept === undefined && id !== handoverId(rsc))) return [];
+  const verb = id.startsWith("cli-prefer-") ? "prefers" : id.startsWith("cli-ban-") ? "is kept off" : undefined;
+  if (rsc === undefined || (verb === undefined && id !== handoverId(rsc))) return [];
   const rule = childNamed(location, "rule");
   const node = location.attributes["node"] ?? childNamed(rule, "expression")?.attributes["value"];
   const end = childNamed(rule, "date_expression")?.attributes["end"];
@@ -106,8 +106,8 @@ export function moveLeftover(location: Element, epochMs: number): Override[] {
   if (endEpochSeconds !== undefined && endEpochSeconds * 1000 <= epochMs) return [];
   const until = end === undefined ? "" : ` until ${end}`;
   const text =
-    kept === undefined
+    verb === undefined
       ? `${rsc} prefers another primary than ${node} for a rolling restart${until}`
-      : `${rsc} is kept ${kept} ${node ?? "a node"} by a move${until}`;
+      : `${rsc} ${verb} ${node ?? "a node"} because of a move${until}`;
   return [{ kind: "move", text, command: commandLine("resource", "clear", rsc), resource: rsc, element: id }];
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
 import { FakeNode, NOON_EPOCH_MS } from "./fake-node.ts";
+import { FaultyCluster, serve } from "./simulated-node.ts";
 
 const COMMANDS = [
   "standby n2",
@@ -51,4 +52,15 @@ test("an expired move is not listed", async (t) => {
   await node.run("resource move web n1 --lifetime 1h --no-wait");
   assert.equal(leftBehind(node.cib, Date.now()).length, 1);
   assert.equal(leftBehind(node.cib, Date.now() + 3_700_000).length, 0);
+});
+
+test("a failed move is not said to keep the resource on its target", async (t) => {
+  const cluster = new FaultyCluster('<primitive id="web" class="ocf" provider="systole" type="dummy"/>');
+  const run = await serve(t, cluster);
+  cluster.faults.add("start web n2");
+  assert.notEqual((await run("resource move web n2")).code, 0);
+
+  const { out } = await run("status");
+  assert.doesNotMatch(out, /kept on n2/);
+  assert.match(out, /web prefers n2 because of a move.*systole resource clear web/);
 });
