@@ -270,7 +270,7 @@ export class Replay {
     if (isConsequence || cause === "requested") return isConsequence ? reacting : undefined;
     if (mark.improvedNode !== undefined) return this.#evictionOf(resource, mark.improvedNode);
 
-    const title = `A rule stopped ${resource} on ${node}`;
+    const title = `The cluster stopped ${resource} on ${node}`;
     return this.#add({ kind: "rule", epochMs, earliestEpochMs, title, text, node, resource }, undefined);
   }
 

@@ -41,6 +41,7 @@ export class PlannedWork {
   triggered(trigger: Trigger): void {
     const current = this.triggerAt(trigger.epochMs);
     if (current?.isPlanned && trigger.isRemoval && !trigger.isPlanned) return;
+    if (current?.changesResources && trigger.isDeadLink) return;
     // A loss on one node explains more than a gain on another.
     const isLoss = current?.isPlanned === false && !current.isImprovement;
     if (isLoss && trigger.isImprovement && current.node !== trigger.node) return;

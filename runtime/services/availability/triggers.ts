@@ -3,6 +3,7 @@
 import { isByAgent } from "../../kernel/cib/authors.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { attributesReadBy } from "../../model/cib/elements.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
@@ -19,6 +20,9 @@ export interface Trigger {
   readonly isPlanned: boolean;
   /** An attribute is gone, which also happens when the resource that sets it is stopped. */
   readonly isRemoval?: boolean;
+  /** A link is down without having been unsteady, as when a resource is given an interface that does not exist. */
+  readonly isDeadLink?: boolean;
+  readonly changesResources?: boolean;
   /** The node whose attribute has changed. */
   readonly node?: string | undefined;
   readonly isImprovement?: boolean;
@@ -61,9 +65,10 @@ function compare(before: Element, cib: Element): CibChange {
   });
 
   const triggers = changes.flatMap(({ trigger }) => trigger ?? []);
-  const request = isRequested(before, cib) ? { isPlanned: true, text: "a change of the configuration" } : undefined;
+  const changesResources = configSection(before, "resources") !== configSection(cib, "resources");
+  const request = { isPlanned: true, changesResources, text: "a change of the configuration" };
   return {
-    trigger: request ?? triggers.findLast(({ isImprovement }) => !isImprovement) ?? triggers.at(-1),
+    trigger: isRequested(before, cib) ? request : (triggers.findLast((one) => !one.isImprovement) ?? triggers.at(-1)),
     failures: changes.flatMap(({ failures }) => failures),
     operations: changes.flatMap(({ operations }) => operations),
   };
@@ -103,10 +108,12 @@ function readNodeChange(cib: Element, earlier: Element | undefined, state: Eleme
   const failures = failCounts.filter((name) => is.has(name)).map((name) => [name.replace(/^fail-count-|[:#].*/g, "")]);
   if (cause === undefined) return { ...quiet, failures };
 
-  const text = `a change of the attribute ${cause} on ${uname}`;
+  const address = cause.startsWith(CARRIER_PREFIX) ? cause.slice(CARRIER_PREFIX.length) : undefined;
+  const text = `a change of the ${address ? `carrier for ${address}` : `attribute ${cause}`} on ${uname}`;
+  const isDeadLink = address !== undefined && !was.has(cause) && is.get(cause) === "down";
   const isImprovement = request === undefined && rankOf(is.get(cause)) > rankOf(was.get(cause));
   const trigger = { isPlanned: request !== undefined, isRemoval: !is.has(cause), node: uname, isImprovement, text };
-  return { trigger: { ...trigger, isRepair: failCounts.includes(cause) }, failures, operations };
+  return { trigger: { ...trigger, isDeadLink, isRepair: failCounts.includes(cause) }, failures, operations };
 }
 
 /** Higher is better, for connectivity, carriers and health. Other words give NaN. */
@@ -119,22 +126,14 @@ function valuesOf(state: Element | undefined): Map<string, string | undefined> {
   return new Map(pairs.map(({ attributes }) => [attributes["name"] ?? "", attributes["value"]]));
 }
 
-const ruleAttributes = new WeakMap<Element, ReadonlySet<string>>();
+const ruleAttributes = memoize((constraints: Element) => new Set(attributesReadBy(constraints)));
 
 /** Promotion scores do not count, even in a rule: agents change them during every planned switchover. */
 function decidesPlacement(cib: Element, name: string): boolean {
   if (name.startsWith(PROMOTION_SCORE)) return false;
   if (name.startsWith("#health") || name.startsWith(CARRIER_PREFIX)) return true;
   const constraints = configSection(cib, "constraints");
-  if (constraints === undefined) return false;
-  const used = ruleAttributes.get(constraints) ?? new Set(attributesIn(constraints));
-  ruleAttributes.set(constraints, used);
-  return used.has(name);
-}
-
-function attributesIn({ attributes, children }: Element): string[] {
-  const own = [attributes["attribute"], attributes["score-attribute"]].filter((name) => name !== undefined);
-  return [...own, ...children.flatMap(attributesIn)];
+  return constraints !== undefined && ruleAttributes(constraints).has(name);
 }
 
 function lastOperationOf(history: Element): Operation[] {

@@ -80,7 +80,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     cause("remote-lost", phrase`the daemon of ${remote.name} cannot be reached from ${named(node)}`, { node }),
   health: ({ cluster, node, score }) => healthReason(cluster, node, score),
   carrier: ({ node }, { instance: { primitive }, state }) => {
-    const trouble = state === "down" ? "has no carrier" : "has recently lost its carrier";
+    const trouble = state === "down" ? "is missing or has no carrier" : "has recently lost its carrier";
     const text = phrase`the link of ${primitive.id} ${trouble} ${on(node)} (follow-carrier)`;
     return cause("carrier", text, { resource: primitive.id, node });
   },
