@@ -26,12 +26,14 @@ import { ConfigurationChange, lockChange } from "./change.ts";
 import { agentsBelow, agentsOfParts, knownAgents } from "./known-agents.ts";
 import { exportedPins, type Pins, resolvePins } from "./pins.ts";
 import { type ReadConfiguration, readConfigurationFile } from "./read.ts";
+import { secretNames } from "./secret-names.ts";
 
 export async function exportConfiguration(connection: Connection): Promise<string> {
   const { cib } = await queryCib(connection);
   const agents = await knownAgents(connection, agentsBelow(cib));
   const { "cluster-name": name } = clusterProperties(cib);
-  return fileText({ ...describeConfiguration(cib, agents), plugins: exportedPins(cib) }, [
+  const document = describeConfiguration(cib, agents, await secretNames(connection, [cib], { isDeclaredOnly: true }));
+  return fileText({ ...document, plugins: exportedPins(cib) }, [
     `The configuration of ${name === undefined ? "the cluster" : `the cluster ${name}`}.`,
     "Change it here, see what would follow (systole config plan FILE), and apply it (systole config apply FILE).",
   ]);
@@ -93,8 +95,9 @@ async function specOf(
 
   // A pinned version may no longer call a parameter secret, and is not approved yet.
   const versions = candidates.length === 0 ? [agents] : [agents, await knownAgents(session, used)];
+  const declared = await secretNames(session, [running, configuration], { isDeclaredOnly: true });
   const secrets = versions.flatMap((known) =>
-    [running, configuration].flatMap((one) => withoutSecrets(one, known).secrets),
+    [running, configuration].flatMap((one) => withoutSecrets(one, known, declared).secrets),
   );
 
   const edits = changes.length === 0 ? [] : [{ edit: "replace-configuration", element: configuration } as const];

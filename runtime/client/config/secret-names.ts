@@ -10,9 +10,14 @@ import { findPlugin } from "../plugins/catalogue.ts";
 import { agentsBelow, knownAgents } from "./known-agents.ts";
 
 /**
- * Of the resources, templates and alerts in these trees. If a plugin cannot be queried, all of its parameters count.
+ * Of the resources, templates and alerts in these trees. If a plugin cannot be queried, all of its parameters count,
+ * unless `isDeclaredOnly` is set.
  */
-export async function secretNames(connection: Connection, trees: readonly Element[]): Promise<ReadonlySet<string>> {
+export async function secretNames(
+  connection: Connection,
+  trees: readonly Element[],
+  { isDeclaredOnly = false } = {},
+): Promise<ReadonlySet<string>> {
   const users = trees.flatMap((tree) => usersBelow(tree));
   const agents = await knownAgents(
     connection,
@@ -23,7 +28,8 @@ export async function secretNames(connection: Connection, trees: readonly Elemen
     const sink = KINDS.alert.usedBy(user);
     const declared = sink === undefined ? agents(user.attributes).parameters : await sinkParameters(connection, sink);
     for (const { name, type } of declared ?? []) if (type === "secret") names.add(name);
-    if (declared !== undefined || SANDBOXED_KINDS.every((kind) => KINDS[kind].usedBy(user) === undefined)) continue;
+    if (declared !== undefined || isDeclaredOnly) continue;
+    if (SANDBOXED_KINDS.every((kind) => KINDS[kind].usedBy(user) === undefined)) continue;
     for (const name of (isShared(user) ? trees : [outermost]).flatMap(parameterNames)) names.add(name);
   }
   return names;

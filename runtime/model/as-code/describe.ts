@@ -366,9 +366,13 @@ function nodeOptions(nodes: Element): NonNullable<ClusterDocument["nodes"]> {
 
 const TYPED_SECTIONS = new Set(["crm_config", "nodes", "resources", "constraints", "rsc_defaults", "alerts"]);
 
-export function describeConfiguration(cib: Element, agents: Agents): ClusterDocument {
+export function describeConfiguration(
+  cib: Element,
+  agents: Agents,
+  secretNames: ReadonlySet<string> = new Set(),
+): ClusterDocument {
   const intent = intentOf(childNamed(cib, "configuration") ?? newElement("configuration"));
-  const { configuration } = withoutSecrets(intent, agents);
+  const { configuration } = withoutSecrets(intent, agents, secretNames);
   const exporter = new Exporter(configuration, agents);
   const section = (name: string): Element => childNamed(configuration, name) ?? newElement(name);
 

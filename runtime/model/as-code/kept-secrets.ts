@@ -28,31 +28,50 @@ export function withPasswordTypes(parameters: NonNullable<Parameters>): NonNulla
   }));
 }
 
-function secretsIn({ name: kind, attributes }: Element, parameters: Parameters, inAlerts: boolean): string[] {
-  const { name = "", value = "" } = attributes;
-  if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];
-  const type = parameters?.find((one) => one.name === name)?.type;
-  if (type === undefined ? isSecretName(name) : type === "secret") return [value];
-  return (inAlerts ? secretsInRecipient(value) : embeddedPasswords(value)).map((part) =>
-    isDistinctive(part) ? part : value,
-  );
+/** What the ancestors of an element say about it. */
+interface Position {
+  readonly parameters?: Parameters;
+  readonly inAlerts?: boolean;
+  readonly inParameters?: boolean;
 }
 
-/** Replaces each value that is or contains a secret with `secret:kept`, and returns those secrets too. */
+function secretsIn({ name: kind, attributes }: Element, position: Position, declared: ReadonlySet<string>): string[] {
+  const { name = "", value = "" } = attributes;
+  if ((kind !== "nvpair" && kind !== "recipient") || value === "" || value.startsWith("secret:")) return [];
+
+  const type = position.parameters?.find((parameter) => parameter.name === name)?.type;
+  const isSecretElsewhere = isSecretName(name) || (position.inParameters && declared.has(name));
+  if (type === undefined ? isSecretElsewhere : type === "secret") return [value];
+
+  const parts = position.inAlerts ? secretsInRecipient(value) : embeddedPasswords(value);
+  return parts.map((part) => (isDistinctive(part) ? part : value));
+}
+
+/**
+ * Replaces each value that is or contains a secret with `secret:kept`, and returns those secrets too. `declared` has
+ * the secret parameters of all agents. It decides where no agent is named: in a group, a template's user or an alert.
+ */
 export function withoutSecrets(
   configuration: Element,
   agents: ParametersOf,
+  declared: ReadonlySet<string>,
 ): { readonly configuration: Element; readonly secrets: readonly string[] } {
   const secrets: string[] = [];
-  const hide = (element: Element, above: Parameters, inAlerts: boolean): Element => {
+  const hide = (element: Element, above: Position): Element => {
     if (element.name === "utilization") return element;
-    const parameters = element.attributes["type"] === undefined ? above : agents(element.attributes).parameters;
-    const found = secretsIn(element, parameters, inAlerts);
+
+    const position = {
+      parameters: element.attributes["type"] === undefined ? above.parameters : agents(element.attributes).parameters,
+      inAlerts: above.inAlerts || element.name === "alerts",
+      inParameters: above.inParameters || element.name === "instance_attributes",
+    };
+    const found = secretsIn(element, position, declared);
     secrets.push(...found);
-    const children = element.children.map((child) => hide(child, parameters, inAlerts || element.name === "alerts"));
+
+    const children = element.children.map((child) => hide(child, position));
     return withChildren(found.length === 0 ? element : withAttributes(element, { value: KEPT_SECRET }), children);
   };
-  return { configuration: hide(configuration, undefined, false), secrets };
+  return { configuration: hide(configuration, {}), secrets };
 }
 
 export function hasKeptSecret({ attributes, children }: Element): boolean {

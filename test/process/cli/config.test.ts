@@ -203,6 +203,23 @@ describe("secrets", () => {
     assert.match((await node.run("cib query")).out, /name="password" value="correct horse"/);
   });
 
+  test("are hidden also where a resource has its agent from a template, or a parameter from its group", async () => {
+    const device = node.described.find(({ kind }) => kind === "fence-device");
+    const parameters = [{ name: "authorization", description: "", type: "secret", required: false }];
+    const reference = device.reference.replace(device.name, "http");
+    node.described = [...node.described, { ...device, name: "http", reference, parameters }];
+
+    const secret = (id) =>
+      `<instance_attributes id="${id}-is"><nvpair id="${id}-a" name="authorization" value="hidden-${id}"/></instance_attributes>`;
+    const added = `<template id="plugs" class="stonith" type="systole:http"/>
+<group id="rack">${secret("rack")}<primitive id="plug" template="plugs">${secret("plug")}</primitive></group>`;
+    node.cib = parseXml((await node.run("cib query")).out.replace("<resources>", `<resources>${added}`));
+
+    const { out } = await node.run("config export");
+    assert.equal(out.match(/"secret:kept"/g)?.length, 3, out);
+    assert.doesNotMatch(out, /hidden-/);
+  });
+
   test("are redacted in a plan", async () => {
     edit("secret:kept", "battery staple");
     const { out } = await run("plan");
