@@ -31,7 +31,7 @@ export interface AssessorDeps {
   readonly timers: Pick<Timers, "after" | "nowMs">;
   /** Whether this node is the one that assesses. */
   readonly isResponsible: () => boolean;
-  /** Whether a transition is under way. */
+  /** Whether actions of a transition are running. */
   readonly isBusy: () => boolean;
   readonly basis: () => Basis;
   readonly snapshot: () => Promise<Snapshot | undefined>;

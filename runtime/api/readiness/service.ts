@@ -50,7 +50,8 @@ export class ReadinessService {
       cluster: host,
       timers: scope.timers,
       isResponsible: () => this.#responsibleNode() === config.self.id,
-      isBusy: () => host.machine.transition !== undefined || host.stopping,
+      // In a crash loop, a transition waits for the backoff nearly all the time.
+      isBusy: () => (host.machine.transition !== undefined && host.machine.inFlight.length > 0) || host.stopping,
       basis: () => this.#board.basis,
       snapshot: () => this.#snapshot(),
       assess: (snapshot, signal) => this.#assess(snapshot, signal),

@@ -34,15 +34,28 @@ export function pendingWork({ cib, epochMs, standing, pending, fencingHistory }:
   ];
 }
 
+interface IdleOptions {
+  readonly signal?: AbortSignal;
+  /** The caller's request may have started a service just now. */
+  readonly wasBusy?: boolean;
+  /** Gets each CIB, and ends the wait by throwing. */
+  readonly check?: (cib: Element) => void;
+}
+
 /** Resolves to what is still pending at the timeout; to nothing once the cluster is idle. */
-export async function awaitIdle(connection: Connection, timeoutMs: number, signal?: AbortSignal): Promise<string[]> {
+export async function awaitIdle(
+  connection: Connection,
+  timeoutMs: number,
+  { signal, wasBusy, check }: IdleOptions = {},
+): Promise<string[]> {
   const params = pendingParams(connection);
   let work: string[] = [];
-  let quietMs = CONFIRMATION_MS;
+  let quietMs = wasBusy ? STABLE_MS : CONFIRMATION_MS;
   let dueAtMs: number | undefined;
   for await (const _ of watch(connection, { timeoutMs, signal, throttleMs: THROTTLE_MS, dueAtMs: () => dueAtMs })) {
     const askedMs = performance.now();
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
+    check?.(report.cib);
     work = pendingWork(report);
     // Without a plan, the pause between two operations looks idle.
     if (isPartialView(report.cib)) quietMs = STABLE_MS;
