@@ -1,8 +1,7 @@
 // Updates and deletes fence devices, and edits fencing levels.
 
-import { childNamed } from "../kernel/cib/element.ts";
 import { addLevelEdits, levelsOf, refusedDevice, removeLevelEdits } from "../model/edits/fence-level.ts";
-import { findAnyNode } from "../model/edits/plan.ts";
+import { findAnyNode, resourcePlaces } from "../model/edits/plan.ts";
 import { orThrow } from "../os/errors.ts";
 import { levelGap } from "../services/fence-coverage.ts";
 import type { Binder } from "./binding/binder.ts";
@@ -28,8 +27,7 @@ async function requireDevice(connection: Connection, id: string): Promise<void> 
 
 export async function listLevels(connection: Connection) {
   const { cib } = await queryCib(connection);
-  const resources = childNamed(childNamed(cib, "configuration"), "resources")?.children ?? [];
-  const hasDevices = resources.some(({ attributes }) => attributes["class"] === "stonith");
+  const hasDevices = [...resourcePlaces(cib).values()].some(({ isFenceDevice }) => isFenceDevice);
   return { levels: levelsOf(cib), hasDevices };
 }
 

@@ -64,7 +64,7 @@ async function queryNames(client: Connection, what: string, at: CompletionContex
     case "resource":
       return resources.map(([id]) => id);
     case "device":
-      return resources.flatMap(([id, { element }]) => (element.attributes["class"] === "stonith" ? [id] : []));
+      return resources.flatMap(([id, { isFenceDevice }]) => (isFenceDevice ? [id] : []));
     case "group":
       return resources.flatMap(([id, { element }]) => (element.name === "group" ? [id] : []));
     case "member":

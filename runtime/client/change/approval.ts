@@ -95,7 +95,7 @@ export function harmsOf({ before, actions }: Pick<Preview, "before" | "actions">
 
 /** Whether the users of a service notice it. A fence device has none. */
 export function interrupts(cib: Element, action: PlannedAction): boolean {
-  const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.element.attributes["class"] === "stonith";
+  const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.isFenceDevice === true;
   return !isDevice && interruptedBy([action]).length > 0;
 }
 

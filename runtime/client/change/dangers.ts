@@ -121,7 +121,7 @@ async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<stri
 
   // A fence device works even if no node monitors it.
   const places = resourcePlaces(change.after);
-  const isService = (id: string) => places.get(id)?.element.attributes["class"] !== "stonith";
+  const isService = (id: string) => !places.get(id)?.isFenceDevice;
   return risksOf(change, goal)
     .filter(({ code, subjects }) => codes.includes(code) && subjects.some(isService))
     .map(({ text }) => text);

@@ -100,7 +100,7 @@ function asPerformed(action: PlannedAction): PlannedAction[] {
 /** The actions that stop or move services. Fence devices do not count. */
 export function disruptions(before: Element, after: Element): PlannedAction[] {
   const places = resourcePlaces(before);
-  const isDevice = (id: string) => places.get(id)?.element.attributes["class"] === "stonith";
+  const isDevice = (id: string) => places.get(id)?.isFenceDevice === true;
   return planChange(before, after).actions.filter(
     ({ verb, subject }) => (INTERRUPTS.test(verb) || verb === "Migrate") && !isDevice(subject),
   );

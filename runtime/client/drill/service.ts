@@ -41,10 +41,10 @@ export function nodeOf({ status }: Snapshot, id: string): string | undefined {
 }
 
 export function serviceOf(now: Snapshot, name: string): Service {
-  const { element, parents } = orThrow(findResource(now.cib, name));
+  const { element, parents, isFenceDevice } = orThrow(findResource(now.cib, name));
   const named = idOf(parents[0] ?? element);
   const status = now.primitives.get(named);
-  if (element.attributes["class"] === "stonith" || (status !== undefined && isConnection(status)))
+  if (isFenceDevice || (status !== undefined && isConnection(status)))
     throw refused("refused", `"${name}" is a fence device or a connection. Name a service.`);
   if (activeHosts(now.status, named, false).length === 0)
     throw refused("stopped", `"${name}" does not run. "systole resource why ${name}" says why.`);

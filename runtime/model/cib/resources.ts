@@ -135,7 +135,7 @@ const resourcesOf = (configuration: Configuration) => childNamed(configuration.e
 
 const templatesIn = memoize((resources: Element) => groupBy(childrenNamed(resources, "template"), idOf));
 
-function templateOf(resources: Element, { attributes }: Element): Element | undefined {
+export function templateOf(resources: Element, { attributes }: Element): Element | undefined {
   const id = attributes["template"];
   return id === undefined ? undefined : templatesIn(resources).get(id)?.at(-1);
 }

@@ -32,10 +32,9 @@ export function levelsOf(cib: Element): Level[] {
 export function refusedDevice(cib: Element, id: string): Refused | undefined {
   const places = resourcePlaces(cib);
   const found = places.get(id);
-  if (found?.element.attributes["class"] === "stonith") return undefined;
-  const devices = [...places].flatMap(([one, { element: own }]) =>
-    own.attributes["class"] === "stonith" ? [one] : [],
-  );
+  if (found?.isFenceDevice) return undefined;
+
+  const devices = [...places].flatMap(([name, { isFenceDevice }]) => (isFenceDevice ? name : []));
   const list = devices.length === 0 ? " None is configured." : ` The fence devices are ${devices.join(", ")}.`;
   const problem = found === undefined ? `There is no fence device "${id}".` : `"${id}" is not a fence device.`;
   return { refused: `${problem}${didYouMean(id, devices) || list}` };

@@ -72,9 +72,10 @@ export function addedPromotion(before: Element, after: Element): { resource: str
 }
 
 /** A fence device, a connection or the machine of a guest node. */
-function needsMember(cib: Element, { attributes: { id, class: agentClass } }: Element): boolean {
+function needsMember(cib: Element, place: ResourcePlace): boolean {
+  const { id } = place.element.attributes;
   const isPartOfNode = [...remoteNodes(cib).values()].some(({ name, host }) => id === name || id === host);
-  return agentClass === "stonith" || isPartOfNode;
+  return place.isFenceDevice || isPartOfNode;
 }
 
 export function moveEdits(cib: Element, id: string, options: MoveOptions): EditResult {
@@ -89,7 +90,7 @@ export function moveEdits(cib: Element, id: string, options: MoveOptions): EditR
   if (options.to !== undefined) {
     const node = findAnyNode(cib, options.to);
     if ("refused" in node) return node;
-    if (needsMember(cib, place.element) && remoteNodes(cib).has(node.name))
+    if (needsMember(cib, place) && remoteNodes(cib).has(node.name))
       return { refused: `"${resource}" runs only on members, and ${node.name} is a remote node. Name a member.` };
 
     const created = moveConstraint(resource, node.name, "INFINITY", options);

@@ -10,7 +10,7 @@ import { memoize } from "../../kernel/objects.ts";
 import { idOf, subtree } from "../cib/elements.ts";
 import { implicitResource } from "../cib/implicit-resources.ts";
 import { remoteNodes } from "../cib/remote-nodes.ts";
-import { baseId, isResource } from "../cib/resources.ts";
+import { baseId, isResource, templateOf } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, configuredNodes, NODES, RESOURCES } from "../cib/sections.ts";
 import { nodeStates } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
@@ -79,6 +79,8 @@ export interface ResourcePlace {
   readonly path: CibPath;
   /** Enclosing clone and group, outermost first. */
   readonly parents: readonly Element[];
+  /** Also if only its template says so. */
+  readonly isFenceDevice: boolean;
 }
 
 /** Elements are immutable, so each section is indexed once. */
@@ -87,7 +89,8 @@ const placesIn = memoize((section: Element) => {
   const collect = (parent: Element, path: CibPath, parents: readonly Element[]): void => {
     for (const child of parent.children.filter(isResource)) {
       const here = [...path, stepTo(child)];
-      if (!places.has(idOf(child))) places.set(idOf(child), { element: child, path: here, parents });
+      const isFenceDevice = (templateOf(section, child) ?? child).attributes["class"] === "stonith";
+      if (!places.has(idOf(child))) places.set(idOf(child), { element: child, path: here, parents, isFenceDevice });
       collect(child, here, [...parents, child]);
     }
   };

@@ -46,7 +46,7 @@ export function deletionRoot(cib: Element, id: string): ResourcePlace | Refused 
     path = path.slice(0, -1);
     parents = parents.slice(0, -1);
   }
-  return { element, path, parents };
+  return { element, path, parents, isFenceDevice: place.isFenceDevice && element === place.element };
 }
 
 /** Each group member depends on the ones before it. */

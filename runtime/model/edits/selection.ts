@@ -2,7 +2,9 @@
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import { idOf } from "../cib/elements.ts";
 import { activitiesIn, withMembers } from "../status/kinds.ts";
+import type { ResourceStatus } from "../status/schema.ts";
 import { clusterStatus } from "../status.ts";
 import {
   type EditPlan,
@@ -43,18 +45,29 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
   }
 
   const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
-  const { resources } = clusterStatus(cib);
+  const resources = clusterStatus(cib).resources.flatMap(servicesIn);
+  const outermost = new Set(resources);
+  const namesOf = (resource: ResourceStatus): string[] => {
+    const parents = outermost.has(resource) ? resourcePlaces(cib).get(resource.id)?.parents : [];
+    return [resource.id, ...(parents ?? []).map(idOf)];
+  };
+
   const found = (tag !== undefined || ids.length > 0 ? resources.flatMap(withMembers) : resources).filter(
     (one) =>
-      !withMembers(one).some(({ agent = "" }) => agent.startsWith("stonith:")) &&
-      (patterns.length === 0 || patterns.some((pattern) => pattern.test(one.id))) &&
-      (members === undefined || members.members.includes(one.id)) &&
+      (patterns.length === 0 || patterns.some((pattern) => namesOf(one).some((id) => pattern.test(id)))) &&
+      (members === undefined || namesOf(one).some((id) => members.members.includes(id))) &&
       (type === undefined || withMembers(one).some(({ agent = "" }) => agent === type || agent.endsWith(`:${type}`))) &&
       (place === undefined || activitiesIn(one).some((at) => at.node === place.name && at.role !== "Stopped")),
   );
 
   if (found.length > 0) return found.map(({ id }) => id);
   return { refused: 'No resource matches. "systole resource list" shows all.' };
+}
+
+/** A group that contains a fence device stands for its other members. */
+function servicesIn(resource: ResourceStatus): ResourceStatus[] {
+  const hasDevice = withMembers(resource).some(({ agent = "" }) => agent.startsWith("stonith:"));
+  return hasDevice ? resource.members.flatMap(servicesIn) : [resource];
 }
 
 function escapeRegExp(text: string): string {

@@ -27,7 +27,6 @@ import {
   planInTurn,
   type Refused,
   type ResourcePlace,
-  stepTo,
   withCautions,
 } from "./plan.ts";
 
@@ -66,9 +65,8 @@ export function primitiveOf(cib: Element, id: string): ResourcePlace | Refused {
   if ("refused" in place || place.element.name === "primitive") return place;
   const members = place.element.children.filter(({ name }) => name === "primitive" || name === "group");
   const [only] = members;
-  if (members.length === 1 && only?.name === "primitive") {
-    return { element: only, path: [...place.path, stepTo(only)], parents: [...place.parents, place.element] };
-  }
+  if (members.length === 1 && only?.name === "primitive") return findResource(cib, only.attributes["id"] ?? "");
+
   const names = members.map(({ attributes }) => attributes["id"]).join(", ");
   return {
     refused: `"${id}" is a ${place.element.name}: parameters and operations belong to its members. Name one of ${names}.`,

@@ -62,7 +62,7 @@ function withoutMaintenance(cib: Element): Element {
 /** A fence device has no process, so its start touches nothing. */
 export function touchedServices(before: Element, after: Element): string[] {
   const places = resourcePlaces(before);
-  const isDevice = (id: string) => places.get(baseId(id))?.element.attributes["class"] === "stonith";
+  const isDevice = (id: string) => places.get(baseId(id))?.isFenceDevice === true;
   return scheduleChanged(before, after)
     .summary.filter(({ verb, subject, blocked }) => verb !== "Leave" && blocked !== true && !isDevice(subject))
     .map(({ verb, subject, detail, reason = "" }) =>

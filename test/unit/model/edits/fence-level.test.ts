@@ -6,7 +6,7 @@ import { after } from "./applied.ts";
 
 const CIB = parseXml(`<cib epoch="3" num_updates="0" admin_epoch="0"><configuration><crm_config/>
 <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
-<resources><primitive id="bmc" class="stonith" type="systole:dummy"/><primitive id="rack" class="stonith" type="systole:dummy"/></resources>
+<resources><primitive id="bmc" class="stonith" type="systole:dummy"/><template id="pdu" class="stonith" type="systole:dummy"/><primitive id="rack" template="pdu"/></resources>
 <constraints/><fencing-topology><fencing-level id="all" target-pattern="n.*" index="3" devices="rack"/></fencing-topology></configuration><status/></cib>`);
 
 test("levels are added by node and number, and removed again", () => {

@@ -1,0 +1,15 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseXml } from "../../../../runtime/formats/xml.ts";
+import { selectResources } from "../../../../runtime/model/edits/selection.ts";
+
+const service = (id) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
+const CIB = parseXml(`<cib><configuration><resources><group id="mail">${service("smtp")}</group>
+<group id="shop">${service("db")}<primitive id="bmc" class="stonith" type="systole:dummy"/>${service("web")}</group>
+</resources><tags><tag id="sales"><obj_ref id="shop"/></tag></tags></configuration><status/></cib>`);
+
+test("a group with a fence device is selected as its services", () => {
+  assert.deepEqual(selectResources(CIB, { ids: [], all: true }), ["mail", "db", "web"]);
+  assert.deepEqual(selectResources(CIB, { ids: [], tag: "sales" }), ["db", "web"]);
+  assert.deepEqual(selectResources(CIB, { ids: ["sh*", "m*"] }), ["mail", "db", "web"]);
+});
