@@ -33,7 +33,7 @@ export const AREAS = {
   upgrade: { paths: /upgrade|older|release|compatib|dormant/, gate: ["process/upgrade"] },
   backends: {
     paths: /corosync|heartbeat|transport|backend|udp|network|protocol|codec|large-configuration/,
-    gate: ["interop/change-backend", "process/heartbeat"],
+    gate: ["interop/change-backend", "process/heartbeat", "process/node/network/routes"],
   },
   scheduling: {
     paths: /schedul|plan(ner|s)|services\/|model\/|options\/|large|reactions|reload|process\/migration|differential/,
@@ -67,7 +67,7 @@ export const AREAS = {
     gate: ["interop/compare", "process/patch"],
   },
   commands: {
-    paths: /cli\/|client|api\/|config|verbs|wait|operations|examples|startup|concurrent-writes/,
+    paths: /cli\/|client|api\/|config|verbs|wait|crash-loop|operations|examples|startup|concurrent-writes/,
     gate: ["process/verbs", "process/client/cluster-setup"],
   },
   console: { paths: /web\/|console/, gate: ["process/web/overview"] },

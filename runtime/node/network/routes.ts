@@ -3,12 +3,23 @@
 
 import type { TransportPeer, TransportProvides } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
+import { backoff } from "../../kernel/backoff.ts";
 import { errorText } from "../../os/errors.ts";
 import type { OpenedTransport } from "../../plugin-host/contracts.ts";
 import type { Route } from "../../services/roster/contract.ts";
+import { bindCode } from "./transport-failure.ts";
 import type { NetworkNode } from "./worker-protocol.ts";
 
-const REOPEN_INTERVAL_MS = 2_000;
+/** Far below the detection time, because the node may have no other address meanwhile. */
+const FIRST_REOPEN_MS = 2;
+const MAX_REOPEN_MS = 2_000;
+/** After about half a second. */
+const WARNING_RETRY = 8;
+/**
+ * For an address that the node has just closed. A child process that is being started holds a copy of each socket until
+ * it executes its program, and an interface may be down.
+ */
+const TRANSIENT: ReadonlySet<string> = new Set(["EADDRINUSE", "EADDRNOTAVAIL"]);
 
 export interface RoutesDeps {
   readonly open: (
@@ -37,6 +48,11 @@ interface Local {
   ending?: AbortController;
 }
 
+interface Failure {
+  readonly local: Local;
+  readonly error: unknown;
+}
+
 function remotesOf({ number: node, id, addresses, others = [], retired }: NetworkNode): Remote[] {
   // No node has a space in its name.
   return [
@@ -58,41 +74,64 @@ function isSameFamily(one = "", other = ""): boolean {
   return one.startsWith("[") === other.startsWith("[");
 }
 
+/** Who is connected, and over what. */
+interface Table {
+  readonly self: NetworkNode;
+  readonly peers: readonly NetworkNode[];
+  readonly locals: readonly Local[];
+  readonly remotes: ReadonlyMap<number, readonly Remote[]>;
+}
+
+function tableOf(self: NetworkNode, peers: readonly NetworkNode[]): Table {
+  return { self, peers, locals: localsOf(self), remotes: new Map(peers.map((peer) => [peer.number, remotesOf(peer)])) };
+}
+
 export class Routes {
   readonly #deps: RoutesDeps;
-  readonly #self: NetworkNode;
-  readonly #locals: readonly Local[];
-  readonly #remotes: ReadonlyMap<number, readonly Remote[]>;
+  #table: Table;
   #timer: NodeJS.Timeout | undefined;
-  #reopening: Promise<unknown> | undefined;
+  #opening: Promise<unknown> | undefined;
   #isClosed = false;
 
   constructor(deps: RoutesDeps, self: NetworkNode, peers: readonly NetworkNode[]) {
     this.#deps = deps;
-    this.#self = self;
-    this.#locals = localsOf(self);
-    this.#remotes = new Map(peers.map((peer) => [peer.number, remotesOf(peer)]));
+    this.#table = tableOf(self, peers);
   }
 
   /** Rejects unless one set of addresses can be used. The others are used as soon as they can. */
   async open(): Promise<this> {
-    const failures = await this.#openMissing();
-    if (failures.length === this.#locals.length) throw failures[0];
+    const failures = await this.#keepOpening();
+    if (failures.length < this.#table.locals.length) return this;
 
-    for (const failure of failures)
-      this.#deps.warn(`One of this node's addresses is not in use. ${errorText(failure)}`);
-    this.#reopenLater();
-    return this;
+    await this.close();
+    throw failures[0]?.error;
+  }
+
+  /**
+   * Reopens the transports. Datagrams sent meanwhile are lost, which the protocol tolerates at any time. If the new
+   * addresses are unusable, it returns to the former ones, and rejects.
+   */
+  async change(self: NetworkNode, peers: readonly NetworkNode[]): Promise<void> {
+    const former = this.#table;
+    const held = former.locals.flatMap(({ addresses }) => addresses);
+    const isTransient = ({ local, error }: Failure): boolean =>
+      TRANSIENT.has(bindCode(error)) && local.addresses.every((address) => held.includes(address));
+
+    const failures = await this.#replace(tableOf(self, peers));
+    if (failures.length < this.#table.locals.length || failures.some(isTransient)) return;
+
+    await this.#replace(tableOf(former.self, former.peers));
+    throw failures[0]?.error;
   }
 
   get provides(): TransportProvides {
-    const provides = this.#locals.find(({ transport }) => transport)?.transport?.provides;
+    const provides = this.#table.locals.find(({ transport }) => transport)?.transport?.provides;
     assert(provides !== undefined, "the routes are open");
     return provides;
   }
 
   get links(): number {
-    return this.#locals[0]?.transport?.connection.links ?? this.#self.addresses.length;
+    return this.#table.locals[0]?.transport?.connection.links ?? this.#table.self.addresses.length;
   }
 
   downLinks(): number[] {
@@ -101,14 +140,14 @@ export class Routes {
       return index >= 0 && transport !== undefined && transport.connection.downLinks?.().includes(index) !== true;
     };
     const all = Array.from({ length: this.links }, (_, link) => link);
-    return all.filter((link) => !this.#locals.some((local) => isUp(link, local)));
+    return all.filter((link) => !this.#table.locals.some((local) => isUp(link, local)));
   }
 
   /** Sends one copy on each route. Each is encrypted again, or the receiver would take it for a replay. */
   send(node: number, link: number, encrypt: () => Uint8Array, includesRetired: boolean): void {
-    const remotes = this.#remotes.get(node) ?? [];
-    const isPlain = remotes.length === 1 && this.#locals.length === 1;
-    for (const { addresses, links, transport } of this.#locals) {
+    const remotes = this.#table.remotes.get(node) ?? [];
+    const isPlain = remotes.length === 1 && this.#table.locals.length === 1;
+    for (const { addresses, links, transport } of this.#table.locals) {
       const index = links?.indexOf(link) ?? link;
       if (index < 0 || transport === undefined) continue;
 
@@ -123,35 +162,58 @@ export class Routes {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    clearTimeout(this.#timer);
-    await this.#reopening;
-    for (const { transport } of this.#locals) await transport?.connection.close();
-    this.abort();
+    await this.#closeTransports();
   }
 
   /** Tells the transports that the node stops. */
   abort(): void {
-    for (const { ending } of this.#locals) ending?.abort();
+    for (const { ending } of this.#table.locals) ending?.abort();
   }
 
-  /** Returns the failures. */
-  async #openMissing(): Promise<unknown[]> {
-    const failures: unknown[] = [];
-    for (const local of this.#locals) {
+  async #closeTransports(): Promise<void> {
+    await this.#opening;
+    clearTimeout(this.#timer);
+    for (const { transport } of this.#table.locals) await transport?.connection.close();
+    this.abort();
+  }
+
+  async #replace(table: Table): Promise<Failure[]> {
+    await this.#closeTransports();
+    this.#table = table;
+    return this.#isClosed ? [] : await this.#keepOpening();
+  }
+
+  /** Resolves with the failures of this attempt. */
+  #keepOpening(retry = 0): Promise<Failure[]> {
+    const attempt = this.#openMissing().then((failures) => {
+      for (const { error } of retry === WARNING_RETRY ? failures : [])
+        this.#deps.warn(`One of this node's addresses is not in use. ${errorText(error)}`);
+
+      const delayMs = backoff(retry, FIRST_REOPEN_MS, MAX_REOPEN_MS);
+      if (failures.length > 0) this.#timer = setTimeout(() => void this.#keepOpening(retry + 1), delayMs);
+      return failures;
+    });
+    this.#opening = attempt;
+    return attempt;
+  }
+
+  async #openMissing(): Promise<Failure[]> {
+    const failures: Failure[] = [];
+    for (const local of this.#table.locals) {
       if (local.transport !== undefined) continue;
       local.ending = new AbortController();
       try {
         local.transport = await this.#openLocal(local, local.ending.signal);
       } catch (error) {
         local.ending.abort();
-        failures.push(error);
+        failures.push({ local, error });
       }
     }
     return failures;
   }
 
   #openLocal({ addresses, links }: Local, signal: AbortSignal): Promise<OpenedTransport> {
-    const remotes = new Map([...this.#remotes.values()].flat().map((remote) => [remote.id, remote]));
+    const remotes = new Map([...this.#table.remotes.values()].flat().map((remote) => [remote.id, remote]));
     const served = ({ id, addresses: all }: TransportPeer) => ({
       id,
       addresses: all.filter((_, link) => links?.includes(link) ?? true),
@@ -164,18 +226,11 @@ export class Routes {
       this.#deps.receive(route, link, bytes);
     };
     return this.#deps.open(
-      served({ id: this.#self.id, addresses }),
+      served({ id: this.#table.self.id, addresses }),
       [...remotes.values()].map(served),
       receive,
       signal,
     );
-  }
-
-  #reopenLater(): void {
-    if (this.#isClosed || this.#locals.every(({ transport }) => transport)) return;
-    this.#timer = setTimeout(() => {
-      this.#reopening = this.#openMissing().then(() => this.#reopenLater());
-    }, REOPEN_INTERVAL_MS);
   }
 }
 

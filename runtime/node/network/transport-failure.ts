@@ -12,13 +12,18 @@ const CLUSTER_STACKS: Readonly<Record<string, string>> = {
   pacemakerd: "Pacemaker",
 };
 
+/** The system error behind what `openTransport` threw, or "". */
+export function bindCode(error: unknown): string {
+  return (error instanceof Error && systemCode(error.cause)) || systemCode(error);
+}
+
 /** `error` is what `openTransport` threw. */
 export function transportFailure(
   error: unknown,
   transport: string,
 ): { readonly code: ErrorCode; readonly message: string } {
   const cause = error instanceof Error ? error.cause : undefined;
-  const system = systemCode(cause) || systemCode(error);
+  const system = bindCode(error);
   const message = errorText(error);
   if (error instanceof PluginError) return { code: "plugin-invalid", message };
 

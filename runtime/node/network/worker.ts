@@ -60,12 +60,9 @@ function post(message: FromNetwork): void {
   else port.postMessage(message);
 }
 
-type OpenTo = (self: NetworkNode, peers: readonly NetworkNode[]) => Promise<Routes>;
-
 class NetworkThread {
-  #routes: Routes;
+  readonly #routes: Routes;
   #self = start.self;
-  readonly #openTo: OpenTo;
   readonly #counters: PeerCounters;
   readonly #codec: DatagramParts;
   readonly #cipher: DatagramCipher;
@@ -102,11 +99,10 @@ class NetworkThread {
   #isIdle = true;
   #endStarvationWatch: (() => void) | undefined;
 
-  constructor(routes: Routes, openTo: OpenTo) {
+  constructor(routes: Routes) {
     const { cluster, self, peers, incarnation, featureLevel, chain, timing } = start;
     const numbers = peers.map((peer) => peer.number);
     this.#routes = routes;
-    this.#openTo = openTo;
     this.#counters = new PeerCounters(cluster, peers);
     this.#cipher = new DatagramCipher({ ...start, self: self.number, peers: numbers, generation: self.generation });
     this.#unknownSenders = new UnknownSenders(this.#cipher);
@@ -166,23 +162,12 @@ class NetworkThread {
   async #applySettings({ self, peers, removed = [], ...keys }: NetworkSettings): Promise<void> {
     this.#cipher.setKeys(keys);
     const all = [...peers, ...removed].sort((a, b) => a.number - b.number);
-    if (addressesOf([self, ...all]) !== addressesOf([this.#self, ...this.#peers])) await this.#connectTo(self, all);
+    if (addressesOf([self, ...all]) !== addressesOf([this.#self, ...this.#peers])) await this.#routes.change(self, all);
     this.#setNodes(self, all);
     this.#removed = new Set(removed.map((peer) => peer.number));
     this.#counters.setPeers(peers);
     this.#cipher.setPeers(all.map((peer) => peer.number));
     this.#driver.input({ type: "peers", peers: peers.map((peer) => peer.number) });
-  }
-
-  /** Reopens the transport. Datagrams sent meanwhile are lost, which the protocol tolerates at any time. */
-  async #connectTo(self: NetworkNode, peers: readonly NetworkNode[]): Promise<void> {
-    await this.#routes.close();
-    try {
-      this.#routes = await this.#openTo(self, peers);
-    } catch (error) {
-      this.#routes = await this.#openTo(this.#self, this.#peers);
-      throw error;
-    }
   }
 
   receive(route: Route, link: number, encrypted: Uint8Array): void {
@@ -424,10 +409,9 @@ async function run(): Promise<void> {
     receive: (route, link, bytes) => thread?.receive(route, link, bytes),
     warn: (text) => post({ type: "log", line: { level: "warn", text, plugin: `comms/${name}` } }),
   };
-  const openTo: OpenTo = (self, peers) => new Routes(deps, self, peers).open();
 
   try {
-    thread = new NetworkThread(await openTo(start.self, start.peers), openTo);
+    thread = new NetworkThread(await new Routes(deps, start.self, start.peers).open());
   } catch (error) {
     post({ type: "failed", ...transportFailure(error, name) });
     port.close();
