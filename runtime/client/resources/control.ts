@@ -43,10 +43,10 @@ export function stopResources(session: Session, selector: Selector): Change {
 function setTargetRole(
   session: Session,
   selector: Selector,
-  edit: (cib: Element, id: string) => EditResult,
+  edit: (cib: Element, id: string, selected: readonly string[]) => EditResult,
   kind: "running" | "stopped",
 ): Change {
-  const selection = toSelection(selector);
+  const selection = { ...toSelection(selector), isEnabling: kind === "running" };
   return new Change(session, {
     edit: (cib) => editEach(cib, selection, edit),
     goal: (cib) => ({ kind, resources: orThrow(selectResources(cib, selection)) }),
@@ -106,8 +106,10 @@ export async function rollingRestart(
 
 /** The cluster neither starts nor stops an unmanaged resource. */
 export function setManaged(session: Session, selector: Selector, managed: boolean): Change {
-  const selection = toSelection(selector);
-  return new Change(session, { edit: (cib) => editEach(cib, selection, (now, id) => manageEdits(now, id, managed)) });
+  const selection = { ...toSelection(selector), isEnabling: managed };
+  return new Change(session, {
+    edit: (cib) => editEach(cib, selection, (now, id, selected) => manageEdits(now, id, managed, selected)),
+  });
 }
 
 /**

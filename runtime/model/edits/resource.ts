@@ -1,6 +1,7 @@
 // `resource start` and `resource stop`, `manage` and `unmanage`: the meta attributes target-role and is-managed.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import { idOf } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { isTrue } from "../values/text.ts";
 import { defaultsTarget, metaTarget } from "./meta.ts";
@@ -11,7 +12,8 @@ export function isStopped(element: Element): boolean {
   return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
 }
 
-export function startEdits(cib: Element, id: string): EditResult {
+/** `selected`: the resources that the same command starts. */
+export function startEdits(cib: Element, id: string, selected: readonly string[] = []): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
   const stoppedParent = place.parents.find(isStopped);
@@ -27,8 +29,8 @@ export function startEdits(cib: Element, id: string): EditResult {
     ? setOption(cib, optionTarget, "target-role", "Started")
     : deleteOption(optionTarget, "target-role");
   const notes = membersBelow(place.element)
-    .filter(isStopped)
-    .map((member) => `"${member.attributes["id"]}" in it stays stopped, because it has its own target-role.`);
+    .filter((member) => isStopped(member) && !selected.includes(idOf(member)))
+    .map((member) => `"${idOf(member)}" in "${id}" stays stopped, because it has its own target-role.`);
   return plan(edits, edits.length === 0 ? `"${id}" is already enabled.` : `"${id}" will be started.`, notes);
 }
 
@@ -47,7 +49,7 @@ export function stopEdits(cib: Element, id: string): EditResult {
   return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, notes);
 }
 
-export function manageEdits(cib: Element, id: string, wanted: boolean): EditResult {
+export function manageEdits(cib: Element, id: string, wanted: boolean, selected: readonly string[] = []): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
 
@@ -71,8 +73,8 @@ export function manageEdits(cib: Element, id: string, wanted: boolean): EditResu
     ? setOption(cib, optionTarget, "is-managed", "true")
     : deleteOption(optionTarget, "is-managed");
   const notes = membersBelow(place.element)
-    .filter(isUnmanaged)
-    .map((member) => `"${member.attributes["id"]}" in it stays unmanaged, because it has its own is-managed.`);
+    .filter((member) => isUnmanaged(member) && !selected.includes(idOf(member)))
+    .map((member) => `"${idOf(member)}" in "${id}" stays unmanaged, because it has its own is-managed.`);
   return plan(edits, edits.length === 0 ? `"${id}" is already managed.` : `"${id}" is managed again.`, notes);
 }
 

@@ -28,8 +28,13 @@ export interface Selection {
   readonly tag?: string;
 }
 
+interface EditSelection extends Selection {
+  /** The edit cannot harm a fence device. So it also applies to a group that has one beside its services. */
+  readonly isEnabling?: boolean;
+}
+
 /** The selected ids without duplicates: in configuration order, or in the given order if all are plain ids. */
-export function selectResources(cib: Element, wanted: Selection): readonly string[] | Refused {
+export function selectResources(cib: Element, wanted: EditSelection): readonly string[] | Refused {
   const { ids, all, node, type, tag } = wanted;
   const isPlain = !ids.some((id) => id.includes("*"));
   const isFiltered = all === true || node !== undefined || type !== undefined || tag !== undefined;
@@ -45,7 +50,7 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
   }
 
   const patterns = ids.map((id) => new RegExp(`^${id.split("*").map(escapeRegExp).join(".*")}$`));
-  const resources = clusterStatus(cib).resources.flatMap(servicesIn);
+  const resources = clusterStatus(cib).resources.flatMap((resource) => servicesIn(resource, wanted));
   const outermost = new Set(resources);
   const namesOf = (resource: ResourceStatus): string[] => {
     const parents = outermost.has(resource) ? resourcePlaces(cib).get(resource.id)?.parents : [];
@@ -65,9 +70,12 @@ export function selectResources(cib: Element, wanted: Selection): readonly strin
 }
 
 /** A group that contains a fence device stands for its other members. */
-function servicesIn(resource: ResourceStatus): ResourceStatus[] {
+function servicesIn(resource: ResourceStatus, wanted: EditSelection): ResourceStatus[] {
   const hasDevice = withMembers(resource).some(({ agent = "" }) => agent.startsWith("stonith:"));
-  return hasDevice ? resource.members.flatMap(servicesIn) : [resource];
+  if (!hasDevice) return [resource];
+
+  const services = resource.members.flatMap((member) => servicesIn(member, wanted));
+  return wanted.isEnabling && services.length > 0 ? [{ ...resource, members: [] }, ...services] : services;
 }
 
 function escapeRegExp(text: string): string {
@@ -88,20 +96,20 @@ export function outermostResources(cib: Element, ids: readonly string[]): readon
  */
 export function editEach(
   cib: Element,
-  selection: Selection,
-  make: (cib: Element, id: string) => EditResult,
+  selection: EditSelection,
+  make: (cib: Element, id: string, selected: readonly string[]) => EditResult,
 ): EditResult {
   const ids = selectResources(cib, selection);
   if ("refused" in ids) return ids;
   const [only = ""] = ids;
-  if (ids.length === 1) return make(cib, only);
+  if (ids.length === 1) return make(cib, only, ids);
 
   const parts: EditPlan[] = [];
   let now = cib;
   const left = [...ids];
   let postponed = 0;
   for (let id = left.shift(); id !== undefined; id = left.shift()) {
-    const created = make(now, id);
+    const created = make(now, id, ids);
     if ("refused" in created) {
       if (created.code !== "needed" || postponed >= left.length) return created;
       postponed += 1;
