@@ -20,7 +20,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   all: {
     summary:
-      "all figures of docs/performance.md in 45 minutes, with a table and a chart of the ratios to the peers [--into DIRECTORY] [--only NAME,NAME [--options=TEXT]] [--busy]",
+      "all figures of docs/performance.md in about 70 minutes, with a table and a chart of the ratios to the peers [--into DIRECTORY] [--only NAME,NAME [--options=TEXT]] [--busy]",
     run: async (options) => (await import("./all/all.ts")).benchAll(options),
   },
   backends: {
