@@ -35,7 +35,7 @@ export function reconcileCleanStops({ members }: View, context: ControllerContex
 
   for (const name of new Set([...texts.keys(), ...nodes.keys()])) {
     const isKept = isSupported && nodes.get(name)?.kind === "remote";
-    if (isKept && !isSeen(writer.working, name)) restoreState(name, context);
+    if (isKept && texts.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
 
     const stop = isKept ? cleanStopOf(writer.working, name, texts.has(name)) : undefined;
     const text = stop && JSON.stringify(stop);

@@ -41,10 +41,10 @@ function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly
       const instance = copies.find(({ removed }) => !removed);
       if (instance === undefined) continue;
 
-      const known = knownNodes(cluster, copies);
+      const known = knownNodes(copies);
       const covering = limitsOf(instance, limits.get(service) ?? NONE);
       const candidates = needsMember(instance) ? members : nodes;
-      const open = candidates.filter((node) => !known[node.index] && couldRunOn(cluster, instance, node, covering));
+      const open = candidates.filter((node) => !known.has(node.index) && couldRunOn(cluster, instance, node, covering));
       if (open.length > 0) unknowns.push({ copies, nodes: open });
     }
   }
@@ -62,11 +62,11 @@ function historiesOf(service: Service): Iterable<readonly Instance[]> {
   return instances.map((instance) => [instance]);
 }
 
-/** By `Node.index`. */
-function knownNodes({ nodes }: Cluster, copies: readonly Instance[]): readonly boolean[] {
-  const isKnown = nodes.map(() => false);
-  for (const { facts } of copies) for (const { node, known } of facts) isKnown[node.index] ||= known;
-  return isKnown;
+/** By `Node.index`. Its cost must not grow with the number of nodes, because it runs for each remote node. */
+function knownNodes(copies: readonly Instance[]): ReadonlySet<number> {
+  const indexes = new Set<number>();
+  for (const { facts } of copies) for (const { node, known } of facts) if (known) indexes.add(node.index);
+  return indexes;
 }
 
 function couldRunOn(cluster: Cluster, instance: Instance, node: Node, limits: readonly Location[]): boolean {
