@@ -9,7 +9,7 @@ import { activeHosts, findStatus } from "../../model/edits/move.ts";
 import { type EditResult, findAnyNode, findResource, withCautions } from "../../model/edits/plan.ts";
 import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
-import { editEach, selectResources } from "../../model/edits/selection.ts";
+import { editEach, outermostResources, selectResources } from "../../model/edits/selection.ts";
 import { named } from "../../model/status/format.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { orThrow, refused } from "../../os/errors.ts";
@@ -49,7 +49,7 @@ function setTargetRole(
   const selection = { ...toSelection(selector), isEnabling: kind === "running" };
   return new Change(session, {
     edit: (cib) => editEach(cib, selection, edit),
-    goal: (cib) => ({ kind, resources: orThrow(selectResources(cib, selection)) }),
+    goal: (cib) => ({ kind, resources: outermostResources(cib, orThrow(selectResources(cib, selection))) }),
   });
 }
 

@@ -1,12 +1,13 @@
 // `resource start` and `resource stop`, `manage` and `unmanage`: the meta attributes target-role and is-managed.
 
 import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import { idOf } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { isTrue } from "../values/text.ts";
 import { defaultsTarget, metaTarget } from "./meta.ts";
 import { deleteOption, readOption, setOption } from "./options.ts";
-import { type EditResult, findResource, plan } from "./plan.ts";
+import { type EditResult, findResource, plan, type ResourcePlace, resourcePlaces } from "./plan.ts";
 
 export function isStopped(element: Element): boolean {
   return readOption(metaTarget({ element, path: [] }), "target-role")?.toLowerCase() === "stopped";
@@ -37,7 +38,7 @@ export function startEdits(cib: Element, id: string, selected: readonly string[]
 export function stopEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const edits = setOption(cib, metaTarget(place), "target-role", "Stopped");
+  const edits = [...setOption(cib, metaTarget(place), "target-role", "Stopped"), ...overrideRemovals(cib, place)];
   const group = place.parents.find((parent) => parent.name === "group");
   const hasLaterMembers = group !== undefined && group.children.findLast(isResource) !== place.element;
   const notes = hasLaterMembers
@@ -47,6 +48,16 @@ export function stopEdits(cib: Element, id: string): EditResult {
   // Whether it does stop depends on maintenance and on other resources.
   const summary = `"${id}" is now disabled, which tells the cluster to stop it.`;
   return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, notes);
+}
+
+/** A member's own `Started` overrides its group's `Stopped`. A fence device keeps it, and so stays usable. */
+function overrideRemovals(cib: Element, { element }: ResourcePlace): CibEdit[] {
+  return membersBelow(element)
+    .flatMap((member) => resourcePlaces(cib).get(idOf(member)) ?? [])
+    .filter(({ isFenceDevice }) => !isFenceDevice)
+    .map(metaTarget)
+    .filter((target) => /^(started|promoted|master)$/i.test(readOption(target, "target-role") ?? ""))
+    .flatMap((target) => deleteOption(target, "target-role"));
 }
 
 export function manageEdits(cib: Element, id: string, wanted: boolean, selected: readonly string[] = []): EditResult {

@@ -29,7 +29,10 @@ export interface Selection {
 }
 
 interface EditSelection extends Selection {
-  /** The edit cannot harm a fence device. So it also applies to a group that has one beside its services. */
+  /**
+   * The edit starts or manages. It cannot harm a fence device, so it also applies to a group that has one beside its
+   * services. With `all`, it also applies to each member, whose own setting would override its group's.
+   */
   readonly isEnabling?: boolean;
 }
 
@@ -57,7 +60,8 @@ export function selectResources(cib: Element, wanted: EditSelection): readonly s
     return [resource.id, ...(parents ?? []).map(idOf)];
   };
 
-  const found = (tag !== undefined || ids.length > 0 ? resources.flatMap(withMembers) : resources).filter(
+  const includesMembers = tag !== undefined || ids.length > 0 || (all === true && wanted.isEnabling === true);
+  const found = (includesMembers ? resources.flatMap(withMembers) : resources).filter(
     (one) =>
       (patterns.length === 0 || patterns.some((pattern) => namesOf(one).some((id) => pattern.test(id)))) &&
       (members === undefined || namesOf(one).some((id) => members.members.includes(id))) &&
@@ -85,9 +89,8 @@ function escapeRegExp(text: string): string {
 /** Drops the resources whose ancestor is also selected. */
 export function outermostResources(cib: Element, ids: readonly string[]): readonly string[] {
   const places = resourcePlaces(cib);
-  return ids.filter(
-    (id) => !(places.get(id)?.parents ?? []).some(({ attributes }) => ids.includes(attributes["id"] ?? "")),
-  );
+  const selected = new Set(ids);
+  return ids.filter((id) => !(places.get(id)?.parents ?? []).some((parent) => selected.has(idOf(parent))));
 }
 
 /**
@@ -104,6 +107,7 @@ export function editEach(
   const [only = ""] = ids;
   if (ids.length === 1) return make(cib, only, ids);
 
+  const outermost = new Set(outermostResources(cib, ids));
   const parts: EditPlan[] = [];
   let now = cib;
   const left = [...ids];
@@ -118,6 +122,9 @@ export function editEach(
     }
 
     postponed = 0;
+    // "Already enabled" would be false for a member whose group this command starts.
+    if (created.edits.length === 0 && !outermost.has(id)) continue;
+
     const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;

@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
-import { startEdits, stopEdits } from "../../../../runtime/model/edits/resource.ts";
+import { metaEdits } from "../../../../runtime/model/edits/meta.ts";
+import { manageEdits, startEdits, stopEdits } from "../../../../runtime/model/edits/resource.ts";
 import { editEach, selectResources } from "../../../../runtime/model/edits/selection.ts";
+import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
 import { after } from "./applied.ts";
 
 const service = (id) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`;
@@ -22,4 +25,42 @@ test("starting everything enables such a group and its services, and says of non
 
   assert.doesNotMatch(JSON.stringify(after(stopped, result)), /Stopped/);
   assert.deepEqual(result.notes, []);
+});
+
+test("--all starts and manages the members that a pattern has stopped or unmanaged", () => {
+  const unmanage = (cib, id) => manageEdits(cib, id, false);
+  const manage = (cib, id, selected) => manageEdits(cib, id, true, selected);
+
+  for (const [disable, enable] of [
+    [stopEdits, startEdits],
+    [unmanage, manage],
+  ]) {
+    const disabled = after(CIB, editEach(CIB, { ids: ["*"] }, disable));
+    const enabled = after(disabled, editEach(disabled, { ids: [], all: true, isEnabling: true }, enable));
+    assert.doesNotMatch(JSON.stringify(enabled), /target-role|is-managed/);
+  }
+});
+
+test("a member without a setting of its own is not reported as already enabled", () => {
+  const stopped = after(CIB, stopEdits(CIB, "mail"));
+  assert.doesNotMatch(editEach(stopped, { ids: [], all: true, isEnabling: true }, startEdits).summary, /smtp/);
+});
+
+test("stopping everything leaves a fence device in a group usable", () => {
+  const stopped = after(CIB, editEach(CIB, { ids: [], all: true }, stopEdits));
+  assert.deepEqual(
+    readDevices(stopped).map(({ id }) => id),
+    ["bmc"],
+  );
+});
+
+test("stopping a group also stops the services that have target-role=Started themselves", () => {
+  const started = ["db", "bmc"].reduce((cib, id) => after(cib, metaEdits(cib, id, [["target-role", "Started"]])), CIB);
+  const [, shop] = clusterStatus(after(started, stopEdits(started, "shop"))).resources;
+
+  assert.deepEqual(Object.fromEntries(shop.members.map(({ id, disabled }) => [id, disabled])), {
+    db: true,
+    bmc: false,
+    web: true,
+  });
 });
