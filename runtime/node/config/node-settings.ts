@@ -52,7 +52,7 @@ export class NodeSettings {
 
   start(report: (input: RosterHostInput) => void): void {
     this.#report = report;
-    this.#reportFiles(undefined);
+    this.#reportFiles();
   }
 
   perform(order: RosterOrder): void {
@@ -66,16 +66,16 @@ export class NodeSettings {
             ? order.contacts
             : order.contacts.map((contact) => ({ ...contact, others: [] }));
         this.#useNodes(order.nodes);
-        this.#runAndReport(() => this.#configureNetwork(this.#keys));
+        this.#runAndReport(order, () => this.#configureNetwork(this.#keys));
         break;
       case "write-nodes":
-        this.#runAndReport(() => this.#writeEntries(order.entries, order.nodes));
+        this.#runAndReport(order, () => this.#writeEntries(order.entries, order.nodes));
         break;
       case "write-quorum":
-        this.#runAndReport(() => this.#writeQuorum(order.rules));
+        this.#runAndReport(order, () => this.#writeQuorum(order.rules));
         break;
       case "key":
-        this.#runAndReport(() => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
+        this.#runAndReport(order, () => keys[order.step](order.fingerprint) ?? this.#configureNetwork(keys.read()));
         break;
       case "use-votes":
         network.post({ type: "votes", votes: order.votes });
@@ -102,7 +102,7 @@ export class NodeSettings {
     const { config, plugins } = this.#deps;
     if (step === "write") {
       const problem = await this.#enqueue(() => this.#writeQuorum(rules, arbiter));
-      this.#reportFiles(undefined);
+      this.#reportFiles();
       return problem;
     }
 
@@ -150,8 +150,8 @@ export class NodeSettings {
     });
   }
 
-  #runAndReport(work: () => Problem | Promise<Problem>): void {
-    void this.#enqueue(work).then((problem) => this.#reportFiles(problem));
+  #runAndReport({ order }: RosterOrder, work: () => Problem | Promise<Problem>): void {
+    void this.#enqueue(work).then((problem) => this.#reportFiles(order, problem));
   }
 
   #enqueue(work: () => Problem | Promise<Problem>): Promise<Problem> {
@@ -160,12 +160,12 @@ export class NodeSettings {
     return done;
   }
 
-  #reportFiles(problem: Problem): void {
+  #reportFiles(order?: RosterOrder["order"], problem?: Problem): void {
     const { key, otherKey } = this.#keys;
     const fingerprints = { key: keyFingerprint(key), ...given({ otherKey: otherKey && keyFingerprint(otherKey) }) };
     const files = { nodes: listOf(this.#file), quorum: rulesOf(this.#deps.config.quorum), ...fingerprints };
     const { takesPeers } = this.#deps.network;
-    this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ problem }) });
+    this.#report({ type: "roster", report: "files", files, takesPeers, ...given({ order, problem }) });
   }
 
   /** In place: every part of the node reads this one list. */
@@ -223,7 +223,7 @@ export class NodeSettings {
     const { keys } = this.#deps;
     const bytes = key === undefined ? undefined : Buffer.from(key, "hex");
     const problem = await this.#enqueue(() => keys.learn(fingerprint, bytes) ?? this.#configureNetwork(keys.read()));
-    this.#reportFiles(undefined);
+    this.#reportFiles();
     return problem;
   }
 

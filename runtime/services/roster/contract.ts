@@ -101,7 +101,9 @@ export type RosterReport =
       readonly files: NodeFiles;
       /** False if the backend has its own node list, so that only the files can change ours. */
       readonly takesPeers: boolean;
-      /** Why an order failed. */
+      /** The order that this answers. */
+      readonly order?: RosterOrder["order"];
+      /** Why that order failed. */
       readonly problem?: string;
     }
   | { readonly report: "announcement"; readonly announcement: Announcement }

@@ -109,9 +109,13 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #votesSource: string | NodeList | undefined;
   /** The last `use-nodes` order, and its inputs. */
   #used: UsedNodes | undefined;
+  /** Why the host has refused that order, and when it is repeated. */
+  #useProblem: string | undefined;
+  #useRetryMs: number | undefined;
   /** An order for the files is pending. */
   #isWriting = false;
   #lastWrite: RosterOrder["order"] | undefined;
+  #writeProblem: string | undefined;
   #writeRetryMs: number | undefined;
   #routes: Route[] = [];
   #reportedIn: { readonly view: View; readonly files: NodeFiles; readonly routes: Route[] } | undefined;
@@ -137,7 +141,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   deadlineMs(): number | undefined {
     const learnMs =
       this.#learnUntilMs !== undefined && this.#learnUntilMs > this.#nowMs ? this.#learnUntilMs : undefined;
-    return earliest(this.#writeRetryMs, this.#announceMs, this.#changeRetryMs, learnMs);
+    return earliest(this.#useRetryMs, this.#writeRetryMs, this.#announceMs, this.#changeRetryMs, learnMs);
   }
 
   step(input: RosterInput, nowMs: number): RosterEffect[] {
@@ -201,11 +205,8 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
 
   #fromHost(input: RosterHostInput): void {
     if (input.report === "files") {
-      const { problem } = input;
-      if (problem !== undefined && problem !== this.#host?.problem)
-        this.#event("files-unwritten", "error", `This node cannot update its files: ${problem}. It keeps trying.`);
-      if (problem !== undefined) this.#writeRetryMs = this.#nowMs + RETRY_MS;
-      this.#isWriting = false;
+      if (input.order === "use-nodes") this.#onNodesUsed(input.problem);
+      else this.#onWritten(input.problem);
       this.#host = input;
     } else if (input.report === "routes") {
       this.#routes = input.routes;
@@ -222,6 +223,21 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     } else {
       for (const text of lostAddressWarnings(this.#roster, input.announcement)) this.#warnOnce(text);
     }
+  }
+
+  #onNodesUsed(problem: string | undefined): void {
+    if (problem !== undefined && problem !== this.#useProblem)
+      this.#event("files-unwritten", "error", `This node cannot use its new addresses, and keeps trying. ${problem}`);
+    this.#useProblem = problem;
+    this.#useRetryMs = problem === undefined ? undefined : this.#nowMs + RETRY_MS;
+  }
+
+  #onWritten(problem: string | undefined): void {
+    if (problem !== undefined && problem !== this.#writeProblem)
+      this.#event("files-unwritten", "error", `This node cannot update its files: ${problem}. It keeps trying.`);
+    this.#writeProblem = problem;
+    if (problem !== undefined) this.#writeRetryMs = this.#nowMs + RETRY_MS;
+    this.#isWriting = false;
   }
 
   #warnOnce(text: string): void {
@@ -250,6 +266,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const isCommitted = roster !== undefined && roster.version === this.#committed?.version;
     const sources = { ...this.#knowledge, self, file: files.nodes, isCommitted, takesPeers };
     this.#useNodes(sources);
+    this.#retryUseNodes();
     this.#useVotes(files.nodes);
     if (!this.#isPrimary || roster === undefined) return;
     const own = entryOf(files.nodes, self);
@@ -296,6 +313,14 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       "warning",
       `The cluster has other nodes, addresses or votes than this node had. It now uses: ${names}.`,
     );
+  }
+
+  #retryUseNodes(): void {
+    if (this.#used === undefined || this.#nowMs < (this.#useRetryMs ?? Number.POSITIVE_INFINITY)) return;
+
+    const { nodes, removed, contacts } = this.#used;
+    this.#useRetryMs = undefined;
+    this.#order({ order: "use-nodes", nodes, removed, contacts });
   }
 
   /** Only once the view is established, when the coordinator has dropped the previous view's reports. */
