@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster } from "../lab/cluster.ts";
 
-test("a crash loop fails every wait, and the cluster is still assessed", async (t) => {
+test("a crash loop fails the wait of every change, but the cluster gets ready and is assessed", async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1 });
   await cluster.startAll();
   const node = cluster.node("n1");
@@ -19,6 +19,8 @@ test("a crash loop fails every wait, and the cluster is still assessed", async (
   for (const seconds of [0.21, 0.22, 0.23, 0.24])
     assert.equal((await json(`resource update app --param arguments=${seconds} --wait`)).error?.code, "held");
   assert.equal((await json("resource cleanup app --wait")).error?.code, "held");
+
+  await cluster.sh(node, "systole cluster wait --timeout 60s");
 
   const isAssessed = async () => (await json("status")).readiness?.losses.length > 0;
   await eventually(isAssessed, "an assessment");

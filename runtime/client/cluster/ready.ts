@@ -37,7 +37,8 @@ async function obstaclesAt(socket: string, count: number | undefined, untilMs: n
     const obstacles = await memberObstacles(connection, count);
     if (obstacles.length > 0) return obstacles;
 
-    const work = await awaitIdle(connection, untilMs - nowMs());
+    // The script that waits may be about to repair the service.
+    const work = await awaitIdle(connection, untilMs - nowMs(), { ignoresFailureLoops: true });
     // A cluster that has lost its quorum meanwhile is idle too.
     return [...(await memberObstacles(connection, count)), ...work.map((action) => `Pending: ${action}`)];
   } catch (error) {

@@ -61,7 +61,7 @@ function hasWork(snapshot: Snapshot, id: string): boolean {
 }
 
 /** It is failed now, or is being tried again where it has failed. */
-function isRecovering(snapshot: Snapshot, id: string): boolean {
+export function isRecovering(snapshot: Snapshot, id: string): boolean {
   const nodes = snapshot.status.failedOperations
     .filter((one) => snapshot.primitiveOf(one.resource) === id)
     .map(({ node }) => node);

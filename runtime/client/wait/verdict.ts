@@ -25,6 +25,7 @@ import {
   UNFINISHED,
   unmet,
 } from "./goal.ts";
+import { repeatedFailures } from "./repeated-failures.ts";
 import { type Scope, scopeOf } from "./scope.ts";
 import { lacksPromotionScore, shortfallsOf } from "./shortfalls.ts";
 import { type Snapshot, snapshotOf } from "./snapshot.ts";
@@ -149,6 +150,8 @@ export class Verdict {
       this.#notices.push(
         `Warning: to recover from the failed reload, the cluster has restarted ${restarted.join(", ")}.`,
       );
+    this.#notices.push(...instabilityWarnings(this.#goal, now));
+
     const primaries = newPrimaries(this.#goal, this.#scope.judged, this.#before, now);
     return { state: "reached", text: [reachedText(this.#goal, now), ...primaries].join(" ") };
   }
@@ -279,6 +282,16 @@ export class Verdict {
       failure: new SystoleError("held", `Failed: ${first}`, { details, data: { problem: first } }),
     };
   }
+}
+
+/** A service in a slow crash loop runs for longer than a wait observes it. */
+function instabilityWarnings(goal: Goal, now: Snapshot): string[] {
+  const named = namedBy(goal, now);
+  return repeatedFailures(now).flatMap(({ resource, node, reason, result }) => {
+    const id = now.primitiveOf(resource);
+    const runsThere = named.includes(id) && now.running(id).some((activity) => activity.node === node);
+    return runsThere ? `Warning: ${id} has failed repeatedly on ${node}, and may fail again: ${reason || result}` : [];
+  });
 }
 
 function earlier(failure: Failure): string {

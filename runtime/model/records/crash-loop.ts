@@ -22,6 +22,9 @@ export function nextCrashes(
   sinceLastSeconds: number | undefined,
   intervalMs: number,
 ): string | null {
-  const isInRow = sinceLastSeconds !== undefined && sinceLastSeconds <= ROW_GAP_SECONDS + intervalMs / 1000;
-  return isInRow ? `${readCrashes(value) + 1}` : null;
+  return sinceLastSeconds !== undefined && isInRow(sinceLastSeconds, intervalMs) ? `${readCrashes(value) + 1}` : null;
+}
+
+export function isInRow(sinceLastSeconds: number, intervalMs: number): boolean {
+  return sinceLastSeconds <= ROW_GAP_SECONDS + intervalMs / 1000;
 }

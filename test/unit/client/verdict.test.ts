@@ -13,6 +13,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { maintenanceEdits, standbyEdits } from "../../../runtime/model/edits/cluster.ts";
 import { holdEdits, releaseEdits } from "../../../runtime/model/edits/cluster-stop.ts";
+import { metaEdits } from "../../../runtime/model/edits/meta.ts";
 import { type EditResult, plan } from "../../../runtime/model/edits/plan.ts";
 import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts";
 import { restartEdits } from "../../../runtime/model/edits/restart.ts";
@@ -195,6 +196,23 @@ test("a resource that failed before, and keeps failing, does not fail another ch
     wait(cluster, (cib) => stopEdits(cib, "mail"), { kind: "stopped", resources: ["mail"] }),
     "reached",
   );
+});
+
+test("a start warns of a service that has just failed repeatedly, but not after one failure or a quiet time", () => {
+  const cluster = new FaultyCluster(service("web"), ON_N1);
+  const failCount = () => clusterStatus(cluster.cib).failures[0]?.count ?? 0;
+  const warnsAfter = (failures: number, quietMs: number) => {
+    cluster.faults.add("monitor web");
+    cluster.run(60_000, () => failCount() >= failures);
+    cluster.faults.clear();
+    cluster.run(quietMs);
+
+    const result = wait(cluster, (cib) => metaEdits(cib, "web", [["priority", `${cluster.nowMs}`]]), running("web"));
+    expect(result, "reached");
+    return /^Warning: web .* n1/m.test(result.text);
+  };
+
+  assert.deepEqual([warnsAfter(1, 5_000), warnsAfter(2, 5_000), warnsAfter(2, 70_000)], [false, true, false]);
 });
 
 test("standby fails while an unmanaged service stays on the node", () => {

@@ -1,0 +1,19 @@
+// Finds the resources that keep failing on a node, from the status alone: a wait may begin between two failures.
+
+import { crashesAttribute, isInRow, readCrashes } from "../../model/records/crash-loop.ts";
+import type { FailedOperation } from "../../model/status/schema.ts";
+import { INFINITY } from "../../model/values/score.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+/** The latest failures that have followed an earlier one, and are so recent that the next would continue the row. */
+export function repeatedFailures({ status }: Snapshot): FailedOperation[] {
+  return status.failedOperations.filter(({ resource, node, intervalMs }) => {
+    const { count = 0, lastFailureEpochSeconds = 0 } =
+      status.failures.find((failure) => failure.resource === resource && failure.node === node) ?? {};
+    if (!isInRow(status.epochMs / 1000 - lastFailureEpochSeconds, intervalMs)) return false;
+
+    // Only the failures of recurring monitors are counted in rows.
+    const attributes = status.nodes.find(({ name }) => name === node)?.attributes;
+    return intervalMs > 0 ? readCrashes(attributes?.[crashesAttribute(resource)]) > 1 : count > 1 && count < INFINITY;
+  });
+}
