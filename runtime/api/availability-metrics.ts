@@ -2,12 +2,11 @@
 
 import type { AvailabilityRecord } from "../model/availability/record.ts";
 import { availabilityOf, type ServiceAvailability } from "../model/availability/totals.ts";
+import { WINDOW_DAYS } from "../model/availability/windows.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { resourcePlaces } from "../model/edits/plan.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 
-const WINDOW_DAYS = [1, 30];
-export const LONGEST_WINDOW_MS = Math.max(...WINDOW_DAYS) * 86_400_000;
 const KINDS = ["planned", "unplanned"] as const;
 
 export function availabilityMetrics(record: AvailabilityRecord, { cib, epochMs }: StatusReport) {

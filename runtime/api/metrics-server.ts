@@ -3,6 +3,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { METRICS_USER } from "../model/acl/rules.ts";
+import { LONGEST_WINDOW_MS } from "../model/availability/windows.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { ObserverScope } from "../node/observers.ts";
 import { Statistics } from "../node/statistics.ts";
@@ -10,7 +11,6 @@ import { errorText } from "../os/errors.ts";
 import type { Log } from "../os/log.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";
 import { allowsMetrics } from "./acl/gate.ts";
-import { LONGEST_WINDOW_MS } from "./availability-metrics.ts";
 import type { Reporting } from "./observers/attach.ts";
 import type { JobRunner } from "./observers/job-runner.ts";
 
