@@ -1,13 +1,15 @@
 // The forms that create and edit a resource or a fence device. They hold no secret.
 
+import { assert } from "../../kernel/assert.ts";
 import { childNamed, childrenNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { shortName } from "../../model/agent-names.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
-import { readResource } from "../../model/cib/resources.ts";
+import { readParameters, readPrimitive, readResource } from "../../model/cib/resources.ts";
 import { metaTarget } from "../../model/edits/meta.ts";
-import { competingSets, type OptionTarget, readOptions } from "../../model/edits/options.ts";
+import { competingSets, type OptionTarget, parametersOf, readOptions } from "../../model/edits/options.ts";
 import { findResource, type ResourcePlace } from "../../model/edits/plan.ts";
 import { isFenceAgent } from "../../model/plugin-kinds.ts";
 import { orThrow } from "../../os/errors.ts";
@@ -62,7 +64,7 @@ export async function createForm(connection: Connection, kind: AgentKind, agent:
 export async function editForm(connection: Connection, id: string): Promise<EditForm> {
   const { cib, version } = await queryCib(connection);
   const place = orThrow(findResource(cib, id));
-  const { name, attributes } = place.element;
+  const { name } = place.element;
   const base = { adminEpoch: version.adminEpoch, epoch: version.epoch };
   const meta = metaFields(readOptions(metaTarget(place)), name === "clone" || name === "master");
   const notesOn = (target: OptionTarget, fields: readonly Field[]) =>
@@ -75,12 +77,22 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
   if (name !== "primitive")
     return { base, parameters: [], hosts: [], meta, timeouts: [], notes: notesOn(metaTarget(place), meta) };
 
-  const agent = shortName(attributes);
-  const isDevice = attributes["class"] === "stonith";
-  const known = agent === undefined ? [] : await availableParameters(connection, agent, isDevice);
-  const hosts = isDevice ? HOST_FIELDS : [];
-  const target = { ...metaTarget(place), set: "instance_attributes" };
-  const fields = withValues([...hosts, ...parameterFields(known, readOptions(target))], readOptions(target));
+  const configuration = configurationAt(cib, lastWritten(cib));
+  const resource = readPrimitive(configuration, idOf(place.element));
+  assert(resource !== undefined, "a primitive that has a place can be read");
+  const agent = shortName(resource.config.attributes);
+  const known = agent === undefined ? [] : await availableParameters(connection, agent, place.isFenceDevice);
+
+  const target = parametersOf(place);
+  const values = readOptions(target);
+  const effective = readParameters(resource, configuration.input);
+  const isInherited = (parameter: string) => effective.has(parameter) && !Object.hasOwn(values, parameter);
+  const parameters = known.map((parameter) =>
+    isInherited(parameter.name) ? { ...parameter, required: false } : parameter,
+  );
+  const hosts = place.isFenceDevice ? HOST_FIELDS : [];
+  const fields = withValues([...hosts, ...parameterFields(parameters, values)], values);
+
   const monitors = monitorsOf(place.element);
   const description = "The monitor interval. Without a value, it is not monitored.";
   const monitor = { ...MONITOR, description, ...given({ value: monitors[0]?.attributes["interval"] }) };

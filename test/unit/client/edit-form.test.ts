@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createForm, settingNotes } from "../../../runtime/client/forms/resource.ts";
+import { createForm, editForm, settingNotes } from "../../../runtime/client/forms/resource.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { metaTarget } from "../../../runtime/model/edits/meta.ts";
 import { findResource } from "../../../runtime/model/edits/plan.ts";
@@ -37,4 +37,31 @@ test("the form for a new resource offers promotion only if the agent can promote
 
   assert.equal((await formFor(["start", "stop", "monitor", "promote", "demote"])).isPromotable, true);
   assert.equal((await formFor(["start", "stop", "monitor"])).isPromotable, false);
+});
+
+test("the form of a template's user hides its secrets, and does not require what it inherits", async () => {
+  const pair = (name) =>
+    `<instance_attributes id="${name}s"><nvpair id="${name}" name="${name}" value="x"/></instance_attributes>`;
+  const element = parseXml(`<cib><configuration><resources>
+<template id="plugs" class="stonith" type="systole:plug">${pair("url")}</template>
+<group id="rack">${pair("user")}<primitive id="plug" template="plugs">${pair("pin")}</primitive></group>
+</resources></configuration></cib>`);
+  const parameters = Object.entries({ url: "string", user: "string", pin: "secret", outlet: "string" }).map(
+    ([name, type]) => ({ name, type, description: "", required: true }),
+  );
+  const plugins = [{ kind: "fence-device", name: "plug", verbs: [], parameters, timeouts: {} }];
+  const connection = { call: async () => ({ element, version: { adminEpoch: 0, epoch: 1 }, plugins }) };
+
+  const form = await editForm(connection, "plug");
+  const names = (wanted) => form.parameters.filter(wanted).map(({ name }) => name);
+
+  assert.deepEqual(
+    names(({ isHidden, value }) => isHidden && value === undefined),
+    ["pin"],
+  );
+  assert.deepEqual(
+    names(({ required }) => required),
+    ["pin", "outlet"],
+  );
+  assert.ok(form.hosts.length > 0);
 });
