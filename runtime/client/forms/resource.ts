@@ -88,7 +88,7 @@ export async function editForm(connection: Connection, id: string): Promise<Edit
   const effective = readParameters(resource, configuration.input);
   const isInherited = (parameter: string) => effective.has(parameter) && !Object.hasOwn(values, parameter);
   const parameters = known.map((parameter) =>
-    isInherited(parameter.name) ? { ...parameter, required: false } : parameter,
+    isInherited(parameter.name) ? { ...parameter, required: false, default: "" } : parameter,
   );
   const hosts = place.isFenceDevice ? HOST_FIELDS : [];
   const fields = withValues([...hosts, ...parameterFields(parameters, values)], values);

@@ -7,7 +7,7 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { activeHosts, findStatus } from "../../model/edits/move.ts";
 import { type EditResult, findAnyNode, findResource, withCautions } from "../../model/edits/plan.ts";
-import { manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
+import { isStopped, isUnmanaged, manageEdits, startEdits, stopEdits } from "../../model/edits/resource.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
 import { editEach, outermostResources, selectResources } from "../../model/edits/selection.ts";
 import { named } from "../../model/status/format.ts";
@@ -46,7 +46,7 @@ function setTargetRole(
   edit: (cib: Element, id: string, selected: readonly string[]) => EditResult,
   kind: "running" | "stopped",
 ): Change {
-  const selection = { ...toSelection(selector), isEnabling: kind === "running" };
+  const selection = { ...toSelection(selector), undoes: kind === "running" ? isStopped : undefined };
   return new Change(session, {
     edit: (cib) => editEach(cib, selection, edit),
     goal: (cib) => ({ kind, resources: outermostResources(cib, orThrow(selectResources(cib, selection))) }),
@@ -106,7 +106,7 @@ export async function rollingRestart(
 
 /** The cluster neither starts nor stops an unmanaged resource. */
 export function setManaged(session: Session, selector: Selector, managed: boolean): Change {
-  const selection = { ...toSelection(selector), isEnabling: managed };
+  const selection = { ...toSelection(selector), undoes: managed ? isUnmanaged : undefined };
   return new Change(session, {
     edit: (cib) => editEach(cib, selection, (now, id, selected) => manageEdits(now, id, managed, selected)),
   });

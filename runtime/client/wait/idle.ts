@@ -3,15 +3,13 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { Related } from "../../services/controller/planning/related.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
 import { scheduleOptionsAt } from "../schedule-options.ts";
 import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
-import { repeatedFailures } from "./repeated-failures.ts";
-import { isRecovering } from "./scope.ts";
+import { outsideFailureLoops } from "./repeated-failures.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { isWork, STABLE_MS } from "./verdict.ts";
 
@@ -19,8 +17,7 @@ const THROTTLE_MS = 100;
 /** For a cluster that was never seen busy: the time that a change needs to reach a node of an older release. */
 const CONFIRMATION_MS = 250;
 
-type IsAwaited = (resource: string) => boolean;
-const ALL: IsAwaited = () => true;
+const ALL = (_resource: string): boolean => true;
 
 /** The actions that the scheduler wants for this CIB, and that can run. */
 export function plannedWork(cib: Element, epochMs: number, isAwaited = ALL): string[] {
@@ -41,19 +38,6 @@ export function pendingWork(report: StatusReport, isAwaited = ALL): string[] {
     ...(pending?.resources ?? []).filter(isAwaited).map((resource) => `an operation of ${resource}`),
     ...(isPartialView(cib) ? [] : plannedWork(cib, epochMs, isAwaited)),
   ];
-}
-
-/** Leaves out what is being recovered from a repeated failure, and all that is related to it. That work may never end. */
-function outsideFailureLoops({ cib, epochMs }: StatusReport): IsAwaited {
-  const now = snapshotOf(cib, epochMs);
-  const looping = repeatedFailures(now)
-    .map(({ resource }) => now.primitiveOf(resource))
-    .filter((id) => isRecovering(now, id));
-  if (looping.length === 0) return ALL;
-
-  const related = new Related(cib);
-  const sets = new Set(looping.map((id) => related.setOf(id)));
-  return (resource) => !sets.has(related.setOf(resource));
 }
 
 interface IdleOptions {
@@ -79,7 +63,7 @@ export async function awaitIdle(
     const askedMs = performance.now();
     const report = await connection.call("status", params, { timeoutMs: QUERY_TIMEOUT_MS });
     check?.(report.cib);
-    work = pendingWork(report, ignoresFailureLoops ? outsideFailureLoops(report) : ALL);
+    work = pendingWork(report, ignoresFailureLoops ? outsideFailureLoops(snapshotOf(report.cib, report.epochMs)) : ALL);
     // Without a plan, the pause between two operations looks idle.
     if (isPartialView(report.cib)) quietMs = STABLE_MS;
     if (work.length > 0) [quietMs, dueAtMs] = [STABLE_MS, undefined];

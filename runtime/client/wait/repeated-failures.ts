@@ -1,8 +1,10 @@
 // Finds the resources that keep failing on a node, from the status alone: a wait may begin between two failures.
 
+import { prerequisitesOf } from "../../model/dependencies.ts";
 import { crashesAttribute, isInRow, readCrashes } from "../../model/records/crash-loop.ts";
 import type { FailedOperation } from "../../model/status/schema.ts";
 import { INFINITY } from "../../model/values/score.ts";
+import { isRecovering } from "./scope.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** The latest failures that have followed an earlier one, and are so recent that the next would continue the row. */
@@ -16,4 +18,16 @@ export function repeatedFailures({ status }: Snapshot): FailedOperation[] {
     const attributes = status.nodes.find(({ name }) => name === node)?.attributes;
     return intervalMs > 0 ? readCrashes(attributes?.[crashesAttribute(resource)]) > 1 : count > 1 && count < INFINITY;
   });
+}
+
+/** Rejects the resources that are being recovered from a repeated failure, and their dependents. That work may never end. */
+export function outsideFailureLoops(now: Snapshot): (resource: string) => boolean {
+  const failing = repeatedFailures(now).map(({ resource }) => now.primitiveOf(resource));
+  const looping = new Set(failing.filter((id) => isRecovering(now, id)));
+  if (looping.size === 0) return () => true;
+
+  return (resource) => {
+    const id = now.primitiveOf(resource);
+    return ![id, ...prerequisitesOf(now.cib, id)].some((primitive) => looping.has(primitive));
+  };
 }

@@ -1,12 +1,11 @@
 // `resource start` and `resource stop`, `manage` and `unmanage`: the meta attributes target-role and is-managed.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { CibEdit } from "../../kernel/messages.ts";
 import { idOf } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
-import { isTrue } from "../values/text.ts";
+import { isPromotedRole, isTrue, isUnpromotedRole, sameText } from "../values/text.ts";
 import { defaultsTarget, metaTarget } from "./meta.ts";
-import { deleteOption, readOption, setOption } from "./options.ts";
+import { deleteOption, type OptionTarget, readOption, setOption } from "./options.ts";
 import { type EditResult, findResource, plan, type ResourcePlace, resourcePlaces } from "./plan.ts";
 
 export function isStopped(element: Element): boolean {
@@ -38,26 +37,41 @@ export function startEdits(cib: Element, id: string, selected: readonly string[]
 export function stopEdits(cib: Element, id: string): EditResult {
   const place = findResource(cib, id);
   if ("refused" in place) return place;
-  const edits = [...setOption(cib, metaTarget(place), "target-role", "Stopped"), ...overrideRemovals(cib, place)];
+
+  const edits = [
+    ...setOption(cib, metaTarget(place), "target-role", "Stopped"),
+    ...overridesBelow(cib, place, "target-role", isActiveRole).flatMap((target) => deleteOption(target, "target-role")),
+  ];
+
+  // Deleting this role would let the next start promote the member.
+  const notes = overridesBelow(cib, place, "target-role", isUnpromotedRole).map(
+    ({ owner }) => `"${owner?.attributes["id"]}" in "${id}" keeps running, because it has its own target-role.`,
+  );
   const group = place.parents.find((parent) => parent.name === "group");
-  const hasLaterMembers = group !== undefined && group.children.findLast(isResource) !== place.element;
-  const notes = hasLaterMembers
-    ? [`The members after "${id}" in the group "${group.attributes["id"]}" must stop first.`]
-    : [];
+  if (group !== undefined && group.children.findLast(isResource) !== place.element)
+    notes.push(`The members after "${id}" in the group "${idOf(group)}" must stop first.`);
 
   // Whether it does stop depends on maintenance and on other resources.
   const summary = `"${id}" is now disabled, which tells the cluster to stop it.`;
   return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, notes);
 }
 
-/** A member's own `Started` overrides its group's `Stopped`. A fence device keeps it, and so stays usable. */
-function overrideRemovals(cib: Element, { element }: ResourcePlace): CibEdit[] {
+function isActiveRole(role: string): boolean {
+  return sameText(role, "Started") || isPromotedRole(role);
+}
+
+/** The members whose own value of a meta attribute overrides this resource's. A fence device may keep its value. */
+function overridesBelow(
+  cib: Element,
+  { element }: ResourcePlace,
+  name: string,
+  isMeant: (value: string) => boolean,
+): OptionTarget[] {
   return membersBelow(element)
     .flatMap((member) => resourcePlaces(cib).get(idOf(member)) ?? [])
     .filter(({ isFenceDevice }) => !isFenceDevice)
     .map(metaTarget)
-    .filter((target) => /^(started|promoted|master)$/i.test(readOption(target, "target-role") ?? ""))
-    .flatMap((target) => deleteOption(target, "target-role"));
+    .filter((target) => isMeant(readOption(target, name) ?? ""));
 }
 
 export function manageEdits(cib: Element, id: string, wanted: boolean, selected: readonly string[] = []): EditResult {
@@ -66,7 +80,10 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
 
   const optionTarget = metaTarget(place);
   if (!wanted) {
-    const edits = setOption(cib, optionTarget, "is-managed", "false");
+    const edits = [
+      ...setOption(cib, optionTarget, "is-managed", "false"),
+      ...overridesBelow(cib, place, "is-managed", isTrue).flatMap((target) => deleteOption(target, "is-managed")),
+    ];
     if (edits.length === 0) return plan([], `"${id}" is already unmanaged.`);
     const notes = ["Its monitors keep running. The cluster neither starts nor stops it, even if it fails."];
     return plan(edits, `"${id}" is now unmanaged.`, notes);
@@ -89,7 +106,7 @@ export function manageEdits(cib: Element, id: string, wanted: boolean, selected:
   return plan(edits, edits.length === 0 ? `"${id}" is already managed.` : `"${id}" is managed again.`, notes);
 }
 
-function isUnmanaged(element: Element): boolean {
+export function isUnmanaged(element: Element): boolean {
   return isFalse(readOption(metaTarget({ element, path: [] }), "is-managed"));
 }
 

@@ -30,10 +30,11 @@ export interface Selection {
 
 interface EditSelection extends Selection {
   /**
-   * The edit starts or manages. It cannot harm a fence device, so it also applies to a group that has one beside its
-   * services. With `all`, it also applies to each member, whose own setting would override its group's.
+   * For an edit that starts or manages: whether a resource itself has the setting that the edit undoes. `all` also
+   * selects such members of groups and clones. The edit cannot harm a fence device, so it also applies to a group that
+   * has one beside its services.
    */
-  readonly isEnabling?: boolean;
+  readonly undoes?: ((resource: Element) => boolean) | undefined;
 }
 
 /** The selected ids without duplicates: in configuration order, or in the given order if all are plain ids. */
@@ -60,8 +61,14 @@ export function selectResources(cib: Element, wanted: EditSelection): readonly s
     return [resource.id, ...(parents ?? []).map(idOf)];
   };
 
-  const includesMembers = tag !== undefined || ids.length > 0 || (all === true && wanted.isEnabling === true);
-  const found = (includesMembers ? resources.flatMap(withMembers) : resources).filter(
+  const isCandidate = (resource: ResourceStatus): boolean => {
+    if (tag !== undefined || ids.length > 0 || outermost.has(resource)) return true;
+    const element = resourcePlaces(cib).get(resource.id)?.element;
+    return all === true && element !== undefined && wanted.undoes?.(element) === true;
+  };
+
+  const candidates = resources.flatMap(withMembers).filter(isCandidate);
+  const found = candidates.filter(
     (one) =>
       (patterns.length === 0 || patterns.some((pattern) => namesOf(one).some((id) => pattern.test(id)))) &&
       (members === undefined || namesOf(one).some((id) => members.members.includes(id))) &&
@@ -79,7 +86,7 @@ function servicesIn(resource: ResourceStatus, wanted: EditSelection): ResourceSt
   if (!hasDevice) return [resource];
 
   const services = resource.members.flatMap((member) => servicesIn(member, wanted));
-  return wanted.isEnabling && services.length > 0 ? [{ ...resource, members: [] }, ...services] : services;
+  return wanted.undoes && services.length > 0 ? [{ ...resource, members: [] }, ...services] : services;
 }
 
 function escapeRegExp(text: string): string {
@@ -107,7 +114,6 @@ export function editEach(
   const [only = ""] = ids;
   if (ids.length === 1) return make(cib, only, ids);
 
-  const outermost = new Set(outermostResources(cib, ids));
   const parts: EditPlan[] = [];
   let now = cib;
   const left = [...ids];
@@ -122,9 +128,6 @@ export function editEach(
     }
 
     postponed = 0;
-    // "Already enabled" would be false for a member whose group this command starts.
-    if (created.edits.length === 0 && !outermost.has(id)) continue;
-
     const changed = applyEdits(now, created.edits);
     if (!changed.ok) return { refused: changed.reason, code: changed.code };
     now = changed.cib;

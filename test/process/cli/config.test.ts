@@ -220,6 +220,20 @@ describe("secrets", () => {
     assert.doesNotMatch(out, /hidden-/);
   });
 
+  test("are hidden in an alert whose plugin declares them", async () => {
+    const parameters = [{ name: "routing", description: "", type: "secret", required: true }];
+    const sink = { ...node.described[0], kind: "alert", name: "pager", reference: "systole:pager", parameters };
+    node.described = [...node.described, sink];
+
+    const alerts = `<alerts><alert id="page" path="systole:pager"><instance_attributes id="page-is">
+<nvpair id="page-r" name="routing" value="hidden-route"/></instance_attributes></alert></alerts>`;
+    node.cib = parseXml((await node.run("cib query")).out.replace("</configuration>", `${alerts}</configuration>`));
+
+    const { out } = await node.run("config export");
+    assert.match(out, /routing: "secret:kept"/);
+    assert.doesNotMatch(out, /hidden-/);
+  });
+
   test("are redacted in a plan", async () => {
     edit("secret:kept", "battery staple");
     const { out } = await run("plan");

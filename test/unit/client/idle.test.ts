@@ -3,10 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { plannedWork } from "../../../runtime/client/wait/idle.ts";
+import { outsideFailureLoops } from "../../../runtime/client/wait/repeated-failures.ts";
+import { snapshotOf } from "../../../runtime/client/wait/snapshot.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { createCibRedactor } from "../../../runtime/model/secrets.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { FaultyCluster } from "../cli/simulated-node.ts";
+import { EPOCH_MS } from "../services/cluster.ts";
 
 const AGENT = 'class="ocf" provider="lab" type="db"';
 const NOW_MS = 1_700_000_000_000;
@@ -28,4 +32,21 @@ test("a new password is pending work, but a redacted one is not", () => {
   const redacted = createCibRedactor(cib.children[0] ?? cib, new Set()).shown(cib);
   assert.notDeepEqual(redacted, cib);
   assert.deepEqual([plannedWork(cib, NOW_MS), plannedWork(redacted, NOW_MS)], [[], []]);
+});
+
+test("a crash loop takes its service and the dependents out of a wait, but not the prerequisites", () => {
+  const ids = ["db", "app", "proxy"];
+  const service = (id) =>
+    `<primitive id="${id}" class="ocf" provider="systole" type="dummy"><operations><op id="${id}-monitor" name="monitor" interval="1s"/></operations></primitive>`;
+  const cluster = new FaultyCluster(`<group id="shop">${ids.map(service).join("")}</group>`);
+  const awaitedAfter = (failures) => {
+    const now = () => snapshotOf(cluster.cib, EPOCH_MS + cluster.nowMs);
+    cluster.run(5_000);
+    cluster.faults.add("monitor app");
+    cluster.run(5_000, () => now().status.failures[0]?.count >= failures);
+    cluster.faults.clear();
+    return ids.filter(outsideFailureLoops(now()));
+  };
+
+  assert.deepEqual([awaitedAfter(1), awaitedAfter(2)], [ids, ["db"]]);
 });

@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { metaEdits } from "../../../../runtime/model/edits/meta.ts";
-import { manageEdits, startEdits, stopEdits } from "../../../../runtime/model/edits/resource.ts";
+import {
+  isStopped,
+  isUnmanaged,
+  manageEdits,
+  startEdits,
+  stopEdits,
+} from "../../../../runtime/model/edits/resource.ts";
 import { editEach, selectResources } from "../../../../runtime/model/edits/selection.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { readDevices } from "../../../../runtime/services/fencer/devices.ts";
@@ -21,7 +27,7 @@ test("a group with a fence device is selected as its services", () => {
 
 test("starting everything enables such a group and its services, and says of none that it stays stopped", () => {
   const stopped = after(CIB, editEach(CIB, { ids: ["shop", "db", "web"] }, stopEdits));
-  const result = editEach(stopped, { ids: [], all: true, isEnabling: true }, startEdits);
+  const result = editEach(stopped, { ids: [], all: true, undoes: isStopped }, startEdits);
 
   assert.doesNotMatch(JSON.stringify(after(stopped, result)), /Stopped/);
   assert.deepEqual(result.notes, []);
@@ -31,19 +37,30 @@ test("--all starts and manages the members that a pattern has stopped or unmanag
   const unmanage = (cib, id) => manageEdits(cib, id, false);
   const manage = (cib, id, selected) => manageEdits(cib, id, true, selected);
 
-  for (const [disable, enable] of [
-    [stopEdits, startEdits],
-    [unmanage, manage],
+  for (const [disable, enable, undoes] of [
+    [stopEdits, startEdits, isStopped],
+    [unmanage, manage, isUnmanaged],
   ]) {
     const disabled = after(CIB, editEach(CIB, { ids: ["*"] }, disable));
-    const enabled = after(disabled, editEach(disabled, { ids: [], all: true, isEnabling: true }, enable));
+    const enabled = after(disabled, editEach(disabled, { ids: [], all: true, undoes }, enable));
     assert.doesNotMatch(JSON.stringify(enabled), /target-role|is-managed/);
   }
 });
 
-test("a member without a setting of its own is not reported as already enabled", () => {
-  const stopped = after(CIB, stopEdits(CIB, "mail"));
-  assert.doesNotMatch(editEach(stopped, { ids: [], all: true, isEnabling: true }, startEdits).summary, /smtp/);
+test("a member that is kept unpromoted stays so through a stop of its parent and a start of everything", () => {
+  const held = after(CIB, metaEdits(CIB, "smtp", [["target-role", "Unpromoted"]]));
+  const stop = stopEdits(held, "mail");
+  assert.match(stop.notes.join(), /"smtp"/);
+
+  const stopped = after(held, stop);
+  const started = after(stopped, editEach(stopped, { ids: [], all: true, undoes: isStopped }, startEdits));
+  assert.match(JSON.stringify(started), /Unpromoted/);
+});
+
+test("unmanaging a group also unmanages a member that has is-managed=true itself", () => {
+  const managed = after(CIB, metaEdits(CIB, "smtp", [["is-managed", "true"]]));
+  const [mail] = clusterStatus(after(managed, manageEdits(managed, "mail", false))).resources;
+  assert.equal(mail.members[0].managed, false);
 });
 
 test("stopping everything leaves a fence device in a group usable", () => {
