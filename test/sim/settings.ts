@@ -149,10 +149,10 @@ export class Settings {
     return settings.key === this.key || settings.key === this.#other?.key;
   }
 
-  reportFiles(problem?: string): void {
+  reportFiles(order?: RosterOrder["order"], problem?: string): void {
     const quorum = this.isLastRelease ? undefined : rulesOf(this.votes);
     const files = { nodes: this.#read, key: this.key, ...given({ quorum, otherKey: this.otherKey }) };
-    this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ problem }) });
+    this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ order, problem }) });
   }
 
   #report(report: RosterReport): void {
@@ -166,16 +166,22 @@ export class Settings {
         this.#use(order.nodes);
         this.addresses.use(order.nodes, order.contacts);
         this.#computer.life?.setPeers(this.peers);
-        this.#later(() => undefined);
+        this.#later(() => undefined, order.order);
         return;
       case "write-nodes":
-        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeEntries(order.entries, order.nodes));
+        this.#later(
+          () => this.#computer.disk.faults.failure ?? this.#writeEntries(order.entries, order.nodes),
+          order.order,
+        );
         return;
       case "write-quorum":
-        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeRules(order.rules));
+        this.#later(() => this.#computer.disk.faults.failure ?? this.#writeRules(order.rules), order.order);
         return;
       case "key":
-        this.#later(() => this.#computer.disk.faults.failure ?? this.#changeKey(order.step, order.fingerprint));
+        this.#later(
+          () => this.#computer.disk.faults.failure ?? this.#changeKey(order.step, order.fingerprint),
+          order.order,
+        );
         return;
       case "announce":
         for (const id of order.to) this.#send(id, { report: "announcement", announcement: order.announcement });
@@ -200,9 +206,9 @@ export class Settings {
   }
 
   /** Takes as long as a write, and is not done if the process ends before. `work` returns its problem. */
-  #later(work: () => string | undefined): void {
+  #later(work: () => string | undefined, order?: RosterOrder["order"]): void {
     const { life, disk } = this.#computer;
-    disk.faults.sync(() => life?.mainThread.run(() => this.reportFiles(work())));
+    disk.faults.sync(() => life?.mainThread.run(() => this.reportFiles(order, work())));
   }
 
   #use(list: readonly Pick<NodeEntry, "id" | "name" | "votes">[]): void {

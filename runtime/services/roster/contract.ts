@@ -20,8 +20,10 @@ const routeSchema = closed({ node: entry.id, from: Type.String(), at: Type.Strin
 
 const filesSchema = closed({
   nodes: nodeListSchema,
-  /** Only between nodes of the feature level `recordedQuorum`. */
+  /** Only between nodes of the feature level `recordedQuorum`, as is `rosterVersion`. */
   quorum: Type.Optional(quorumRulesSchema),
+  /** No write for an earlier version of the roster is pending. */
+  rosterVersion: Type.Optional(Type.Integer()),
   /** The sending key, and the second key that is accepted during a key change. */
   key: fingerprintSchema,
   otherKey: Type.Optional(fingerprintSchema),
@@ -29,7 +31,7 @@ const filesSchema = closed({
   routes: Type.Optional(Type.Array(routeSchema)),
 });
 
-/** Sent to the coordinator in each view, and after each change of the member's files. */
+/** Sent to the coordinator in each view, and after each change of the member's files or of the roster. */
 export const rosterMessageSchema = closed({ type: Type.Literal("node-files"), files: filesSchema });
 
 const commandSchema = Type.Union([

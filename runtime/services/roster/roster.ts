@@ -7,6 +7,7 @@ import type { EventCode } from "../../kernel/event-codes.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
 import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogPosition, QuorumState } from "../../kernel/messages.ts";
+import { given } from "../../kernel/objects.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { configSection } from "../../model/cib/sections.ts";
@@ -118,7 +119,9 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #writeProblem: string | undefined;
   #writeRetryMs: number | undefined;
   #routes: Route[] = [];
-  #reportedIn: { readonly view: View; readonly files: NodeFiles; readonly routes: Route[] } | undefined;
+  /** The roster's version when no write was last pending. */
+  #followedVersion: number | undefined;
+  #reportedIn: readonly unknown[] = [];
   #announceMs: number | undefined;
   readonly #warnings = new Set<string>();
 
@@ -206,7 +209,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   #fromHost(input: RosterHostInput): void {
     if (input.report === "files") {
       if (input.order === "use-nodes") this.#onNodesUsed(input.problem);
-      else this.#onWritten(input.problem);
+      else if (input.order !== undefined) this.#onWritten(input.problem);
       this.#host = input;
     } else if (input.report === "routes") {
       this.#routes = input.routes;
@@ -272,7 +275,10 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const own = entryOf(files.nodes, self);
     if (own !== undefined && isRetired(roster, own))
       this.#selfTerminate(`The id ${self} belonged to a node that was removed, and ids are never reused`);
-    if (this.#isWriting || this.#writeRetryMs !== undefined) return;
+    if (this.#isWriting) return;
+    this.#followedVersion = roster.version;
+    if (this.#writeRetryMs !== undefined) return;
+
     const entries = entriesToWrite(sources);
     // A list of nodes may be valid only with the new rules, or the rules only with it. So a failed write yields.
     const ofRules = rulesOrder(this.#cib, self, files.quorum);
@@ -328,15 +334,15 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     const quorumState = this.#quorumState;
     if (quorumState?.established !== true) return;
     const { view, coordinator } = quorumState;
-    const last = this.#reportedIn;
-    const routes = this.#routes;
-    if (last?.view === view && last.files === files && last.routes === routes) return;
-    this.#reportedIn = { view, files, routes };
+    const [routes, rosterVersion] = [this.#routes, this.#followedVersion];
+    const sources = [view, files, routes, rosterVersion];
+    if (sources.every((source, index) => source === this.#reportedIn[index])) return;
+    this.#reportedIn = sources;
 
     const { quorum: _, ...withoutRules } = files;
     const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
     const report = {
-      ...(level < FEATURES.recordedQuorum ? withoutRules : files),
+      ...(level < FEATURES.recordedQuorum ? withoutRules : { ...files, ...given({ rosterVersion }) }),
       ...(routes.length > 0 && { routes }),
     };
     this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
@@ -388,7 +394,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     this.#learnUntilMs = isLearning ? (this.#learnUntilMs ?? this.#nowMs + LEARN_TIMEOUT_MS) : undefined;
 
     const { view } = quorumState;
-    if (this.#isDecided || view.members.some(({ id }) => !this.#files.has(id))) return;
+    if (this.#isDecided || !view.members.every(({ id }) => this.#isCurrent(this.#files.get(id)))) return;
 
     this.#isDecided = true;
     const decisionInput = this.#decisionInput(view, host);
@@ -401,6 +407,12 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
       if (pending === undefined) return;
       this.#command(pending, decisionInput);
     }
+  }
+
+  /** A write for an earlier roster could otherwise land after the file was found to be up to date. */
+  #isCurrent(files: NodeFiles | undefined): boolean {
+    const version = this.#roster?.version;
+    return files !== undefined && (version === undefined || (files.rosterVersion ?? version) === version);
   }
 
   #command(pending: PendingCommand, decisionInput: DecisionInput): void {
