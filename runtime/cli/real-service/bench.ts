@@ -125,7 +125,7 @@ export class Bench {
     const processes = this.service.parts().filter(({ process }) => process !== undefined);
     if (processes.length === 0) throw new NotChecked("the service has no process");
 
-    signalAll(processes, "SIGSTOP");
+    await this.service.freeze(processes);
     recordEvidence();
     try {
       return await work(processes);

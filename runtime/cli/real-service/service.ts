@@ -132,6 +132,17 @@ export class Service {
     return left();
   }
 
+  /** A process stops only when it next gets a core. One in an uninterruptible wait may not do so in time. */
+  async freeze(processes: readonly Part[]): Promise<void> {
+    signalAll(processes, "SIGSTOP");
+
+    const isRunning = ({ process }: Part) => {
+      const facts = process && processFacts(process.pid);
+      return facts !== undefined && !facts.ended && !facts.isFrozen;
+    };
+    await poll(() => !processes.some(isRunning), { intervalMs: POLL_MS, timeoutMs: SETTLE_MS });
+  }
+
   /** Takes the parts away without warning. */
   async destroy(parts: readonly Part[] = this.parts()): Promise<void> {
     // None of them may react to the end of another.
