@@ -122,6 +122,9 @@ export class Bench {
   /** Runs `work` while all processes of the serving service are suspended. */
   async whileFrozen<Result>(work: (processes: readonly Part[]) => Promise<Result>): Promise<Result> {
     await this.ensureServing();
+    // Once frozen, a helper that would soon end by itself looks like a process that is left.
+    await this.service.lasting();
+
     const processes = this.service.parts().filter(({ process }) => process !== undefined);
     if (processes.length === 0) throw new NotChecked("the service has no process");
 

@@ -49,13 +49,9 @@ export const CRASH_CHECKS: Checks = {
   "sees-what-is-left": async (bench) => {
     const when = "after the main process was killed";
 
-    // Once frozen, a helper that would soon end by itself looks like a child that is left.
-    await bench.ensureServing();
-    const lasting = (await bench.service.lasting()).filter(({ process }) => process !== undefined);
-
     // Frozen, the children cannot follow their parent.
     await bench.whileFrozen(async (processes) => {
-      const children = without(lasting, leadersOf(processes));
+      const children = without(processes, leadersOf(processes));
       if (children.length === 0) throw new NotChecked("the service has no child process");
       await bench.service.destroy(leadersOf(processes));
 
