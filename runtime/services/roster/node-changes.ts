@@ -83,7 +83,11 @@ export function addNode(
   if (roster.nodes.length >= MAX_NODES) return { refused: `A cluster has at most ${MAX_NODES} nodes.` };
   if (!isNodeId(added.id)) return { refused: "The highest id is taken. Name a free one." };
 
-  return commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
+  const next = commanded(withNodes(roster, mergeLists(roster.nodes, [added]), facts.cib), added.id);
+  // It may return with its old file, in which its removal has taken its vote.
+  const hadOtherVotes = votesOf(entryOf(roster.removed, added.id) ?? added) !== votesOf(added);
+  if (!hadOtherVotes || outdatedEntries(next, added.id).length > 0) return next;
+  return { ...next, outdated: [...next.outdated, { node: added.id, entries: [added.id] }] };
 }
 
 /** Removes a node that is known to be down. A running node that the others need for quorum loses its vote instead. */

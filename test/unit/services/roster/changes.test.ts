@@ -270,3 +270,11 @@ test("a member cannot get the name of a remote node", () => {
   assert.ok("refused" in add(REMOVED, "Far", 9, cib));
   assert.ok(!("refused" in add(REMOVED, "near", 9, cib)));
 });
+
+test("a node that was removed without its vote rewrites its own entry when it is added again", () => {
+  const file = [node(1), { ...node(2), votes: 0 }];
+  const roster = { version: 3, lastId: 2, nodes: list(1), removed: file.slice(1), unstarted: [], outdated: [] };
+  const added = accepted(addNode(roster, { command: "add", node: node(2) }, factsOf(cibOf([1]), { 1: [1] })));
+
+  assert.deepEqual(entriesToWrite({ self: 2, file, roster: added, isCommitted: true, takesPeers: true }), [2]);
+});
