@@ -43,17 +43,32 @@ export function stopEdits(cib: Element, id: string): EditResult {
     ...overridesBelow(cib, place, "target-role", isActiveRole).flatMap((target) => deleteOption(target, "target-role")),
   ];
 
-  // Deleting this role would let the next start promote the member.
-  const notes = overridesBelow(cib, place, "target-role", isUnpromotedRole).map(
-    ({ owner }) => `"${owner?.attributes["id"]}" in "${id}" keeps running, because it has its own target-role.`,
-  );
-  const group = place.parents.find((parent) => parent.name === "group");
-  if (group !== undefined && group.children.findLast(isResource) !== place.element)
-    notes.push(`The members after "${id}" in the group "${idOf(group)}" must stop first.`);
-
   // Whether it does stop depends on maintenance and on other resources.
   const summary = `"${id}" is now disabled, which tells the cluster to stop it.`;
-  return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, notes);
+  return plan(edits, edits.length === 0 ? `"${id}" is already disabled.` : summary, stopNotes(cib, place));
+}
+
+function stopNotes(cib: Element, place: ResourcePlace): string[] {
+  const id = idOf(place.element);
+  // Deleting this role would let the next start promote the member.
+  const notes = overridesBelow(cib, place, "target-role", isUnpromotedRole).map(({ owner }) => {
+    const member = owner?.attributes["id"];
+    return `"${member}" in "${id}" keeps running, because it has its own target-role. Run "systole resource stop ${member}".`;
+  });
+  if (isUnpromotedRole(readOption(metaTarget(place), "target-role"))) {
+    const restore = `systole resource update ${id} --meta target-role=Unpromoted`;
+    notes.push(
+      `This replaces target-role=Unpromoted, so a start may promote "${id}". To prevent that, start it with "${restore}".`,
+    );
+  }
+
+  const group = place.parents.find((parent) => parent.name === "group");
+  const later = group?.children.slice(group.children.indexOf(place.element) + 1).filter(isResource) ?? [];
+  if (group !== undefined && later.length > 0)
+    notes.push(`The members after "${id}" in the group "${idOf(group)}" must stop first.`);
+  for (const device of later.map(idOf).filter((member) => resourcePlaces(cib).get(member)?.isFenceDevice))
+    notes.push(`That includes the fence device "${device}". It is not disabled by this.`);
+  return notes;
 }
 
 function isActiveRole(role: string): boolean {

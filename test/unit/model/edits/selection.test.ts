@@ -50,7 +50,8 @@ test("--all starts and manages the members that a pattern has stopped or unmanag
 test("a member that is kept unpromoted stays so through a stop of its parent and a start of everything", () => {
   const held = after(CIB, metaEdits(CIB, "smtp", [["target-role", "Unpromoted"]]));
   const stop = stopEdits(held, "mail");
-  assert.match(stop.notes.join(), /"smtp"/);
+  assert.match(stop.notes.join(), /resource stop smtp/);
+  assert.match(stopEdits(held, "smtp").notes.join(), /--meta target-role=Unpromoted/);
 
   const stopped = after(held, stop);
   const started = after(stopped, editEach(stopped, { ids: [], all: true, undoes: isStopped }, startEdits));
@@ -64,7 +65,10 @@ test("unmanaging a group also unmanages a member that has is-managed=true itself
 });
 
 test("stopping everything leaves a fence device in a group usable", () => {
-  const stopped = after(CIB, editEach(CIB, { ids: [], all: true }, stopEdits));
+  const result = editEach(CIB, { ids: [], all: true }, stopEdits);
+  assert.match(result.notes.join(), /"bmc"/);
+
+  const stopped = after(CIB, result);
   assert.deepEqual(
     readDevices(stopped).map(({ id }) => id),
     ["bmc"],
