@@ -1,6 +1,7 @@
 // Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not
 // affect, is out of scope.
 
+import { prerequisitesOf } from "../../model/dependencies.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { hasNewParameters } from "../change/deferred-restarts.ts";
 import { type Goal, namedBy } from "./goal.ts";
@@ -13,11 +14,13 @@ export interface Scope {
   readonly watched: readonly string[];
   /** The change adds, enables or repairs these, so they have to run. */
   readonly enabled: readonly string[];
+  /** What has to run is ordered after these. So their failures count, even if they were failing before. */
+  readonly prerequisites: ReadonlySet<string>;
 }
 
 /** `before` and `after`: without and with the change, both before the cluster has acted on it. */
 export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
-  if (goal.kind === "shut-down") return { judged: [], watched: [], enabled: [] };
+  if (goal.kind === "shut-down") return { judged: [], watched: [], enabled: [], prerequisites: new Set() };
 
   const all = [...new Set([...before.primitives.keys(), ...after.primitives.keys()])];
   const related = new Related(after.cib);
@@ -46,9 +49,22 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
     return hasWork(before, id) || (affected.has(id) && !hasFailed.has(id));
   });
 
-  if (goal.kind === "settled" || goal.kind === "vacated") return { judged: watched, watched, enabled };
+  const prerequisites = predecessorsOf(goal, after);
+  if (goal.kind === "settled" || goal.kind === "vacated") return { judged: watched, watched, enabled, prerequisites };
   const judged = watched.filter((id) => (goal.kind === "stopped" ? direct : affected).has(id));
-  return { judged, watched, enabled: [] };
+  return { judged, watched, enabled: [], prerequisites };
+}
+
+function predecessorsOf(goal: Goal, snapshot: Snapshot): ReadonlySet<string> {
+  const found = new Set<string>();
+  if (goal.kind !== "running" && goal.kind !== "restarted") return found;
+
+  // From the last, so that a long group is walked once.
+  for (const id of namedBy(goal, snapshot).reverse()) {
+    if (found.has(id)) continue;
+    for (const predecessor of prerequisitesOf(snapshot.cib, id, "predecessors")) found.add(predecessor);
+  }
+  return found;
 }
 
 function planText(snapshot: Snapshot, id: string): string {

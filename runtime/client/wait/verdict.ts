@@ -170,8 +170,11 @@ export class Verdict {
 
   #record(now: Snapshot): void {
     const goal = this.#goal;
+    const { judged, prerequisites } = this.#scope;
     const isRelevant = ({ resource, node, operation }: Failure): boolean =>
-      goal.kind === "shut-down" ? node === goal.node && operation === "stop" : this.#scope.judged.includes(resource);
+      goal.kind === "shut-down"
+        ? node === goal.node && operation === "stop"
+        : judged.includes(resource) || prerequisites.has(resource);
     for (const failure of this.#failures.observe(now, isRelevant)) {
       this.#notices.push(
         `Warning: ${failure.operation} of ${failure.part} failed on ${failure.node}: ${failure.error}`,

@@ -198,6 +198,26 @@ test("a resource that failed before, and keeps failing, does not fail another ch
   );
 });
 
+test("a start fails if a prerequisite that was failing before keeps failing", () => {
+  const onlyN1 = `<rsc_location id="web-n2" rsc="web" node="n2" score="-INFINITY"/>`;
+  const order = `<rsc_order id="web-mail" first="web" then="mail"/>`;
+  const cluster = new FaultyCluster(service("web") + service("mail", stopped("mail")), onlyN1 + order);
+  const crash = () => {
+    cluster.faults.add("monitor web");
+    cluster.after(2_000, () => cluster.faults.clear());
+    cluster.after(3_000, crash);
+  };
+  crash();
+  cluster.run(10_000, () => clusterStatus(cluster.cib).failures[0]?.count > 1);
+  cluster.agentMs.set("start mail", 15_000);
+
+  expect(
+    wait(cluster, (cib) => startEdits(cib, "mail"), running("mail")),
+    "failed",
+    /web keeps failing/,
+  );
+});
+
 test("a start warns of a service that has just failed repeatedly, but not after one failure or a quiet time", () => {
   const cluster = new FaultyCluster(service("web"), ON_N1);
   const failCount = () => clusterStatus(cluster.cib).failures[0]?.count ?? 0;
