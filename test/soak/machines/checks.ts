@@ -86,7 +86,7 @@ export function lines(text: string): string[] {
 }
 
 export async function sandboxGroups(node: Guest): Promise<string[]> {
-  return lines(await node.run("find /sys/fs/cgroup -type d -name 'systole-*'"));
+  return lines(await node.run("find /sys/fs/cgroup -type d -name 'systole-[0-9]*'"));
 }
 
 export function mainPid(node: Guest, unit: string): Promise<string> {
