@@ -78,7 +78,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   readonly #planning: Planning;
   /** When this incarnation installed its first view. */
   #startedMs: number | undefined;
-  readonly #incarnations = new OpenIncarnations();
+  readonly #incarnations: OpenIncarnations;
   /** An earlier incarnation of this node that another coordinator was about to fence. */
   #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
@@ -96,6 +96,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#loops = loops;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
+    this.#incarnations = new OpenIncarnations(config.self);
     this.#fences = new Fences(config, this.#incarnations, (effect) => this.#effects.push(effect));
     this.#planning = new Planning({
       engine: this.#engine,
@@ -465,6 +466,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         quorumState,
         committed: this.#cib,
         fences: this.#fences,
+        incarnations: this.#incarnations,
         fencingEnabled: this.#options.fencingEnabled,
         unfencedIncarnation: (id, incarnation) => this.#unfencedIncarnation(id, incarnation),
       },

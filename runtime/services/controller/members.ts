@@ -10,6 +10,7 @@ import { survivingHalfEdits } from "../roster/eras.ts";
 import type { ControllerContext } from "./effects.ts";
 import { lastBootEdits } from "./fencing/cut-off.ts";
 import type { Fences } from "./fencing/fences.ts";
+import type { OpenIncarnations } from "./fencing/incarnations.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
 import { nodeStateEvent } from "./status/node-state-events.ts";
 import { INCARNATION, nodeStateUpdate } from "./status/node-states.ts";
@@ -20,12 +21,13 @@ interface Membership {
   readonly quorumState: QuorumState;
   readonly committed: Element;
   readonly fences: Fences;
+  readonly incarnations: OpenIncarnations;
   readonly fencingEnabled: boolean;
   readonly unfencedIncarnation: (id: NodeId, incarnation: Incarnation) => Incarnation | undefined;
 }
 
 export function reconcileMembers(membership: Membership, context: ControllerContext): void {
-  const { quorumState, committed, fences, fencingEnabled, unfencedIncarnation } = membership;
+  const { quorumState, committed, fences, incarnations, fencingEnabled, unfencedIncarnation } = membership;
 
   const released = abandonedLockEdits(context.writer.working);
   if (released.length > 0) {
@@ -44,7 +46,8 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
   if (context.primary)
     context.writer.write(lastBootEdits(context.writer.working, context.config.nodes, quorumState.view, moment));
 
-  for (const node of admittedNodes(context.writer.working, context.config.nodes)) {
+  const nodes = admittedNodes(context.writer.working, context.config.nodes);
+  for (const node of nodes) {
     const fenced = fences.lastOff(node.id);
     const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
     const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
@@ -64,4 +67,10 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
       context.onLoss(node, before);
   }
+
+  if (!context.primary) return;
+  const records = nodes.flatMap(({ id }) =>
+    incarnations.recordEdits(context.writer.working, id, context.incarnationOf(id)),
+  );
+  context.writer.write(records);
 }

@@ -161,7 +161,7 @@ export class Fences {
   /** The node counted as off but is alive. It is probed like any other member. */
   stillAlive(id: NodeId, incarnation: Incarnation): void {
     if ((this.#off.get(id) ?? 0) <= incarnation) this.#off.delete(id);
-    this.#incarnations.reopen(id, incarnation);
+    this.#incarnations.open(id, incarnation);
   }
 
   /** Writes the outcome to the status. */

@@ -1,22 +1,41 @@
 // Tracks the incarnation of each node that may have left resources running.
 //
 // Services outlive a crashed Systole process. So a node that returns before its earlier incarnation left cleanly or was
-// fenced counts as lost until it is fenced, unless its machine has rebooted. Every member tracks this: any may become
-// coordinator, and a joining node's state overwrites that of its earlier incarnation.
+// fenced counts as lost until it is fenced, unless its machine has rebooted. The coordinator records its verdict in the
+// status, and all members follow that record. Each keeps a copy, because any may become coordinator, and a joining
+// node's state overwrites the record. A member also draws its own conclusions, for the time until the next record.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
-import { nodeState } from "../../../model/cib/status-section.ts";
-import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
+import type { CibEdit, NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
+import { nodeState, nodeStatePath, nodeStates } from "../../../model/cib/status-section.ts";
+import { BOOT, INCARNATION, isDown, OPEN_INCARNATION } from "../status/node-states.ts";
+
+/** The machine and the boot are empty where they are not known. */
+interface BootedIncarnation {
+  /** INCARNATION.MACHINE.BOOT, or INCARNATION alone. */
+  readonly text: string;
+  readonly incarnation: Incarnation;
+  readonly machine: string;
+  readonly boot: string;
+}
+
+function parseIncarnation(text = ""): BootedIncarnation {
+  const [incarnation, machine = "", boot = ""] = text.split(".");
+  return { text, incarnation: Number(incarnation), machine, boot };
+}
 
 export class OpenIncarnations {
-  readonly #open = new Map<NodeId, Incarnation>();
-  /** The machine and boot of each open incarnation, where known. */
-  readonly #boots = new Map<
-    NodeId,
-    { readonly incarnation: Incarnation; readonly machine: string; readonly boot: string }
-  >();
+  readonly #self: NodeId;
+  readonly #open = new Map<NodeId, BootedIncarnation>();
+  /** This incarnation and all earlier ones are accounted for, so an outdated record cannot open them again. */
+  readonly #closed = new Map<NodeId, Incarnation>();
+  /** The last incarnation that has left cleanly. */
+  readonly #left = new Map<NodeId, Incarnation>();
+
+  constructor(self: NodeId) {
+    this.#self = self;
+  }
 
   /**
    * Closes departed and fenced incarnations, and opens the members of a primary view. A clean leave counts even in a
@@ -24,66 +43,98 @@ export class OpenIncarnations {
    */
   standing(quorumState: QuorumState): void {
     for (const { id, incarnation, cause } of quorumState.view.departures)
-      if (cause === "left") this.#left(id, incarnation);
+      if (cause === "left") this.#leave(id, incarnation);
     if (!quorumState.established) return;
     for (const { id, incarnation, account } of quorumState.missing) {
-      if (account === "left") this.#left(id, incarnation);
+      if (account === "left") this.#leave(id, incarnation);
       else if (account === "fenced") this.close(id, incarnation);
     }
     if (!quorumState.primary) return;
-    for (const { id, incarnation } of quorumState.view.members)
-      if (!this.#open.has(id)) this.#open.set(id, incarnation);
+    for (const { id, incarnation } of quorumState.view.members) this.open(id, incarnation);
   }
 
-  /** Closes the incarnations that the status shows as down. */
+  /** Follows the coordinator's records, and closes the incarnations that the status shows as ended. */
   cib(cib: Element): void {
-    for (const id of [...this.#open.keys()]) {
-      const state = nodeState(cib, `${id}`);
-      if (state === undefined) continue;
+    for (const state of nodeStates(cib)) {
+      if (state.attributes["remote_node"] === "true") continue;
+
+      const id = Number(state.attributes["id"]);
       if (isDown(state)) this.close(id, Number(state.attributes[INCARNATION] ?? 0));
-      else this.#trackBoot(id, state);
+      else {
+        this.#follow(id, parseIncarnation(state.attributes[OPEN_INCARNATION]));
+        this.#trackBoot(id, parseIncarnation(state.attributes[BOOT]));
+      }
     }
   }
 
+  /** A node ignores the record about itself, or the last survivor would fence itself. */
+  #follow(id: NodeId, recorded: BootedIncarnation): void {
+    const { incarnation } = recorded;
+    const isCurrent = incarnation > (this.#closed.get(id) ?? 0);
+    if (id === this.#self || !isCurrent) return;
+
+    this.close(id, incarnation - 1);
+    if (this.#left.get(id) === incarnation) this.close(id, incarnation);
+    else if (recorded.boot === "") this.inherit(id, incarnation);
+    else this.#open.set(id, recorded);
+  }
+
   /** A later incarnation on another boot of the same machine closes the open one. */
-  #trackBoot(id: NodeId, state: Element): void {
-    const [incarnation = "", machine = "", boot = ""] = state.attributes[BOOT]?.split(".") ?? [];
+  #trackBoot(id: NodeId, reported: BootedIncarnation): void {
     const open = this.#open.get(id);
-    if (open === undefined || boot === "") return;
-    const known = this.#boots.get(id);
-    if (Number(incarnation) === open) this.#boots.set(id, { incarnation: open, machine, boot });
-    else if (
-      Number(incarnation) > open &&
-      known?.incarnation === open &&
-      known.machine === machine &&
-      known.boot !== boot
-    )
-      this.close(id, open);
+    if (open === undefined || reported.boot === "") return;
+
+    const hasRebooted = open.machine === reported.machine && open.boot !== reported.boot;
+    if (reported.incarnation === open.incarnation) this.#open.set(id, reported);
+    else if (reported.incarnation > open.incarnation && hasRebooted) this.close(id, open.incarnation);
   }
 
   /** A clean leave says nothing about an earlier incarnation, whose resources it may never have probed. */
-  #left(id: NodeId, incarnation: Incarnation): void {
-    if (this.#open.get(id) === incarnation) this.#open.delete(id);
+  #leave(id: NodeId, incarnation: Incarnation): void {
+    this.#left.set(id, incarnation);
+    if (this.#openOf(id) === incarnation) this.close(id, incarnation);
   }
 
   /** Closes this incarnation and all earlier ones. */
   close(id: NodeId, incarnation: Incarnation): void {
-    if ((this.#open.get(id) ?? Number.POSITIVE_INFINITY) <= incarnation) this.#open.delete(id);
+    this.#closed.set(id, Math.max(incarnation, this.#closed.get(id) ?? 0));
+    if (this.#openOf(id) <= incarnation) this.#open.delete(id);
   }
 
-  reopen(id: NodeId, incarnation: Incarnation): void {
-    if (!this.#open.has(id)) this.#open.set(id, incarnation);
+  /** Has no effect while another incarnation is open. */
+  open(id: NodeId, incarnation: Incarnation): void {
+    if (!this.#open.has(id)) this.inherit(id, incarnation);
   }
 
   /** Opens an incarnation that this node never saw active. */
   inherit(id: NodeId, incarnation: Incarnation): void {
-    this.#open.set(id, Math.min(incarnation, this.#open.get(id) ?? incarnation));
+    if (incarnation < this.#openOf(id)) this.#open.set(id, parseIncarnation(`${incarnation}`));
   }
 
   /** The open incarnation before this one, if any. */
   earlier(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
-    const open = this.#open.get(id);
-    return open !== undefined && open < incarnation ? open : undefined;
+    const open = this.#openOf(id);
+    return open < incarnation ? open : undefined;
+  }
+
+  #openOf(id: NodeId): Incarnation {
+    return this.#open.get(id)?.incarnation ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Records the verdict of the coordinator. An `admitted` member answers for all that runs on its node. */
+  recordEdits(cib: Element, id: NodeId, admitted: Incarnation | undefined): CibEdit[] {
+    const state = nodeState(cib, `${id}`);
+    if (state === undefined || isDown(state)) return [];
+
+    if (admitted !== undefined && this.#openOf(id) !== admitted) {
+      this.close(id, admitted - 1);
+      this.open(id, admitted);
+    }
+    if (this.#open.get(id)?.boot === "") this.#trackBoot(id, parseIncarnation(state.attributes[BOOT]));
+
+    const record = this.#open.get(id)?.text;
+    if (record === undefined || record === state.attributes[OPEN_INCARNATION]) return [];
+    return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [OPEN_INCARNATION]: record } }];
   }
 }
 

@@ -35,7 +35,7 @@ function quorumState(
 }
 
 test("a later incarnation that leaves does not account for the previous one", () => {
-  const incarnations = new OpenIncarnations();
+  const incarnations = new OpenIncarnations(1);
   incarnations.standing(quorumState({ 1: 1, 2: 1 }));
   assert.equal(incarnations.earlier(2, 2), 1);
   incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 2, cause: "left" }]));
@@ -51,7 +51,7 @@ function reporting(incarnation: number, boot: string) {
 
 test("a reboot accounts for earlier incarnations; a process restart does not", () => {
   const comesBackOn = (boot: string) => {
-    const incarnations = new OpenIncarnations();
+    const incarnations = new OpenIncarnations(1);
     incarnations.standing(quorumState({ 1: 1, 2: 1 }));
     incarnations.cib(reporting(1, "machine.boot-1"));
     incarnations.cib(reporting(2, boot));
@@ -64,7 +64,7 @@ test("a reboot accounts for earlier incarnations; a process restart does not", (
 });
 
 test("an incarnation that leaves accounts for itself", () => {
-  const incarnations = new OpenIncarnations();
+  const incarnations = new OpenIncarnations(1);
   incarnations.standing(quorumState({ 1: 1, 2: 1 }));
   incarnations.standing(quorumState({ 1: 1 }, [{ id: 2, incarnation: 1, cause: "left" }]));
   assert.equal(incarnations.earlier(2, 2), undefined);
