@@ -274,10 +274,13 @@ export class Verdict {
       all.length > 0 ? [...operations.map(failureText), ...states] : [...states, ...operations.map(earlier)];
     const [first, ...others] = new Set(lines);
     const unexplained = problems.filter(({ resource, isExplained }) => !isExplained && this.#last.configured(resource));
+    // The explanation of a resource that cannot stop would say how to start or promote it.
+    const needsCleanup = (id: string): boolean =>
+      failures.some(({ resource, operation }) => resource === id && (all.length > 0 || operation === "stop"));
     const reasons = outermostResources(cib, [...new Set(unexplained.map(({ resource }) => resource))])
       .slice(0, MAX_EXPLAINED)
       .flatMap((id) =>
-        this.#failures.of(id).length > 0 ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
+        needsCleanup(id) ? `After the fix: systole resource cleanup ${id}` : whyLines(cib, status, id),
       );
     const details = [...others, ...reasons, otherwiseText(this.#goal)];
     return {

@@ -246,6 +246,17 @@ test("standby fails while an unmanaged service stays on the node", () => {
   );
 });
 
+test("after a failed stop, a repeated stop advises a cleanup, and not how to promote the resource", () => {
+  const cluster = new FaultyCluster(promotable());
+  cluster.faults.add("stop db n1");
+  const goal: Goal = { kind: "stopped", resources: ["dbs"] };
+  wait(cluster, (cib) => stopEdits(cib, "dbs"), goal);
+
+  const repeated = wait(cluster, (cib) => metaEdits(cib, "dbs", [["priority", "1"]]), goal);
+  expect(repeated, "failed", /systole resource cleanup db/);
+  assert.doesNotMatch(repeated.text, /--promoted/);
+});
+
 test("a node that has not committed the change yet gives no verdict", () => {
   const cluster = new FaultyCluster(service("web"));
   const result = change(cluster, (cib) => stopEdits(cib, "web"));
