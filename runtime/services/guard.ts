@@ -26,18 +26,10 @@ import {
   type SafetyRecord,
   safetyChanges,
 } from "../model/records/safety-state.ts";
-import { LEFT_RUNNING } from "../model/status/nodes.ts";
+import { LEFT_RUNNING, OPEN_INCARNATION } from "../model/status/nodes.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
 import { activeResources } from "./controller/status/history.ts";
-import {
-  BOOT,
-  type ConfiguredNode,
-  DOWN,
-  INCARNATION,
-  isDown,
-  missingNodes,
-  OPEN_INCARNATION,
-} from "./controller/status/node-states.ts";
+import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
 import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";

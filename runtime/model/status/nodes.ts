@@ -22,6 +22,10 @@ export const ISSUED_EPOCH = "systole-epoch";
 
 /** The <node_state> attribute with the incarnation that it describes. */
 export const INCARNATION = "systole-incarnation";
+
+/** Of a member: INCARNATION.MACHINE.BOOT of the incarnation that may have left services running, by the coordinator. */
+export const OPEN_INCARNATION = "systole-open";
+
 /**
  * The cluster has stopped a remote node's connection while unmanaged services ran, and has not tried to connect since.
  */

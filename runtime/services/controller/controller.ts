@@ -330,7 +330,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it
     // would unfence itself.
     if (this.#ownUnclean !== undefined && unfencingTasks(cib, nodeName(this.#config, self)).length > 0)
-      this.#incarnations.inherit(self, this.#ownUnclean);
+      this.#incarnations.open(self, this.#ownUnclean);
     this.#ownUnclean = undefined;
     const who = `coordinator ${nodeName(this.#config, this.#config.self)}`;
     this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#term}`, who, cib);

@@ -9,7 +9,8 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit, NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../../../model/cib/status-section.ts";
-import { BOOT, INCARNATION, isDown, OPEN_INCARNATION } from "../status/node-states.ts";
+import { OPEN_INCARNATION } from "../../../model/status/nodes.ts";
+import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
 
 /** The machine and the boot are empty where they are not known. */
 interface BootedIncarnation {
@@ -32,6 +33,7 @@ export class OpenIncarnations {
   readonly #closed = new Map<NodeId, Incarnation>();
   /** The last incarnation that has left cleanly. */
   readonly #left = new Map<NodeId, Incarnation>();
+  readonly #down = new Set<NodeId>();
 
   constructor(self: NodeId) {
     this.#self = self;
@@ -59,8 +61,12 @@ export class OpenIncarnations {
       if (state.attributes["remote_node"] === "true") continue;
 
       const id = Number(state.attributes["id"]);
-      if (isDown(state)) this.close(id, Number(state.attributes[INCARNATION] ?? 0));
-      else {
+      if (isDown(state)) {
+        this.close(id, Number(state.attributes[INCARNATION] ?? 0));
+        this.#down.add(id);
+      } else {
+        // It may be the same incarnation, if a fence device has falsely reported it as off.
+        if (this.#down.delete(id)) this.#closed.delete(id);
         this.#follow(id, parseIncarnation(state.attributes[OPEN_INCARNATION]));
         this.#trackBoot(id, parseIncarnation(state.attributes[BOOT]));
       }
@@ -75,7 +81,7 @@ export class OpenIncarnations {
 
     this.close(id, incarnation - 1);
     if (this.#left.get(id) === incarnation) this.close(id, incarnation);
-    else if (recorded.boot === "") this.inherit(id, incarnation);
+    else if (recorded.boot === "") this.open(id, incarnation);
     else this.#open.set(id, recorded);
   }
 
@@ -101,13 +107,8 @@ export class OpenIncarnations {
     if (this.#openOf(id) <= incarnation) this.#open.delete(id);
   }
 
-  /** Has no effect while another incarnation is open. */
+  /** Has no effect while an earlier incarnation is open. */
   open(id: NodeId, incarnation: Incarnation): void {
-    if (!this.#open.has(id)) this.inherit(id, incarnation);
-  }
-
-  /** Opens an incarnation that this node never saw active. */
-  inherit(id: NodeId, incarnation: Incarnation): void {
     if (incarnation < this.#openOf(id)) this.#open.set(id, parseIncarnation(`${incarnation}`));
   }
 
@@ -121,7 +122,7 @@ export class OpenIncarnations {
     return this.#open.get(id)?.incarnation ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Records the verdict of the coordinator. An `admitted` member answers for all that runs on its node. */
+  /** Records the verdict of the coordinator. An `admitted` incarnation replaces all earlier ones. */
   recordEdits(cib: Element, id: NodeId, admitted: Incarnation | undefined): CibEdit[] {
     const state = nodeState(cib, `${id}`);
     if (state === undefined || isDown(state)) return [];

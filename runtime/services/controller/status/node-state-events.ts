@@ -16,13 +16,13 @@ export function nodeStateEvent(
   fencingEnabled: boolean,
 ): UntimedEvent {
   const cause = view.departures.find((departure) => departure.id === id)?.cause;
+  const isBack = view.members.some((member) => member.id === id);
+  const loss = isBack ? "has restarted without a clean stop" : `is lost (${cause ?? "it stopped responding"})`;
   const next = fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
   const texts = {
     online: `${name} is a member of the cluster`,
     restarted: `${name} has restarted; its resources are checked again`,
-    unclean:
-      formatRebootNeeded(cib, id, name) ??
-      `${name} is lost (${cause ?? "it stopped responding"}). Its resources may still run there, ${next}`,
+    unclean: formatRebootNeeded(cib, id, name) ?? `${name} ${loss}. Its resources may still run there, ${next}`,
     down: formatLeft(name, activeResources(cib, `${id}`), unreadableResources(cib, `${id}`)),
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";

@@ -28,9 +28,6 @@ export { INCARNATION };
 /** INCARNATION.MACHINE.BOOT. May belong to a later incarnation than the <node_state> describes. */
 export const BOOT = "systole-boot";
 
-/** The incarnation that answers for what runs on the node, in the form of `BOOT`. Only the coordinator writes it. */
-export const OPEN_INCARNATION = "systole-open";
-
 /** MACHINE.BOOT of a node by the status; empty where it is not known. */
 export function statusBoot(cib: Element, id: string): string {
   return nodeState(cib, id)?.attributes[BOOT]?.split(".").slice(1).join(".") ?? "";

@@ -6,7 +6,8 @@ import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../../runtime/kernel/messages.ts";
 import { nodeState } from "../../../../../runtime/model/cib/status-section.ts";
-import { BOOT, INCARNATION, OPEN_INCARNATION } from "../../../../../runtime/services/controller/status/node-states.ts";
+import { OPEN_INCARNATION } from "../../../../../runtime/model/status/nodes.ts";
+import { BOOT, DOWN, INCARNATION } from "../../../../../runtime/services/controller/status/node-states.ts";
 import { Harness } from "../harness.ts";
 
 const ALL = [1, 2, 3];
@@ -56,6 +57,7 @@ test("the coordinator records the lost incarnation with its boot, again after ea
   join(harness, 2, 2);
   assert.equal(isAdmitted(harness, 2), false);
   assert.equal(attributesOf(harness, 2)[OPEN_INCARNATION], "1.machine.a");
+  assert.match(harness.events.findLast((text) => text.startsWith("n2 ")) ?? "", /restarted/);
 
   join(harness, 2, 3, { boot: "b" });
   assert.equal(isAdmitted(harness, 2), true);
@@ -120,5 +122,25 @@ test("a node that was admitted by a confirmation is fenced after its next crash"
   assert.equal(isAdmitted(harness, 2), true);
 
   join(harness, 2, 3);
+  assert.equal(isAdmitted(harness, 2), false);
+});
+
+test("a node that returns with a lower incarnation than the recorded one is fenced after its next crash", () => {
+  const harness = new Harness();
+  putState(harness, 2, { [INCARNATION]: "100", [OPEN_INCARNATION]: "100.machine.a" });
+  join(harness, 2, 5);
+  assert.equal(isAdmitted(harness, 2), true);
+
+  join(harness, 2, 6);
+  assert.equal(isAdmitted(harness, 2), false);
+});
+
+test("a node that was falsely reported as off is fenced after its next crash, also by another coordinator", () => {
+  const harness = new Harness();
+  join(harness, 2, 1, { coordinator: 3 });
+  putState(harness, 2, { ...DOWN, [INCARNATION]: "1" });
+  putState(harness, 2, { [INCARNATION]: "1", [OPEN_INCARNATION]: "1.machine.a" });
+
+  join(harness, 2, 2);
   assert.equal(isAdmitted(harness, 2), false);
 });
