@@ -79,6 +79,10 @@ export class Arbiter {
     this.#nodes = nodes;
   }
 
+  forget(): void {
+    this.#text = undefined;
+  }
+
   /** Starts the outages. */
   begin(note: (text: string) => void): void {
     this.#active = true;
@@ -97,7 +101,7 @@ export class Arbiter {
       this.#cut = this.#random.chance(0.3) ? this.#nodes : this.#nodes.filter(() => this.#random.chance(0.5));
       note(`the arbiter is out of reach of ${this.#cut.join(" ")}`);
       if (!this.#isAgreed && this.#random.chance(this.#dials.forgetRate)) {
-        this.#text = undefined;
+        this.forget();
         note("the arbiter has forgotten everything");
       }
       this.#queue.after(this.#random.exponential(this.#dials.troubleMs), () => {

@@ -14,6 +14,8 @@ const FAULTS = { ...NO_FAULTS, partition: 2, crash: 1, "crash-at-effect": 2, "po
 async function simulate(quorum: Setup["quorum"], kinds: readonly OperationKind[]): Promise<void> {
   const turn = ({ votesIntervalMs: _, ...dials }: Dials): Dials => ({
     ...(kinds.includes("mode-change") ? withModeChanges(dials, new Random("modes")) : dials),
+    // With a replaced machine, that would be two lost stores of three. recovery.test.ts has that case.
+    ...(dials.arbiter && kinds.includes("member-replace") && { arbiter: { ...dials.arbiter, forgetRate: 0 } }),
     faultIntervalMs: 40_000,
     faultWeights: FAULTS,
     operationIntervalMs: 6_000,

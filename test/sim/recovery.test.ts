@@ -331,3 +331,16 @@ test("a single node starts from its backup", async () => {
 
   assert.deepEqual([site.registers, site.primaries], [[1], [1]]);
 });
+
+for (const isReplaced of [true, false])
+  test(`a pair that loses a store and the arbiter's data waits for a recovery, ${isReplaced ? "with" : "without"} its peer`, async () => {
+    const { site } = await cluster(2, { quorum: "arbiter", fencing: "power" });
+    site.scenario.world.arbiter?.forget();
+    await site.power("off", 2);
+    site.node(2).disk.lose();
+    if (isReplaced) await site.power("on", 2);
+    assert.deepEqual(site.primaries, []);
+
+    await site.recover(1, isReplaced ? [] : [2]);
+    assert.deepEqual([site.primaries, site.registers[0]], [isReplaced ? [1, 2] : [1], 2]);
+  });
