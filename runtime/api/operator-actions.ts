@@ -3,7 +3,7 @@
 import { recordedWho } from "../client/caller.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";
 import { isConfirmation } from "../model/cib/confirmation.ts";
-import { changesOnlyDrbdFences } from "../model/records/drbd-fences.ts";
+import { changesOnlyDrbdFences } from "../model/records/drbd/fences.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { SystoleError } from "../os/errors.ts";
 import type { ApiParams } from "../protocol/control/schema.ts";

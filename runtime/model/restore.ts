@@ -13,8 +13,8 @@ import { mapChildrenNamed } from "./cib/sections.ts";
 import { entryOf, isSameList, mergeLists, type NodeList, votesOf } from "./node-list.ts";
 import { keepAgentValues } from "./records/agent-values.ts";
 import { withoutAgentValues } from "./records/agent-written.ts";
+import { keepDrbdFences } from "./records/drbd/kept-fences.ts";
 import { erasEdit, erasOf } from "./records/eras.ts";
-import { keepDrbdFences } from "./records/kept-drbd-fences.ts";
 import { withoutNeverRun } from "./records/never-run.ts";
 import { type Roster, rosterEdit, rosterOf } from "./records/roster.ts";
 import {

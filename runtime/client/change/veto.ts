@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
-import { changesOnlyDrbdFences } from "../../model/records/drbd-fences.ts";
+import { changesOnlyDrbdFences } from "../../model/records/drbd/fences.ts";
 import { writeProblem } from "../../model/status/refused-writes.ts";
 import type { Activity, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";

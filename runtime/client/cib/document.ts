@@ -11,7 +11,7 @@ import { configuredNode } from "../../model/cib/sections.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { keepAgentValues } from "../../model/records/agent-values.ts";
-import { keepDrbdFences } from "../../model/records/kept-drbd-fences.ts";
+import { keepDrbdFences } from "../../model/records/drbd/kept-fences.ts";
 import { differsOnlyInRecords, type KeptState, keepSafetyState } from "../../model/records/safety-state.ts";
 import { SECTIONS } from "../../model/validate/grammar.ts";
 import { problemText } from "../../model/validate.ts";

@@ -10,7 +10,7 @@ import { type LostSecret, withoutSecrets } from "../../model/as-code/kept-secret
 import { fileText } from "../../model/as-code/text.ts";
 import { clusterProperties } from "../../model/edits/cluster.ts";
 import { plan } from "../../model/edits/plan.ts";
-import { keepDrbdFences } from "../../model/records/kept-drbd-fences.ts";
+import { keepDrbdFences } from "../../model/records/drbd/kept-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";

@@ -6,7 +6,7 @@ import { childNamed, type Element, withChildren } from "../../kernel/cib/element
 import { merge, mergeAttributes } from "../../kernel/cib/merge.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { keepDrbdFences } from "../records/kept-drbd-fences.ts";
+import { keepDrbdFences } from "../records/drbd/kept-fences.ts";
 import { withoutNeverRun } from "../records/never-run.ts";
 import { isOfLock, keepSafetyState, recordEdits, safetyChanges } from "../records/safety-state.ts";
 import { type EditResult, plan, resourcePlaces } from "./plan.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { undoEdits } from "../../../../runtime/model/edits/undo.ts";
-import { changesOnlyDrbdFences } from "../../../../runtime/model/records/drbd-fences.ts";
-import { keepDrbdFences } from "../../../../runtime/model/records/kept-drbd-fences.ts";
+import { changesOnlyDrbdFences } from "../../../../runtime/model/records/drbd/fences.ts";
+import { keepDrbdFences } from "../../../../runtime/model/records/drbd/kept-fences.ts";
 
 const clone = (id = "mirror") => `<clone id="${id}"><primitive id="drbd"/></clone>`;
 const fence = (node: string, rsc = "mirror") =>

@@ -1,12 +1,12 @@
 // Carries the constraints of DRBD's fence-peer handler over to another configuration. Like safety state, they describe
 // the present, so a file, a backup or an undo neither drops one nor brings one back.
 
-import { type Element, element, sameElement, withAttributes } from "../../kernel/cib/element.ts";
-import { idOf } from "../cib/elements.ts";
-import { isResource, primitiveIds } from "../cib/resources.ts";
-import { configSection, constraintsOf, mapChildren } from "../cib/sections.ts";
-import { isDrbdFence, mapConstraints } from "./drbd-fences.ts";
-import type { KeptState } from "./safety-state.ts";
+import { type Element, element, sameElement, withAttributes } from "../../../kernel/cib/element.ts";
+import { idOf } from "../../cib/elements.ts";
+import { isResource, primitiveIds } from "../../cib/resources.ts";
+import { configSection, constraintsOf, mapChildren } from "../../cib/sections.ts";
+import type { KeptState } from "../safety-state.ts";
+import { isDrbdFence, mapConstraints } from "./fences.ts";
 
 /** The resource of `to` that has the primitives of the constraint's resource in `from`. A file may rename a clone. */
 function counterpartOf(constraint: Element, from: Element, to: Element): string | undefined {

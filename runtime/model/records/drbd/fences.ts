@@ -3,10 +3,10 @@
 // Unlike safety state, they are ordinary changes for the coordinator: two primaries race for the same constraint, and
 // the loser's change must be stale. An operator may also delete one.
 
-import { diffElements } from "../../kernel/cib/diff.ts";
-import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
-import { idOf } from "../cib/elements.ts";
-import { constraintsOf, filterChildren, mapChildrenNamed } from "../cib/sections.ts";
+import { diffElements } from "../../../kernel/cib/diff.ts";
+import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
+import { idOf } from "../../cib/elements.ts";
+import { constraintsOf, filterChildren, mapChildrenNamed } from "../../cib/sections.ts";
 
 /** The handler's default. The whole id is PREFIX-RESOURCE-CLONE. */
 const ID_PREFIX = "drbd-fence-by-handler-";
