@@ -13,6 +13,7 @@ import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
+import { restartedNodes } from "../nodes/restarted.ts";
 import { unseenDangers } from "../remote/unseen.ts";
 import { isManaged } from "../resources/state.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -34,19 +35,24 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
   ];
 }
 
-/** A stopped node is fenced once the services that it has left running are managed again. */
+/**
+ * A stopped node is fenced once the services that it has left running are managed again. The fence of a restarted node
+ * waits for the end of maintenance.
+ */
 async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
-  const left = leftOffline(withoutEnded(after));
-  if (left.length === 0) return [];
+  const left = leftOffline(withoutEnded(after)).map(({ node, resources }) => ({
+    node,
+    cause: `it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first`,
+  }));
+  const restarted = restartedNodes(after).map((node) => ({ node, cause: "it has restarted without a clean stop" }));
+  const candidates = [...left, ...restarted];
+  if (candidates.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");
   const fences = planChange(before, after).actions.filter(({ verb }) => verb.startsWith("Fence"));
-  return left
+  return candidates
     .filter(({ node }) => fences.some(({ subject }) => subject === node))
-    .map(
-      ({ node, resources }) =>
-        `${node} will be fenced, because it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first.`,
-    );
+    .map(({ node, cause }) => `${node} will be fenced, because ${cause}.`);
 }
 
 /** An unmanaged service ends with the machine or container in which it runs. */

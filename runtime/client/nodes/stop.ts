@@ -25,6 +25,7 @@ import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";
 import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
+import { awaitedFenceDangers } from "./restarted.ts";
 
 /** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
 const ANNOUNCE_TIMEOUT_MS = 5_000;
@@ -96,7 +97,11 @@ async function warnOfStop(
   report: StatusReport | undefined,
   { onDanger }: StopNodeOptions,
 ): Promise<void> {
-  if (onDanger && report) await warnOfDeparture(session, report, session.hello.node, onDanger);
+  if (onDanger === undefined || report === undefined) return;
+
+  const dangers = awaitedFenceDangers(report.cib, report.node);
+  if (dangers.length > 0) await onDanger(dangers);
+  await warnOfDeparture(session, report, session.hello.node, onDanger);
 }
 
 async function warnOfLastStop(report: StatusReport, { onDanger }: StopNodeOptions): Promise<void> {

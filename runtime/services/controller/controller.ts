@@ -32,7 +32,7 @@ import {
 } from "./effects.ts";
 import { cutOffBefore, hasStaleBoot, hasUncommittedMark } from "./fencing/cut-off.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
-import { OpenIncarnations, uncleanBefore } from "./fencing/incarnations.ts";
+import { OpenIncarnations } from "./fencing/incarnations.ts";
 import type { ControllerInput } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
@@ -79,8 +79,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   /** When this incarnation installed its first view. */
   #startedMs: number | undefined;
   readonly #incarnations: OpenIncarnations;
-  /** An earlier incarnation of this node that another coordinator was about to fence. */
-  #ownUnclean: Incarnation | undefined;
   readonly #fences: Fences;
   readonly #newPlugins = new NewPlugins();
   readonly #recovery: Guarded<RecoveryLog> | undefined;
@@ -299,7 +297,20 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
     if (!this.#options.fencingEnabled) return undefined;
     const cib = this.#writer?.working ?? this.#cib;
-    return this.#incarnations.earlier(id, incarnation) ?? cutOffBefore(cib, id, incarnation);
+    const earlier = this.#incarnations.earlier(id, incarnation);
+    const isSpared = earlier !== undefined && id === this.#config.self && this.#isLastResort(cib);
+    return (isSpared ? undefined : earlier) ?? cutOffBefore(cib, id, incarnation);
+  }
+
+  /**
+   * No other member could take over, so probes replace this node's fence. Not with storage fencing: that fence may have
+   * cut this node off without a committed mark, which no probe shows.
+   */
+  #isLastResort(cib: Element): boolean {
+    const { self } = this.#config;
+    const members = this.#quorumState?.view.members ?? [];
+    const hasSuccessor = members.some(({ id }) => id !== self && this.#incarnationOf(id) !== undefined);
+    return !hasSuccessor && unfencingTasks(cib, nodeName(this.#config, self)).length === 0;
   }
 
   // --- inputs ---
@@ -326,12 +337,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #takeOver(cib: Element): void {
     this.#term += 1;
-    const { self } = this.#config;
-    // That fence may have cut this node off from its storage without a committed mark. Probes would not show it, and it
-    // would unfence itself.
-    if (this.#ownUnclean !== undefined && unfencingTasks(cib, nodeName(this.#config, self)).length > 0)
-      this.#incarnations.open(self, this.#ownUnclean);
-    this.#ownUnclean = undefined;
     const who = `coordinator ${nodeName(this.#config, this.#config.self)}`;
     this.#writer = new StatusWriter(`${this.#config.runId}:status-${this.#term}`, who, cib);
   }
@@ -365,7 +370,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const { self } = this.#config;
     const follows = this.#quorumState?.established === true && this.#quorumState.primary && this.#writer === undefined;
     const own = follows ? this.#quorumState?.view.members.find(({ id }) => id === self) : undefined;
-    if (own !== undefined) this.#ownUnclean = uncleanBefore(cib, own);
+    if (own !== undefined) this.#incarnations.followOwn(cib, own.incarnation);
     const difference = this.#writer?.committed(cib);
     if (difference === undefined) return;
 

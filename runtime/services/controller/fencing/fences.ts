@@ -82,16 +82,16 @@ export class Fences {
     return this.#remoteTargets.has(name);
   }
 
-  /** Cancels fences whose target incarnation has certainly ended and been replaced by a member. */
+  /** Cancels fences whose target incarnation has been replaced by an admitted one, as after a reboot. */
   cancelObsolete(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
     for (const [target, incarnation] of this.#targets) {
       const node = nodeNamed(this.#config, target);
       const present = node === undefined ? undefined : incarnationOf(node.id);
       if (present === undefined || present <= incarnation) continue;
       this.#targets.delete(target);
-      const why = "its machine has rebooted, so none of its resources run any more: no fence is needed";
+      const why = "it has restarted and was admitted again, so no fence is needed";
       this.#emit({ type: "fence-needless", target, why });
-      const text = `${target} has restarted and none of its earlier resources run any more, so it was not fenced.`;
+      const text = `${target} has restarted and was admitted again, so it was not fenced.`;
       this.#respondToWaiting(target, { outcome: "done", text });
     }
   }

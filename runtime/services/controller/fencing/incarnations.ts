@@ -7,7 +7,7 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { CibEdit, NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
+import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../../../model/cib/status-section.ts";
 import { OPEN_INCARNATION } from "../../../model/status/nodes.ts";
 import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
@@ -73,7 +73,17 @@ export class OpenIncarnations {
     }
   }
 
-  /** A node ignores the record about itself, or the last survivor would fence itself. */
+  /** Takes another coordinator's verdict on this node, so that it still holds if this node takes over. */
+  followOwn(cib: Element, own: Incarnation): void {
+    const state = nodeState(cib, `${this.#self}`);
+    const isUnclean = state?.attributes["in_ccm"] === "false" && !isDown(state);
+    const open = isUnclean ? Math.min(own, Number(state.attributes[INCARNATION] ?? own)) : own;
+    const recorded = parseIncarnation(state?.attributes[OPEN_INCARNATION]);
+
+    this.#open.set(this.#self, recorded.incarnation === open ? recorded : parseIncarnation(`${open}`));
+  }
+
+  /** The record about this node may be outdated, and would get it fenced after a restart of all nodes. */
   #follow(id: NodeId, recorded: BootedIncarnation): void {
     const { incarnation } = recorded;
     const isCurrent = incarnation > (this.#closed.get(id) ?? 0);
@@ -137,12 +147,4 @@ export class OpenIncarnations {
     if (record === undefined || record === state.attributes[OPEN_INCARNATION]) return [];
     return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [OPEN_INCARNATION]: record } }];
   }
-}
-
-/** The member's earlier incarnation that the status shows as unclean, if any. */
-export function uncleanBefore(cib: Element, { id, incarnation }: NodeIncarnation): Incarnation | undefined {
-  const state = nodeState(cib, `${id}`);
-  if (state?.attributes["in_ccm"] !== "false" || isDown(state)) return undefined;
-  const recorded = Number(state.attributes[INCARNATION]);
-  return recorded < incarnation ? recorded : undefined;
 }

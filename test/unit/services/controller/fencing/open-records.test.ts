@@ -95,12 +95,37 @@ test("an outdated record does not open an incarnation that has left cleanly", ()
   assert.equal(isAdmitted(harness, 2), true);
 });
 
-test("a restarted node that becomes the coordinator does not cut its own power", () => {
+/** n1 has restarted, and n3 is about to fence it. */
+function awaitingFence() {
   const harness = new Harness();
   join(harness, 1, 2, { coordinator: 3 });
   recordUnclean(harness, 1);
+  return harness;
+}
+
+test("a restarted node that becomes the coordinator keeps its own record, with the boot", () => {
+  const harness = awaitingFence();
 
   join(harness, 1, 2);
+  assert.equal(isAdmitted(harness, 1), false);
+  assert.equal(attributesOf(harness, 1)[OPEN_INCARNATION], "1.machine.a");
+});
+
+test("a restarted node that is the last member does not cut its own power, also when the others return", () => {
+  const harness = awaitingFence();
+
+  harness.view([1]);
+  assert.equal(isAdmitted(harness, 1), true);
+
+  harness.view(ALL);
+  assert.equal(isAdmitted(harness, 1), true);
+});
+
+test("a restarted node that another coordinator has admitted does not fence itself when it takes over", () => {
+  const harness = awaitingFence();
+  putState(harness, 1, { [INCARNATION]: "2", [BOOT]: "2.machine.a", [OPEN_INCARNATION]: "2.machine.a" });
+
+  harness.view(ALL);
   assert.equal(isAdmitted(harness, 1), true);
 });
 

@@ -1,0 +1,90 @@
+// Tests a node that has restarted without a clean stop while its fence device fails.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { dangersOf } from "../../../runtime/client/change/dangers.ts";
+import { awaitedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
+import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
+import { location, service, setPair, settledCluster } from "../client/what-if/fixtures.ts";
+import type { Cluster } from "./cluster.ts";
+
+const SETTLE_MS = 5_000;
+const RETRY_MS = 120_000;
+const OPTIONS = [{ name: "crm_config" }, { name: "cluster_property_set", id: "options" }];
+
+function join(cluster: Cluster, id: number): void {
+  cluster.start(id);
+  cluster.view(cluster.nodes.filter(({ up }) => up).map((node) => node.id));
+  cluster.run(SETTLE_MS);
+}
+
+function stop(cluster: Cluster, id: number): void {
+  cluster.input(id, { type: "shutdown" });
+  cluster.run(RETRY_MS, () => cluster.node(id).exit !== undefined);
+  assert.equal(cluster.node(id).exit?.code, 0);
+  cluster.run(10);
+
+  const others = cluster.nodes.filter((node) => node.up && node.id !== id).map((node) => node.id);
+  cluster.view(others, "left");
+  cluster.run(SETTLE_MS);
+}
+
+/** `web` runs on n1, and n3 has crashed and returned. */
+function afterCrash({ count = 3, maintenance = false } = {}): Cluster {
+  const cluster = settledCluster({ count, resources: service("web"), constraints: location("web", "n1", "50") });
+  if (maintenance) setPair(cluster, OPTIONS, "maintenance-mode", "true");
+  cluster.devices.set("power", "fails");
+  cluster.run(SETTLE_MS);
+
+  cluster.silence(count);
+  join(cluster, count);
+  return cluster;
+}
+
+test("it is still fenced after it has become the coordinator, and nothing starts before", () => {
+  const cluster = afterCrash();
+  for (const id of [2, 1]) {
+    stop(cluster, id);
+    join(cluster, id);
+  }
+  assert.equal(cluster.node(1).machine.standing?.coordinator, 3);
+  assert.deepEqual(cluster.where("web"), []);
+
+  cluster.devices.set("power", "works");
+  cluster.run(RETRY_MS, () => !cluster.node(3).up);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n3" }), undefined);
+
+  cluster.view([1, 2]);
+  cluster.run(RETRY_MS);
+  assert.deepEqual([cluster.where("web"), cluster.doubles], [["n1"], []]);
+});
+
+test("it takes over the services if its only peer stops", () => {
+  const cluster = afterCrash({ count: 2 });
+
+  stop(cluster, 1);
+  assert.deepEqual(cluster.where("web"), ["n2"]);
+});
+
+test("a stop warns on that node and where services run", () => {
+  const { cib } = afterCrash().node(1).machine;
+  const dangersOn = (id: number) => awaitedFenceDangers(cib, { id, name: `n${id}` }).join();
+  assert.match(dangersOn(1), /stops on n1 .* n3/);
+  assert.match(dangersOn(3), /^n3 .* its stop waits/);
+
+  const healthy = settledCluster({ resources: service("web"), constraints: location("web", "n1", "50") });
+  assert.deepEqual(awaitedFenceDangers(healthy.node(1).machine.cib, { id: 1, name: "n1" }), []);
+});
+
+test("the end of maintenance warns of the fence, and another change does not", async () => {
+  const before = afterCrash({ maintenance: true }).node(1).machine.cib;
+  const dangersOfSetting = (name: string, value: string) => {
+    const path = [{ name: "configuration" }, ...OPTIONS, { name: "nvpair", id: `options-${name}` }];
+    const edited = applyEdits(before, [{ edit: "set", path, attributes: { name, value } }]);
+    assert(edited.ok);
+    return dangersOf({ before, after: edited.cib }, undefined);
+  };
+
+  assert.match((await dangersOfSetting("maintenance-mode", "false")).join(), /^n3 will be fenced/);
+  assert.deepEqual(await dangersOfSetting("batch-limit", "5"), []);
+});
