@@ -201,6 +201,7 @@ export const EVENT_CODES = [
   "panic",
   "planner",
   "priority-denied",
+  "program-interrupted",
   "secret-file",
   "spawner-ended",
   "started",

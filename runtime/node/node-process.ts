@@ -12,6 +12,7 @@ import { exitImmediately, nativeProblem } from "../os/native.ts";
 import { adoptOrphans } from "../os/orphans.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
 import { claimNode } from "../os/processes/marks.ts";
+import { killInterruptedPrograms } from "../os/processes/running-programs.ts";
 import { useForklessSpawn } from "../os/programs/spawn.ts";
 import { SpawnerProcess } from "../os/programs/spawner/spawner-process.ts";
 import { resourceStarts } from "../os/programs/spawner/start-queue.ts";
@@ -45,6 +46,7 @@ export function guardStart(): void {
  * Call before the start, which already looks at the log files of running services. Returns a function to call after it.
  */
 export async function prepareProcess(stateDirectory: string): Promise<(log: ProcessLog) => void> {
+  const interrupted = killInterruptedPrograms(stateDirectory);
   claimNode(stateDirectory);
   adoptOrphans();
   watchMarks();
@@ -57,6 +59,10 @@ export async function prepareProcess(stateDirectory: string): Promise<(log: Proc
 
   return (log) => {
     opened = log;
+    for (const pid of interrupted) {
+      const text = `Process ${pid} and its group were killed: an agent was running it when the previous node process ended.`;
+      log.write("warn", text, { code: "program-interrupted" });
+    }
     handleBugs(log);
     allowSpawner(log);
   };

@@ -62,6 +62,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/processes/cpu-group.ts",
     "os/processes/marks.ts",
     "os/processes/proc.ts",
+    "os/processes/running-programs.ts",
     "os/programs/posix-spawn.ts",
     "os/programs/user.ts",
     "os/scheduling-priority.ts",

@@ -13,8 +13,6 @@ import {
   leftBehindText,
   moveText,
   nodeLabel,
-  resourceKind,
-  resourceLabel,
   type StatusLabel,
   type StyledText,
   transitionText,
@@ -24,6 +22,7 @@ import { clusterRemarks } from "../../model/status/problems/cluster.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
 import { evidenceLines } from "../../model/status/readiness-evidence.ts";
 import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
+import { resourceKind, resourceLabel } from "../../model/status/resource-label.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
 

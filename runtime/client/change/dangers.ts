@@ -4,7 +4,7 @@
 import { isPartialView } from "../../model/acl/partial.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { historyPlaces } from "../../model/cib/status-section.ts";
+import { historyPlaces, nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { isLastFailure } from "../../model/history/entries.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
@@ -12,8 +12,8 @@ import { degradations } from "../../model/status/reports.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { isDown } from "../../services/controller/status/node-states.ts";
 import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
-import { restartedNodes } from "../nodes/restarted.ts";
 import { unseenDangers } from "../remote/unseen.ts";
 import { isManaged } from "../resources/state.ts";
 import type { Goal } from "../wait/goal.ts";
@@ -36,7 +36,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
 }
 
 /**
- * A stopped node is fenced once the services that it has left running are managed again. The fence of a restarted node
+ * A stopped node is fenced once the services that it has left running are managed again. The fence of an unclean member
  * waits for the end of maintenance.
  */
 async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
@@ -44,8 +44,13 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
     node,
     cause: `it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first`,
   }));
-  const restarted = restartedNodes(after).map((node) => ({ node, cause: "it has restarted without a clean stop" }));
-  const candidates = [...left, ...restarted];
+  const unclean = nodeStates(after)
+    .filter((state) => state.attributes["in_ccm"] === "false" && !state.attributes["remote_node"] && !isDown(state))
+    .map(({ attributes }) => ({
+      node: attributes["uname"],
+      cause: "it was lost, or has restarted without a clean stop",
+    }));
+  const candidates = [...left, ...unclean];
   if (candidates.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");

@@ -5,13 +5,14 @@ import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { exitNodesEdits, holdEdits } from "../../model/edits/cluster-stop.ts";
-import type { ResourceStatus } from "../../model/status/schema.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { byPrimitive } from "../../services/scheduler/mod.ts";
 import { Change } from "../change/change.ts";
 import { scheduleNow } from "../change/plan.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import { isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
+import { FENCE_REMEDY, restartedNodes } from "../nodes/restarted.ts";
 import { requireUpgraded, STOP_LEVEL } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -54,7 +55,9 @@ export async function stopCluster(session: Session, options: StopOptions = {}): 
   const { cib } = await queryCib(session);
   const left = leftRunning(cib);
   refuseUnmanaged(left, options);
-  const { resources } = await readStatus(session);
+  const status = await readStatus(session);
+  const { resources } = status;
+  refuseRestarted(status);
   if (left.length > 0) refuseBlocked(cib, resources, left);
 
   const services = resources.filter((one) => hasToStop(one, left)).map(({ id }) => id);
@@ -127,6 +130,14 @@ function refuseUnmanaged(left: readonly LeftRunning[], { force }: StopOptions): 
   ];
   const text = `Nothing was changed: the cluster cannot stop services that it does not manage: ${leftRunningText(left)}. First ${steps.join(" and ")}, or add --force to leave them running.`;
   throw refused("unmanaged", text);
+}
+
+/** The cluster does not know what runs on such a node, and can stop neither that nor the node. */
+function refuseRestarted(status: ClusterStatus): void {
+  const [node] = restartedNodes(status);
+  if (node === undefined) return;
+  const text = `Nothing was changed: ${node} has restarted without a clean stop, so its services cannot be stopped until it is fenced. ${FENCE_REMEDY}`;
+  throw refused("fence-failed", text);
 }
 
 /** A service that has to stop after an unmanaged one never stops, and its node could not exit. */

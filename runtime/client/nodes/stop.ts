@@ -20,6 +20,7 @@ import { leftRunning } from "../left-running.ts";
 import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
 import { restartDangers } from "../remote/unseen.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
+import { statusOfReport } from "../status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";
@@ -99,7 +100,7 @@ async function warnOfStop(
 ): Promise<void> {
   if (onDanger === undefined || report === undefined) return;
 
-  const dangers = awaitedFenceDangers(report.cib, report.node);
+  const dangers = awaitedFenceDangers(statusOfReport(report), session.hello.node);
   if (dangers.length > 0) await onDanger(dangers);
   await warnOfDeparture(session, report, session.hello.node, onDanger);
 }

@@ -44,7 +44,7 @@ export function markOf(pid: number | "self"): Mark | undefined {
 }
 
 /** Shared by the nodes of one user. Like the processes, it does not survive a reboot. */
-function registryDirectory(): string {
+export function registryDirectory(): string {
   const user = process.geteuid?.() ?? 0;
   return user === 0 ? "/run/systole-nodes" : `/tmp/systole-nodes-${user}`;
 }
@@ -91,6 +91,13 @@ export function nodesOf(stateDirectory: string): ReadonlySet<number> {
   return new Set([...(own === undefined ? [] : [own]), ...nodesWith(stateDirectoryKey(stateDirectory))]);
 }
 
+/** The numbers of the incarnations with this state directory whose process has ended. */
+export function endedNodesOf(stateDirectory: string): ReadonlySet<number> {
+  const digest = digestOf(stateDirectoryKey(stateDirectory));
+  const found = registrations().filter(({ variables, alive }) => !alive && variables.includes(digest));
+  return new Set(found.map(({ node }) => node));
+}
+
 /** The numbers of all node incarnations that had this variable (NAME=value) in their environment. */
 export function nodesWith(variable: string): ReadonlySet<number> {
   const digest = digestOf(variable);
@@ -122,6 +129,11 @@ let ownNode: number | null | undefined;
  */
 export function claimNode(stateDirectory?: string): number | undefined {
   ownNode ??= takeNumber(stateDirectory) ?? null;
+  return ownNode ?? undefined;
+}
+
+/** Undefined in a process that has claimed none. */
+export function nodeNumber(): number | undefined {
   return ownNode ?? undefined;
 }
 

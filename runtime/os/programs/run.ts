@@ -7,6 +7,7 @@ import { unlessAborted, withDeadline } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
+import { registerProgram } from "../processes/running-programs.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
 import { checkStart, findProgram, locateStart, type ProgramSearch } from "./find-program.ts";
@@ -98,6 +99,8 @@ export async function startChild(
       ? spawnChild(start)
       : resourceStarts.start(start, { resource, signal, isRepeatable }));
     if (request.role === "program") trackProgram(child);
+    // Only a monitor is repeatable, and it changes nothing.
+    if (request.role === "program" && resource !== undefined && !isRepeatable) registerProgram(child);
     return child;
   } catch (cause) {
     signal.throwIfAborted();

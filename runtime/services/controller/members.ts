@@ -69,8 +69,12 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
   }
 
   if (!context.primary) return;
-  const records = nodes.flatMap(({ id }) =>
-    incarnations.recordEdits(context.writer.working, id, context.incarnationOf(id)),
-  );
+  // A coordinator that is spared only because its peers have restarted too is fenced once one of them is admitted.
+  const mayDefer = fencingEnabled && quorumState.view.members.length > 1;
+  const records = nodes.flatMap(({ id }) => {
+    const admitted = context.incarnationOf(id);
+    const isDeferred = mayDefer && incarnations.earlier(id, admitted ?? 0) !== undefined;
+    return incarnations.recordEdits(context.writer.working, id, isDeferred ? undefined : admitted);
+  });
   context.writer.write(records);
 }

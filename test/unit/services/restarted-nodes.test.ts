@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { awaitedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
-import { location, service, setPair, settledCluster } from "../client/what-if/fixtures.ts";
+import { location, service, setPair, settledCluster, snapshotOf } from "../client/what-if/fixtures.ts";
 import type { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 5_000;
@@ -66,14 +67,34 @@ test("it takes over the services if its only peer stops", () => {
   assert.deepEqual(cluster.where("web"), ["n2"]);
 });
 
-test("a stop warns on that node and where services run", () => {
-  const { cib } = afterCrash().node(1).machine;
-  const dangersOn = (id: number) => awaitedFenceDangers(cib, { id, name: `n${id}` }).join();
-  assert.match(dangersOn(1), /stops on n1 .* n3/);
-  assert.match(dangersOn(3), /^n3 .* its stop waits/);
+test("it is still fenced after the others have crashed too, once one of them has rebooted", () => {
+  const cluster = afterCrash();
+  for (const id of [2, 1]) {
+    cluster.silence(id);
+    join(cluster, id);
+  }
+  assert.equal(cluster.node(1).machine.standing?.coordinator, 3);
 
-  const healthy = settledCluster({ resources: service("web"), constraints: location("web", "n1", "50") });
-  assert.deepEqual(awaitedFenceDangers(healthy.node(1).machine.cib, { id: 1, name: "n1" }), []);
+  cluster.devices.set("power", "works");
+  cluster.run(RETRY_MS, () => !cluster.node(1).up && !cluster.node(2).up);
+  cluster.view([3]);
+  cluster.run(SETTLE_MS);
+  assert.equal(cluster.node(3).up, true);
+
+  for (const id of [1, 2]) cluster.boot(id);
+  cluster.view([1, 2, 3]);
+  cluster.run(RETRY_MS, () => !cluster.node(3).up);
+  assert.notEqual(cluster.whenDone({ action: "power-off", node: "n3" }), undefined);
+});
+
+test("the status names the remedy, and a stop warns", () => {
+  const statusOf = (cluster: Cluster) => statusOfReport(snapshotOf(cluster).report);
+  const status = statusOf(afterCrash());
+  assert.match(status.problems.join(), /systole fence confirm n3/);
+  assert.match(awaitedFenceDangers(status, "n1").join(), /stops on n1 .* n3/);
+  assert.match(awaitedFenceDangers(status, "n3").join(), /^n3 .* its stop waits/);
+
+  assert.deepEqual(awaitedFenceDangers(statusOf(settledCluster({ resources: service("web") })), "n1"), []);
 });
 
 test("the end of maintenance warns of the fence, and another change does not", async () => {

@@ -78,7 +78,7 @@ function failedFence({ fencingHistory }: ClusterStatus, node: string): FencingRe
 }
 
 export function failedFences(status: ClusterStatus): string[] {
-  const unclean = status.nodes.filter(({ state }) => state === "unclean");
+  const unclean = status.nodes.filter(needsFence);
   return unclean.flatMap(({ name }) => failedFence(status, name) ?? []).map(failedFenceMessage);
 }
 
