@@ -44,6 +44,11 @@ export class OlderPeers {
     this.#goneMs.set(name, timers.nowMs() + timing.detectionTimeoutMs);
   }
 
+  /** The peer has sent a datagram of a supported release. Only silence or a view ends the wait of a starting node. */
+  upgraded(name: string): void {
+    if (!this.#isWaiting) this.#goneMs.delete(name);
+  }
+
   /** For the status; undefined unless the peer runs an older release now. */
   problem(name: string): string | undefined {
     return this.#isPresent(name) ? this.#formatProblem(name) : undefined;

@@ -200,6 +200,7 @@ class NetworkThread {
     else if (decoded.value.incarnation !== decrypted.incarnation) this.#drop(from, link, "wrong-life", encrypted, atMs);
     else {
       this.#counters.received(this.#names.get(decrypted.from) ?? from, link, decrypted.incarnation, atMs);
+      this.#olderPeers.upgraded(from);
       if (this.#tracksRoutes) this.#heard.add(route, atMs);
       const datagram = decoded.value;
       if (datagram.type === "configured" || datagram.type === "removed") this.#outsiders.receive(decrypted, datagram);

@@ -64,6 +64,17 @@ test("it waits until the older peer has gone, and logs it once", () => {
   assert.deepEqual([posted, peers.problem("n2")], [["100 note", "4700 1"], undefined]);
 });
 
+test("an upgraded peer is no longer reported, once the wait has ended", () => {
+  const { peers, view } = start();
+  peers.heard("n2");
+  peers.upgraded("n2");
+  assert.notEqual(peers.problem("n2"), undefined);
+
+  view(1, 2);
+  peers.upgraded("n2");
+  assert.equal(peers.problem("n2"), undefined);
+});
+
 test("another member ends the wait for good", () => {
   const { peers, posted, view } = start();
   peers.heard("n2");
