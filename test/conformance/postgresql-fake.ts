@@ -2,8 +2,8 @@
 
 import type { RunResult } from "systole/sdk";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "systole/sdk/testing";
-import type { Reading } from "../../plugins/agents/shared/postgresql/reading.ts";
-import { formatHistory, historyOf } from "../../plugins/agents/shared/postgresql/wal.ts";
+import type { Reading } from "../../plugins/agents/postgresql/reading.ts";
+import { formatHistory, historyOf } from "../../plugins/agents/postgresql/wal.ts";
 
 const SIGNAL = "/data/standby.signal";
 export const SEGMENT_BYTES = 1024 * 1024;

@@ -1,8 +1,8 @@
 // Two nodes in memory that run the Redis agent.
 
 import type { TestContext } from "node:test";
-import agent from "../../plugins/agents/redis.ts";
-import type { Installation, Parameters } from "../../plugins/agents/shared/redis/parameters.ts";
+import agent from "../../plugins/agents/redis/mod.ts";
+import type { Installation, Parameters } from "../../plugins/agents/redis/parameters.ts";
 import { newReplicationId, redisWorld } from "./redis-fake.ts";
 
 export const { spec } = agent;

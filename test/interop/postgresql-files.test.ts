@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { AgentError, type RunOptions } from "systole/sdk";
-import { advanceTransfer, beginRewind, REPLACE } from "../../plugins/agents/shared/postgresql/copy.ts";
-import { FIXED_DEFAULTS } from "../../plugins/agents/shared/postgresql/parameters.ts";
-import { restoreLocalFiles, saveLocalFiles } from "../../plugins/agents/shared/postgresql/site/local-files.ts";
+import { advanceTransfer, beginRewind, REPLACE } from "../../plugins/agents/postgresql/copy.ts";
+import { FIXED_DEFAULTS } from "../../plugins/agents/postgresql/parameters.ts";
+import { restoreLocalFiles, saveLocalFiles } from "../../plugins/agents/postgresql/site/local-files.ts";
 import { instance } from "../conformance/postgresql/instance.ts";
 import { requires } from "../lab/requires.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { matchesSchema, Type } from "systole/sdk";
 import { Check } from "typebox/value";
-import { isAncestor } from "../../plugins/agents/shared/postgresql/upstream.ts";
+import { isAncestor } from "../../plugins/agents/postgresql/upstream.ts";
 import { withFollowers } from "../../plugins/agents/shared/replication/primary.ts";
 import { nodeSet, type ReplicationRecord } from "../../plugins/agents/shared/replication/record.ts";
 import { firstRefusalOf, refusalOf } from "../../plugins/agents/shared/replication/rules.ts";

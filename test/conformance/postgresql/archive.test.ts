@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DaemonStop } from "systole/sdk";
-import { endOfRecord, segmentsBetween } from "../../../plugins/agents/shared/postgresql/wal.ts";
+import { endOfRecord, segmentsBetween } from "../../../plugins/agents/postgresql/wal.ts";
 import type { ReplicationRecord } from "../../../plugins/agents/shared/replication/record.ts";
 import { SEGMENT_BYTES } from "../postgresql-fake.ts";
 import { deferred, instance, spec } from "./instance.ts";

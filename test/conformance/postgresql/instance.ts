@@ -1,9 +1,9 @@
 // One instance of the PostgreSQL agent, on node1, around a scripted server.
 
 import type { DaemonStop, ResourceReport, RunOptions, RunResult } from "systole/sdk";
-import agent from "../../../plugins/agents/postgresql.ts";
-import type { Parameters } from "../../../plugins/agents/shared/postgresql/parameters.ts";
-import type { Reading } from "../../../plugins/agents/shared/postgresql/reading.ts";
+import agent from "../../../plugins/agents/postgresql/mod.ts";
+import type { Parameters } from "../../../plugins/agents/postgresql/parameters.ts";
+import type { Reading } from "../../../plugins/agents/postgresql/reading.ts";
 import type { Notice } from "../../../plugins/agents/shared/replication/peers.ts";
 import type { ReplicationRecord } from "../../../plugins/agents/shared/replication/record.ts";
 import { postgresWorld } from "../postgresql-fake.ts";

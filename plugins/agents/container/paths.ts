@@ -1,0 +1,107 @@
+// Lists where a container keeps its data: as Podman has mounted it, or else as it would. Sources: podman-run(1),
+// podman-volume-create(1).
+
+import { matchesSchema, parseJson, type ResourcePaths, type Static, Type } from "systole/sdk";
+import { resolvePath } from "../shared/path-names.ts";
+import type { Ctx } from "./manifest.ts";
+import { inspect, type Mount } from "./podman.ts";
+
+/** Interfaces of the kernel, and sockets. */
+const DISPOSABLE = /^\/((proc|sys|run|var\/run|dev\/(shm|log|null|zero|u?random|fuse|net))(\/|$)|dev\/?$)/;
+
+/** The name that Podman makes up. It differs at each start. */
+const ANONYMOUS = /^[\da-f]{64}$/;
+
+const Volume = Type.Object({
+  Name: Type.String(),
+  Driver: Type.String(),
+  Mountpoint: Type.String(),
+  Options: Type.Object({ device: Type.Optional(Type.String()), type: Type.Optional(Type.String()) }),
+});
+
+/** Undefined if there is no such object. */
+async function query({ run }: Ctx, kind: string, name: string, field: string): Promise<unknown> {
+  const args = [kind, "inspect", `--format={{json .${field}}}`, "--", name];
+  return parseJson((await run("podman", args, { allowFailure: true })).stdout);
+}
+
+function optionValues({ params }: Ctx, name: string): string[] {
+  const prefix = `--${name}=`;
+  return params.options.flatMap((option) => (option.startsWith(prefix) ? option.slice(prefix.length) : []));
+}
+
+/** Writes to an overlay (`O`) are discarded. */
+function parseVolume(text: string): Mount {
+  const [Source = "", Destination = "", flags = ""] = (text.includes(":") ? text : `:${text}`).split(":");
+  return { Source, Destination, RW: !/(^|,)(ro|O)(,|$)/.test(flags) };
+}
+
+function parseMount(text: string): Mount {
+  const field = (names: string) => new RegExp(`(?:^|,)(?:${names})=([^,]*)`).exec(text)?.[1] ?? "";
+  const isReadOnly = /(^|,)((ro|readonly)(=true)?|rw=false)(,|$)/.test(text);
+  const RW = !isReadOnly && ["bind", "volume", ""].includes(field("type"));
+  return { Source: field("src|source"), Destination: field("dst|dest|destination|target"), RW };
+}
+
+/** `imageVolumes`: the image's `VOLUME`s. Each gets an anonymous volume, unless something is mounted there. */
+function plannedMounts(ctx: Ctx, imageVolumes: readonly string[]): Mount[] {
+  const mounts = [
+    ...[...ctx.params.volumes, ...optionValues(ctx, "volume")].map(parseVolume),
+    ...optionValues(ctx, "mount").map(parseMount),
+    ...optionValues(ctx, "tmpfs").map((text) => parseMount(`type=tmpfs,target=${text.split(":")[0]}`)),
+  ];
+  if (optionValues(ctx, "image-volume").some((mode) => mode === "ignore" || mode === "tmpfs")) return mounts;
+
+  const trimmed = (path: string) => path.replace(/\/+$/, "");
+  const covered = mounts.map(({ Destination }) => trimmed(Destination));
+  return [...mounts, ...imageVolumes.filter((path) => !covered.includes(trimmed(path))).map(parseVolume)];
+}
+
+/** The image's `VOLUME`s that no parameter mentions. */
+export function unmountedVolumes(ctx: Ctx, mounts: readonly Mount[]): string[] {
+  if (optionValues(ctx, "volumes-from").length > 0) return [];
+
+  const declared = plannedMounts(ctx, []).map(({ Destination }) => resolvePath(Destination));
+  const anonymous = mounts.filter(({ Name = "" }) => ANONYMOUS.test(Name)).map(({ Destination }) => Destination);
+  return anonymous.filter((path) => !declared.includes(resolvePath(path)));
+}
+
+/** Nothing for a volume on the network, in memory, or of a plugin. */
+function locationOf({ Driver, Mountpoint, Options }: Static<typeof Volume>): string[] {
+  const { device = Mountpoint, type } = Options;
+  return Driver === "local" && type !== "tmpfs" && /^\/(?!\/)/.test(device) ? [device] : [];
+}
+
+async function dataPaths(ctx: Ctx, mounts: readonly Mount[]): Promise<string[]> {
+  const sources = mounts.filter(({ RW }) => RW).map(({ Name, Source }) => (Name || Source).replace(ANONYMOUS, ""));
+  const paths = sources.filter((source) => source.startsWith("/") && !DISPOSABLE.test(source));
+
+  let directory: string | undefined;
+  for (const name of sources.filter((source) => !source.startsWith("/"))) {
+    // Some versions print a list.
+    const [volume] = name === "" ? [] : [await query(ctx, "volume", name, "")].flat();
+    // Podman also takes a name for the prefix of another.
+    if (matchesSchema(Volume, volume) && volume.Name === name) {
+      paths.push(...locationOf(volume));
+      continue;
+    }
+
+    directory ??= (await ctx.run("podman", ["info", "--format={{.Store.VolumePath}}"])).stdout.trim();
+    paths.push(name === "" ? directory : `${directory}/${name}/_data`);
+  }
+  return paths;
+}
+
+export async function paths(ctx: Ctx): Promise<ResourcePaths> {
+  const configuration = optionValues(ctx, "env-file");
+  const container = await inspect(ctx, ctx.remainingMs() / 2);
+  if (container?.isOwn && container.pid > 0) return { configuration, data: await dataPaths(ctx, container.mounts) };
+
+  const { image } = ctx.params;
+  const volumes = await query(ctx, "image", image, "Config.Volumes");
+  const known = { configuration, data: await dataPaths(ctx, plannedMounts(ctx, Object.keys(volumes ?? {}))) };
+  if (volumes === undefined)
+    return { ...known, incomplete: `This node lacks the image ${image}, which may have volumes.` };
+  if (optionValues(ctx, "volumes-from").length === 0) return known;
+  return { ...known, incomplete: "The volumes of --volumes-from are known only while the container runs." };
+}

@@ -1,0 +1,165 @@
+// Finds, creates and removes the resource's container. Sources: podman-run(1), podman-stop(1), podman-rm(1), and the
+// behaviour of Podman 4.3.
+
+import {
+  AgentError,
+  inspectProcess,
+  type LiveProcess,
+  matchesSchema,
+  parseJson,
+  quotedOutput,
+  type Static,
+  Type,
+} from "systole/sdk";
+import { storedProcess } from "../shared/stored-process.ts";
+import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
+
+/** Its value is the id of the resource that has created the container. */
+const OWNER_LABEL = "systole.resource";
+const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}} {{json .Mounts}}`;
+/** Podman also takes a name for the prefix of an id. */
+const NOT_FOUND = /no such (container|object)|more than one result/i;
+const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
+
+/** `Source` is a path or the name of a volume; empty for an anonymous volume that does not exist yet. */
+const Mounts = Type.Array(
+  Type.Object({
+    Name: Type.Optional(Type.String()),
+    Source: Type.String(),
+    Destination: Type.String(),
+    RW: Type.Boolean(),
+  }),
+);
+export type Mount = Static<typeof Mounts>[number];
+
+export interface Container {
+  readonly id: string;
+  readonly isOwn: boolean;
+  /** Such as `created`, `running`, `paused`, `stopping` or `exited`. */
+  readonly status: string;
+  readonly pid: number;
+  readonly exitCode: number;
+  readonly mounts: readonly Mount[];
+}
+
+export function containerName({ params, resource }: Ctx): string {
+  return params.name ?? resource.replace(":", "-");
+}
+
+function runtimeFile({ resource }: Ctx, suffix: "pid" | "env"): string {
+  return `${RUNTIME_DIRECTORY}/${resource}.${suffix}`;
+}
+
+/** Podman's warnings precede its error. */
+export function podmanError(command: string, stderr: string): AgentError {
+  const message = /^Error: (.*)/ms.exec(stderr)?.[1] ?? stderr;
+  return new AgentError("generic", `podman ${command} failed: ${message.trim()}`);
+}
+
+async function podman({ run }: Ctx, args: readonly string[], timeoutMs?: number): Promise<void> {
+  const { code, stderr } = await run("podman", args, { allowFailure: true, ...(timeoutMs && { timeoutMs }) });
+  if (code !== 0) throw podmanError(args[0] ?? "", stderr);
+}
+
+/** The container of that name, whoever has created it. Podman waits forever while its database is locked. */
+export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | undefined> {
+  const args = ["container", "inspect", "--format", FORMAT, containerName(ctx)];
+  const { code, stdout, stderr } = await ctx.run("podman", args, { allowFailure: true, timeoutMs });
+  if (code !== 0 && NOT_FOUND.test(stderr)) return undefined;
+  if (code !== 0) throw podmanError("inspect", stderr);
+
+  const [id = "", name, status, pid, exitCode, owner, ...rest] = stdout.trim().split(" ");
+  if (status === undefined) throw podmanError("inspect", `it has printed ${JSON.stringify(stdout)}`);
+  if (name !== containerName(ctx)) return undefined;
+
+  const listed = parseJson(rest.join(" "));
+  const mounts = matchesSchema(Mounts, listed) ? listed : [];
+  return { id, mounts, isOwn: owner === ctx.resource, status, pid: Number(pid), exitCode: Number(exitCode) };
+}
+
+interface MainProcess {
+  /** Since the last stop or boot. */
+  readonly wasStarted: boolean;
+  readonly main: LiveProcess | undefined;
+  /** The same, if a reused pid is ruled out. */
+  readonly verified: LiveProcess | undefined;
+}
+
+/** Finds the container's first process without Podman: by its stored identity, or else by the pid file. */
+export async function findMain(ctx: Ctx): Promise<MainProcess> {
+  const known = await storedProcess(ctx);
+  if (known !== undefined) return { wasStarted: true, main: known, verified: known };
+
+  const file = runtimeFile(ctx, "pid");
+  const text = await ctx.fs.readText(file);
+  const main = await inspectProcess(ctx, Number(text));
+  // The parent of a container is its conmon, which was given the pid file.
+  const parent = main && (await inspectProcess(ctx, main.parent));
+  return { wasStarted: text !== undefined, main, verified: parent?.command?.includes(file) ? main : undefined };
+}
+
+/** False if Podman cannot tell. */
+export async function lacksImage({ params, run }: Ctx, timeoutMs: number): Promise<boolean> {
+  const options = { allowFailure: true, timeoutMs };
+  return (await run("podman", ["image", "exists", params.image], options).catch(() => undefined))?.code === 1;
+}
+
+/** Empty if Podman cannot tell. */
+export async function lastOutput({ run }: Ctx, { id }: Container, timeoutMs: number): Promise<string> {
+  const logs = await run("podman", ["logs", "--tail=5", id], { timeoutMs }).catch(() => undefined);
+  return logs === undefined ? "" : quotedOutput(`${logs.stdout}\n${logs.stderr}`);
+}
+
+/** For a line without a value, Podman would pass on a variable of the node. */
+export function environmentProblem({ params: { secretEnvironment = "" } }: Ctx): string | undefined {
+  const invalid = secretEnvironment.split("\n").findIndex((line) => !VARIABLE.test(line));
+  return invalid < 0 ? undefined : `Line ${invalid + 1} of secretEnvironment is not NAME=value.`;
+}
+
+export function environmentFile(ctx: Ctx): string {
+  const problem = environmentProblem(ctx);
+  if (problem !== undefined) throw new AgentError("arguments", problem);
+
+  const { environment, secretEnvironment = "" } = ctx.params;
+  return `${[...environment, secretEnvironment].join("\n")}\n`;
+}
+
+/**
+ * Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would
+ * affect Podman.
+ */
+export async function runContainer(ctx: Ctx): Promise<void> {
+  const { image, command, ports, volumes, network, options } = ctx.params;
+  const variables = runtimeFile(ctx, "env");
+  await ctx.fs.makeDirectory(RUNTIME_DIRECTORY, { recursive: true });
+  await ctx.fs.writeText(variables, environmentFile(ctx));
+
+  try {
+    await podman(ctx, [
+      ...["run", "--detach", "--pull=never", "--restart=no", `--name=${containerName(ctx)}`],
+      ...[`--label=${OWNER_LABEL}=${ctx.resource}`, `--pidfile=${runtimeFile(ctx, "pid")}`, `--env-file=${variables}`],
+      ...ports.map((port) => `--publish=${port}`),
+      ...volumes.map((volume) => `--volume=${volume}`),
+      ...(network === undefined ? [] : [`--network=${network}`]),
+      ...[...options, "--", image, ...command],
+    ]);
+  } finally {
+    await ctx.fs.remove(variables);
+  }
+}
+
+/** Sends the image's stop signal, and SIGKILL after the grace period. */
+export async function stopContainer(ctx: Ctx, { id, status }: Container, graceMs: number): Promise<void> {
+  const spareMs = (ctx.remainingMs() - graceMs) / 3;
+  if (status === "paused") await podman(ctx, ["unpause", id], spareMs);
+  await podman(ctx, ["stop", `--time=${Math.floor(graceMs / 1_000)}`, id], graceMs + spareMs);
+}
+
+/** Its volumes stay, also the anonymous ones. */
+export async function removeContainer(ctx: Ctx, { id }: Container): Promise<void> {
+  await podman(ctx, ["rm", "--force", "--time=0", id], ctx.remainingMs() / 3);
+}
+
+export async function removeRuntimeFiles(ctx: Ctx): Promise<void> {
+  for (const suffix of ["env", "pid"] as const) await ctx.fs.remove(runtimeFile(ctx, suffix));
+}

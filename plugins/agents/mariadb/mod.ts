@@ -1,0 +1,92 @@
+// Resource agent for one MariaDB server on one data directory. The server is the instance's daemon, so its exit is an
+// event.
+
+import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
+import { serverHealth } from "./health.ts";
+import { type Ctx, parameters, permissions } from "./manifest.ts";
+import { paths } from "./paths.ts";
+import { checkStart, preflight, restartCheck } from "./preflight.ts";
+import {
+  createRuntimeDirectories,
+  describeExit,
+  describeStray,
+  ping,
+  serverArguments,
+  strayServer,
+} from "./server.ts";
+import { LAYOUT, readSettings, runningLayout } from "./settings.ts";
+import { untilRunning } from "../shared/startup.ts";
+
+/** A server that is merely slower is still not killed while it saves. */
+const STOP_PING_TIMEOUT_MS = 3_000;
+
+async function isResponsive(ctx: Ctx): Promise<boolean> {
+  const timeoutMs = Math.min(STOP_PING_TIMEOUT_MS, ctx.remainingMs() / 20);
+  const health = await runningLayout(ctx)
+    .then(({ socket }) => ping(ctx, socket, timeoutMs))
+    .catch(() => undefined);
+  return health === "running" || (health !== undefined && "state" in health);
+}
+
+async function startServer(ctx: Ctx): Promise<void> {
+  const settings = await readSettings(ctx);
+  const { program, configuration, options, layout } = settings;
+  requireReady(await checkStart(ctx, settings));
+
+  const datadir = options.get("datadir")?.replace(/\/+$/, "") ?? layout.dataDirectory;
+  if (!ctx.params.siteDefaults && ctx.params.dataDirectory === undefined && datadir !== layout.dataDirectory)
+    ctx.log.warn(
+      `The server uses ${layout.dataDirectory}, although datadir is ${datadir}. Set dataDirectory to choose.`,
+    );
+
+  await createRuntimeDirectories(ctx, settings);
+  await ctx.state.set(LAYOUT, JSON.stringify(layout));
+  await ctx.daemon.start(program, serverArguments(ctx, configuration, layout));
+}
+
+export default defineResourceAgent({
+  name: "mariadb",
+  summary: "One MariaDB server on one data directory",
+  traits: { supplies: "service", packagedUnits: "mariadb", siteDefaultsParameter: "siteDefaults" },
+  parameters,
+  permissions,
+  exclusive: { reason: "Two servers would corrupt shared data, or each accept writes that the other lacks." },
+  timeouts: { monitor: "30s", start: "15min", stop: "15min" },
+  preflight,
+  restartCheck,
+  paths,
+
+  async monitor(ctx) {
+    const { identity, leftBehind } = await ctx.daemon.adopt();
+    if (leftBehind.length > 0) return { failed: `The server has exited, and left pids ${leftBehind.join(", ")}.` };
+    if (identity !== undefined) return await serverHealth(ctx);
+
+    const stray = await strayServer(ctx);
+    return stray === undefined ? "stopped" : { failed: describeStray(stray) };
+  },
+
+  async start(ctx) {
+    const { daemon } = ctx;
+    if ((await daemon.adopt()).identity === undefined) await startServer(ctx);
+    const { socket } = await runningLayout(ctx);
+
+    // The socket opens only after crash recovery.
+    await untilRunning(ctx, async (timeoutMs) => {
+      const server = await daemon.adopt();
+      if (server.identity !== undefined) return await ping(ctx, socket, timeoutMs);
+      return { failed: await describeExit(ctx, server), final: true };
+    });
+  },
+
+  async stop(ctx) {
+    // A shutdown has phases without writes, such as the wait for clients. So a server that answers gets all the time,
+    // and another only while it saves.
+    const isWell = (await ctx.daemon.adopt()).identity !== undefined && (await isResponsive(ctx));
+    await ctx.daemon.stop(isWell ? { graceMs: gracePeriodMs(ctx) } : {});
+
+    const stray = await strayServer(ctx);
+    if (stray === undefined) return;
+    ctx.log.warn(`Stopping a server that the cluster has not started (pid ${stray.identity.pid}).`);
+    await terminateProcess(ctx, stray, gracePeriodMs(ctx));
+  },
+});

@@ -1,0 +1,79 @@
+// A PostgreSQL instance while there is no primary: it stands for election.
+
+import type { ResourceReport } from "systole/sdk";
+import { refusalAdvice } from "../shared/replication/advice.ts";
+import {
+  type Candidacy,
+  isAccepted,
+  publishPosition,
+  publishUnfit,
+  SCORES,
+  standForElection,
+} from "../shared/replication/election.ts";
+import { hasRegressed } from "../shared/replication/follower.ts";
+import { type Position, readRecord } from "../shared/replication/record.ts";
+import { reachOf } from "../shared/replication/rules.ts";
+import { freeBytes } from "./files.ts";
+import { conditionOf } from "./health/condition.ts";
+import { RECHECK_MS, RECOVERING } from "./jobs.ts";
+import type { Ctx } from "./parameters.ts";
+import { positionOf, type Reading, replayLagBytes } from "./reading.ts";
+import { isRestored } from "./restored.ts";
+import { reconfigure, upstreamSettings } from "./settings.ts";
+
+const MIB = 1024 * 1024;
+/** A promotion writes a WAL segment, and the next one follows soon. */
+const ROOM_TO_PROMOTE_BYTES = 32 * MIB;
+/** A working replay is done with less at once, and a score that followed it would change at each monitor. */
+const NEGLIGIBLE_LAG_BYTES = 16 * MIB;
+
+/** What a standby's promotion score loses because it has to replay WAL first: one point for each doubling. */
+export function replayPenalty(reading: Reading): number {
+  const lagBytes = replayLagBytes(reading);
+  if (lagBytes === 0 || (reading.replay === "working" && lagBytes < NEGLIGIBLE_LAG_BYTES)) return 0;
+  return 1 + Math.max(0, Math.floor(Math.log2(lagBytes / MIB)));
+}
+
+/** Whether the record describes this data, or that does not matter. */
+export async function isTrusted(ctx: Ctx, own: Position): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record === undefined || (await isAccepted(ctx, record))) return true;
+  if (record.isClosed && reachOf(record, own) >= record.floor) return true;
+  return !(await isRestored(ctx)) && !(await hasRegressed(ctx, own));
+}
+
+/** Sets the score. Resolves with why this copy is not promoted, and with a node that has newer data. */
+export async function stand(ctx: Ctx, own: Position, candidacy: Omit<Candidacy, "isAble">) {
+  await ctx.schedule.recheck(RECHECK_MS);
+  const isFull = (await freeBytes(ctx)) < ROOM_TO_PROMOTE_BYTES;
+  const { refusal, newer } = await standForElection(ctx, own, { ...candidacy, isAble: !isFull });
+
+  if (refusal !== undefined) return { newer, degraded: await refusalAdvice(ctx, refusal) };
+  return isFull ? { newer, degraded: "It cannot be promoted, because its disk is full. Free disk space." } : { newer };
+}
+
+/**
+ * Monitors a standby. `reading`: undefined until it accepts connections. `isImminent`: a promotion is about to begin.
+ */
+export async function monitorCandidate(
+  ctx: Ctx,
+  reading: Reading | undefined,
+  isImminent: boolean,
+): Promise<ResourceReport> {
+  const own = reading?.isSettled === true ? positionOf(reading) : undefined;
+  if (reading === undefined || own === undefined || !(await isTrusted(ctx, own))) {
+    await ctx.schedule.recheck(RECHECK_MS);
+    await ctx.promotionScore(SCORES.never);
+    await (own === undefined ? publishPosition(ctx, undefined) : publishUnfit(ctx));
+    const reason = "its data was restored from a backup or is damaged, and may lack writes that it had";
+    return own === undefined
+      ? RECOVERING
+      : { state: "running", degraded: await refusalAdvice(ctx, { code: "behind", reason }) };
+  }
+
+  const condition = await conditionOf(ctx, reading);
+  const { newer, ...verdict } = await stand(ctx, own, { isImminent, penalty: replayPenalty(reading), condition });
+  // The newest copy may be damaged, or barred from promotion. The others fetch its WAL, and qualify by that.
+  if (newer !== undefined) await reconfigure(ctx, await upstreamSettings(ctx, newer, false));
+  return { state: "running", detail: "no primary", figures: { replayLagBytes: replayLagBytes(reading) }, ...verdict };
+}

@@ -1,0 +1,185 @@
+// Rewinds the data of a PostgreSQL instance to the primary's history, or copies it from the primary.
+
+import { AgentError, matchesSchema, parseJson, type ResourceReport } from "systole/sdk";
+import { recordHighWater } from "../shared/replication/follower.ts";
+import { type Peer, resourceId } from "../shared/replication/peers.ts";
+import { readRecord } from "../shared/replication/record.ts";
+import { HALF_COPIED, isStandby } from "./files.ts";
+import { DAMAGE_SCAN } from "./health/condition.ts";
+import { forgetLostFiles } from "./health/lost-files.ts";
+import { begin, currentJob, KEYS, RECHECK_MS, reinitCommand, reportWaiting, wait } from "./jobs.ts";
+import { CopyPlan, copyOptions, directoriesOf, installCopy, planCopy } from "./layout.ts";
+import { clearManualPromotion } from "./manual-promotion.ts";
+import type { Ctx } from "./parameters.ts";
+import { trustData } from "./restored.ts";
+import { configurationFile } from "./server.ts";
+import { keepaliveConnectionTo, sql } from "./session.ts";
+import { localEntries } from "./site/entries.ts";
+import {
+  removeUnwritableFiles,
+  restoreLocalFiles,
+  rewindObstacle,
+  saveLocalFiles,
+  setAsideOtherFiles,
+} from "./site/local-files.ts";
+import { createSlotsSql, slotOf, USER_SLOTS } from "./slots.ts";
+import { ensureCheckpoint } from "./upstream.ts";
+
+/** State key for data that is to be replaced by a copy. */
+export const REPLACE = "replace";
+/** State key for a copy that has not streamed yet. If it cannot start, another copy would not help. */
+export const UNPROVEN = "unproven-copy";
+const PLAN = "copy-plan";
+const RETRY_MS = 15_000;
+
+type Transfer = "rewinding" | "copying";
+
+export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
+  const problem = `${ctx.params.dataDirectory} holds another database.`;
+  const record = await readRecord(ctx.record);
+  if (record?.primary !== ctx.node || !record.isClosed)
+    return await wait(ctx, `${problem} To set it aside and copy the primary: ${reinitCommand(ctx)}`);
+
+  const command = `systole resource action ${resourceId(ctx)} accept-loss --node ${ctx.node}`;
+  return await wait(ctx, `${problem} If it is to replace the last one, as after pg_upgrade: ${command}`);
+}
+
+/** Schedules a full copy from the primary. */
+export async function replaceData(ctx: Ctx, why: string): Promise<ResourceReport> {
+  ctx.log.warn(`Copying all data again: ${why}`);
+  await ctx.state.set(REPLACE, "yes");
+  await ctx.state.remove(KEYS.retry);
+  return await wait(ctx, `The data is about to be copied again: ${why}`);
+}
+
+/** The operator action. A running standby is not given up unless the copy is possible. */
+export async function reinit(ctx: Ctx, primary: string): Promise<void> {
+  if ((await currentJob(ctx)) === undefined) await planCopy(ctx, primary);
+  await replaceData(ctx, "an operator asked for it.");
+}
+
+/** Discards the WAL that only this copy has. pg_rewind writes standby.signal when it has finished. */
+export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
+  const { binaries, dataDirectory, user } = ctx.params;
+  const entries = await localEntries(ctx);
+  const obstacle = await rewindObstacle(ctx, entries);
+  if (obstacle !== undefined) return await replaceData(ctx, obstacle);
+
+  await ensureCheckpoint(ctx, primary);
+  await saveLocalFiles(ctx);
+  const slots = await sql(ctx, `SELECT string_agg(slot_name, ', ') FROM ${USER_SLOTS}`);
+  if (slots !== "")
+    ctx.log.warn(`The slots ${slots} do not survive the rewind. Their consumers may have read discarded WAL.`);
+
+  await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
+  await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
+  await ctx.state.set(HALF_COPIED, "yes");
+  await recordHighWater(ctx, undefined);
+  await setAsideOtherFiles(ctx, entries);
+  await removeUnwritableFiles(ctx);
+
+  const source = `--source-server=${keepaliveConnectionTo(ctx, primary)} dbname=postgres`;
+  const args = ["-R", `--target-pgdata=${dataDirectory}`, source, ...configurationFile(ctx, [], "--config-file")];
+  await begin(ctx, "rewinding", `${binaries}/pg_rewind`, args);
+  return await reportTransfer(ctx, "rewinding");
+}
+
+async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
+  const plan = await planCopy(ctx, primary.node);
+  await saveLocalFiles(ctx);
+  // The copy advances the slot, which a long one would otherwise lose.
+  const slots = primary.notice === undefined ? [] : [slotOf(ctx.node)];
+  if (slots.length > 0) await sql(ctx, createSlotsSql(slots), primary.node);
+  await ctx.state.set(PLAN, JSON.stringify(plan));
+  // The old data may have a link to that directory.
+  if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
+
+  ctx.log.info(`Copying all data from ${primary.node}.`);
+  const options = ["-X", "stream", "-c", "fast", ...copyOptions(plan), ...slots.map((slot) => `--slot=${slot}`)];
+  const args = ["-d", keepaliveConnectionTo(ctx, primary.node), ...options];
+  await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, args);
+  return await reportTransfer(ctx, "copying");
+}
+
+async function retryLater(ctx: Ctx, error: unknown): Promise<ResourceReport> {
+  if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+  await ctx.state.set(KEYS.retry, `${Date.now() + RETRY_MS}`);
+  return await wait(ctx, `The copy of the primary failed, and is retried: ${error.message}`);
+}
+
+/** Begins a copy, unless one has just failed. */
+export async function copyFrom(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
+  const delayMs = Number((await ctx.state.get(KEYS.retry)) ?? 0) - Date.now();
+  if (delayMs > 0 && delayMs <= RETRY_MS) return await reportWaiting(ctx);
+  return await beginCopy(ctx, primary).catch((error: unknown) => retryLater(ctx, error));
+}
+
+async function currentPlan({ state }: Ctx): Promise<CopyPlan | undefined> {
+  const plan = parseJson(await state.get(PLAN));
+  return matchesSchema(CopyPlan, plan) ? plan : undefined;
+}
+
+/** The next monitor starts the server, with the defaults that follow from the new files. */
+async function endTransfer(ctx: Ctx): Promise<ResourceReport> {
+  const report = await wait(ctx, "Its data is complete, and its server is about to start.");
+  await ctx.schedule.recheck(100);
+  return report;
+}
+
+/** pg_basebackup renames the manifest last, after its fsync. */
+async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<ResourceReport> {
+  const plan = await currentPlan(ctx);
+  const isComplete = async ({ data }: CopyPlan) =>
+    (await ctx.run("test", ["-e", `${data.target}/backup_manifest`], { user: ctx.params.user, allowFailure: true }))
+      .code === 0;
+  if (plan === undefined || !(await isComplete(plan)))
+    throw new AgentError("generic", ended ?? "pg_basebackup exited early");
+
+  // They may have changed during a long copy.
+  await saveLocalFiles(ctx);
+  await restoreLocalFiles(ctx, plan.data.target);
+  await installCopy(ctx, plan);
+  await recordHighWater(ctx, undefined);
+  await trustData(ctx);
+  await clearManualPromotion(ctx);
+  await forgetLostFiles(ctx);
+  await ctx.state.set(UNPROVEN, "yes");
+  for (const key of [HALF_COPIED, REPLACE, PLAN, DAMAGE_SCAN]) await ctx.state.remove(key);
+  return await endTransfer(ctx);
+}
+
+export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport> {
+  await ctx.schedule.recheck(RECHECK_MS);
+  const degraded = `It is ${job}, and cannot take over yet.`;
+  const plan = job === "copying" ? await currentPlan(ctx) : undefined;
+  if (plan === undefined) return { state: "running", detail: job, degraded };
+
+  let copiedBytes = 0;
+  let totalBytes = 0;
+  for (const { target, bytes } of directoriesOf(plan)) {
+    const { stdout } = await ctx.run("du", ["-sb", target], { user: ctx.params.user, allowFailure: true });
+    copiedBytes += Number.parseInt(stdout, 10) || 0;
+    totalBytes += bytes;
+  }
+  const percent = Math.min(99, Math.floor((100 * copiedBytes) / totalBytes));
+  return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
+}
+
+export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport> {
+  const { identity, ended } = await ctx.daemon.adopt();
+  if (identity !== undefined) return await reportTransfer(ctx, job);
+  if (job === "copying") return await finishCopy(ctx, ended).catch((error: unknown) => retryLater(ctx, error));
+
+  try {
+    // Also after a failure, since the copy may need a certificate to connect.
+    await restoreLocalFiles(ctx, ctx.params.dataDirectory);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return await replaceData(ctx, `the node's files were not restored after pg_rewind: ${error.message}`);
+  }
+
+  if (!(await isStandby(ctx))) return await replaceData(ctx, `pg_rewind failed. ${ended ?? ""}`);
+  await ctx.state.remove(HALF_COPIED);
+  ctx.log.info("The data was rewound to the history of the primary (pg_rewind).");
+  return await endTransfer(ctx);
+}

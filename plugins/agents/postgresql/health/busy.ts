@@ -1,0 +1,64 @@
+// Monitors a server that is alive but does not serve the agent. A restart would interrupt its clients and cure nothing,
+// so only a frozen server fails.
+
+import type { ResourceReport, ResourceState } from "systole/sdk";
+import { publishPosition, SCORES } from "../../shared/replication/election.ts";
+import { primaryOf, publish, readPeers } from "../../shared/replication/peers.ts";
+import { readRecord } from "../../shared/replication/record.ts";
+import { FULL_BELOW_BYTES, freeBytes, isStandby, postmasterStatus } from "../files.ts";
+import type { Ctx } from "../parameters.ts";
+import { serverNotice } from "../server.ts";
+import { HUNG, SILENT_SINCE, type Unavailable } from "../session.ts";
+import { follow } from "../upstream.ts";
+
+/** A server that completes no login for this long is deadlocked rather than slow. */
+const MAX_SILENCE_MS = 120_000;
+const RECHECK_MS = 2_000;
+
+async function isSilentTooLong({ state }: Ctx): Promise<boolean> {
+  const since = await state.get(SILENT_SINCE);
+  if (since === undefined) await state.set(SILENT_SINCE, `${Date.now()}`);
+  return since !== undefined && Math.abs(Date.now() - Number(since)) > MAX_SILENCE_MS;
+}
+
+/** Whether the server serves no client either. */
+async function isDown(ctx: Ctx, { kind }: Unavailable, isPrimary: boolean): Promise<boolean> {
+  if (kind === "silent") return await isSilentTooLong(ctx);
+  if ((await ctx.state.get(SILENT_SINCE)) !== undefined) await ctx.state.remove(SILENT_SINCE);
+  // A standby takes over sooner than a primary recovers from the crash of one of its processes.
+  return kind === "frozen" || (kind === "recovering" && isPrimary);
+}
+
+export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<ResourceState | ResourceReport> {
+  const { dataDirectory, user } = ctx.params;
+  const isPrimary = !(await isStandby(ctx));
+  if (await isDown(ctx, error, isPrimary)) {
+    if (error.kind === "frozen" || (await postmasterStatus(ctx)) !== "stopping") await ctx.state.set(HUNG, "yes");
+    return { failed: `PostgreSQL accepts no connections: ${error.message}` };
+  }
+
+  // A failed disk makes a server refuse logins too. This fails with it.
+  await ctx.run("sync", [`${dataDirectory}/global/pg_control`], { user });
+
+  if (isPrimary) {
+    const hasSuccessor = ((await readRecord(ctx.record))?.inSync.length ?? 0) > 0;
+    if (hasSuccessor && (await freeBytes(ctx)) < FULL_BELOW_BYTES)
+      return { failed: `The disk of ${dataDirectory} is full` };
+    await ctx.promotionScore(SCORES.primary);
+    if ((await ctx.schedule.intervalMs()) > 0)
+      await publish(ctx, { role: "primary", isUnmonitored: true, ...(await serverNotice(ctx)) });
+  } else {
+    // The agent could not promote it.
+    await ctx.promotionScore(SCORES.never);
+    const primary = primaryOf(await readPeers(ctx));
+    await (primary === undefined ? publishPosition(ctx, undefined) : follow(ctx, primary));
+  }
+
+  await ctx.schedule.recheck(RECHECK_MS);
+  const degraded = `The server runs, but the agent cannot query it, so a failover may not be possible: ${error.message}`;
+  return {
+    state: isPrimary ? "promoted" : "running",
+    detail: error.kind === "refusing" ? "refuses the agent" : "busy",
+    degraded,
+  };
+}

@@ -1,0 +1,301 @@
+// Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are
+// its standbys.
+//
+// No instance starts as a primary; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can
+// change its primary without a restart.
+
+import {
+  AgentError,
+  defineResourceAgent,
+  type Notification,
+  pollUntil,
+  type ResourceReport,
+  type ResourceState,
+} from "systole/sdk";
+import { wasDiskHung } from "../shared/disks.ts";
+import { monitorCandidate } from "./candidate.ts";
+import { advanceTransfer, reinit, reportTransfer } from "./copy.ts";
+import { RESTARTED, repairFailedReplay } from "./failed-replay.ts";
+import { hasData, isReady, isStandby, postmasterStatus, readControl } from "./files.ts";
+import { monitorBusy } from "./health/busy.ts";
+import { isDamaged, scanIfDue } from "./health/condition.ts";
+import { isKnownAsPrimary, monitorDisks } from "./health/disks.ts";
+import { withFindings } from "./health/findings.ts";
+import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./jobs.ts";
+import { checkManualPromotion } from "./manual-promotion.ts";
+import { type Ctx, parameters, permissions } from "./parameters.ts";
+import { preflight, restartCheck } from "./preflight.ts";
+import { monitorPrimary, shutDown } from "./primary.ts";
+import { promote, resume } from "./promotion.ts";
+import { type Reading, read, readIfReady } from "./reading.ts";
+import { forgetResumption, RESTING, rest } from "./resting.ts";
+import { hasWrittenControl } from "./server.ts";
+import { HUNG, Unavailable } from "./session.ts";
+import { stopWithoutCheckpoint } from "./shutdown.ts";
+import { withDefaults } from "./site/defaults.ts";
+import { paths } from "./site/paths.ts";
+import { monitorFollower } from "./standby.ts";
+import { bringUp } from "./startup.ts";
+import { hasStrayServer, stopStrayServer } from "./stray.ts";
+import { follow } from "./upstream.ts";
+import { vetoStop } from "./vetoes/stop.ts";
+import { releaseSenders, vetoSwitchover } from "./vetoes/switchover.ts";
+import { acceptLoss } from "../shared/replication/election.ts";
+import { checkCutOff, recordCutOff, takeCutOff } from "../shared/replication/link-loss.ts";
+import { primaryOf, readPeers, withdraw } from "../shared/replication/peers.ts";
+import { recordProbedPrimary } from "../shared/replication/primary.ts";
+import { NotCommitted, readRecord } from "../shared/replication/record.ts";
+
+const POLL_MS = 50;
+/** How long a start waits for recovery. A longer one continues under the monitor. */
+const SHORT_RECOVERY_MS = 5_000;
+/** A standby normally connects within this time. Otherwise the monitor takes over, and nothing fails. */
+const CONNECT_MS = 500;
+/** Time from a failed query to the exit of a dying server. */
+const EXIT_WAIT_MS = 500;
+/**
+ * State key: the node that is promoted after this one's demotion, or nothing if none is. Absent if that was not
+ * announced.
+ */
+const SUCCESSOR = "successor";
+
+type Answer = ResourceState | ResourceReport;
+
+/** Rejects if the server exits, as it does with an invalid configuration. */
+async function untilSettled(ctx: Ctx): Promise<void> {
+  const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
+  const budgetMs = ctx.remainingMs();
+  await pollUntil(ctx, { interval: POLL_MS, timeoutMs: SHORT_RECOVERY_MS }, async () => {
+    const { identity, ended = "PostgreSQL exited" } = await ctx.daemon.adopt();
+    if (identity === undefined) {
+      if ((await repairFailedReplay(ctx, ended)) !== undefined) return (await currentJob(ctx)) !== undefined;
+      if (!(await hasWrittenControl(ctx))) await forgetResumption(ctx);
+      throw new AgentError("generic", `${ended}.`);
+    }
+
+    // If it does not answer because it is exiting, the next round sees that.
+    const reading = (await isReady(ctx)) ? await read(ctx).catch(ignoreUnavailable) : undefined;
+    const waitedMs = budgetMs - ctx.remainingMs();
+    // The first WAL from the primary can still crash it.
+    const isDone = reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS);
+    return isDone || waitedMs >= SHORT_RECOVERY_MS;
+  });
+}
+
+function ignoreUnavailable(error: unknown): undefined {
+  if (!(error instanceof Unavailable)) throw error;
+}
+
+async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: boolean): Promise<Answer> {
+  if (reading?.isPrimary === true) {
+    if (isRecurring) return await monitorPrimary(ctx, reading);
+    await recordProbedPrimary(ctx, reading.history);
+    // Neither a promotion nor a cleanup repairs damage.
+    return (await isDamaged(ctx)) ? { state: "promoted" } : "promoted";
+  }
+
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined) return await monitorCandidate(ctx, reading, false);
+  return await monitorFollower(ctx, reading, primary, isRecurring);
+}
+
+/** Whether this primary has stopped cleanly, and is starting as a standby. No election needs its position then. */
+async function isStartingAfterCleanStop(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record?.primary !== ctx.node || !record.isClosed || !(await isStandby(ctx))) return false;
+  return ((await postmasterStatus(ctx)) ?? "starting") === "starting";
+}
+
+async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
+  // Clients wait for the read-back of a demotion.
+  const reading = !isRecurring && (await isStartingAfterCleanStop(ctx)) ? undefined : await readIfReady(ctx);
+  const answer = await monitorRole(ctx, reading, isRecurring);
+  if (reading === undefined || typeof answer === "string" || "failed" in answer) return answer;
+
+  if (isRecurring && reading.isPrimary) await scanIfDue(ctx, reading);
+
+  // A repair may have stopped the server.
+  return (await currentJob(ctx)) === undefined ? await withFindings(ctx, answer, reading) : answer;
+}
+
+/** Resolves with undefined once the server has been started. */
+async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<ResourceReport | undefined> {
+  if (job === "rewinding" || job === "copying")
+    return isRecurring ? await advanceTransfer(ctx, job) : await reportTransfer(ctx, job);
+  if (isRecurring) return await bringUp(ctx);
+  return job === "resting" ? RESTING : await reportWaiting(ctx);
+}
+
+async function monitorInstance(ctx: Ctx): Promise<Answer> {
+  // A probe is read-only.
+  const isRecurring = (await ctx.schedule.intervalMs()) > 0;
+  const { identity, leftBehind, ended } = await ctx.daemon.adopt();
+  const recordedJob = await currentJob(ctx);
+  const hung = identity !== undefined && recordedJob === undefined ? await monitorDisks(ctx, false) : undefined;
+  if (hung !== undefined) return hung;
+
+  // Release 5ee2072 waited for data without recording a job.
+  const job = recordedJob ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
+  // pg_rewind runs a server of its own.
+  const isIdle = job === undefined ? identity === undefined : job === "waiting" || job === "resting";
+  if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx)))
+    return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
+
+  if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
+  if (identity !== undefined) return await monitorServer(ctx, isRecurring);
+
+  // After "stopped", a demotion would wait for the server until its timeout, and the next promotion with it.
+  if (!isRecurring && ended !== undefined && (await isStartingAfterCleanStop(ctx))) return { failed: ended };
+
+  const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
+  if (report !== undefined) return report;
+  return leftBehind.length === 0 ? "stopped" : { failed: `${ended ?? "PostgreSQL exited"}, and left processes behind` };
+}
+
+/** A dying server fails queries in many ways. Its exit is then the real cause, which may be repairable. */
+async function monitorUnavailable(ctx: Ctx, error: Unavailable): Promise<Answer> {
+  const hasExited = async () => (await ctx.daemon.adopt()).identity === undefined;
+  const isExiting = await pollUntil(ctx, { interval: POLL_MS, timeoutMs: EXIT_WAIT_MS }, hasExited);
+  if (isExiting) return await monitorInstance(ctx);
+  return (await monitorDisks(ctx, true)) ?? (await monitorBusy(ctx, error));
+}
+
+async function monitor(ctx: Ctx): Promise<Answer> {
+  try {
+    return await monitorInstance(ctx).catch((error: unknown) => {
+      if (error instanceof Unavailable) return monitorUnavailable(ctx, error);
+      throw error;
+    });
+  } catch (error) {
+    if (!(error instanceof NotCommitted)) throw error;
+    await ctx.schedule.recheck(CONNECT_MS);
+    const isPrimary = (await isServing(ctx)) && !(await isStandby(ctx));
+    return { state: isPrimary ? "promoted" : "running", degraded: error.message };
+  }
+}
+
+async function hasDiskFailed(ctx: Ctx): Promise<boolean> {
+  return (await ctx.state.get(HUNG)) !== undefined && (await wasDiskHung(ctx));
+}
+
+async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void> {
+  const { type, operation, promoting, demoting } = notification;
+  if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
+  if (type !== "pre" || operation !== "demote" || !demoting.some(({ node }) => node === ctx.node)) return;
+
+  await ctx.state.set(SUCCESSOR, promoting[0]?.node ?? "");
+  await releaseSenders(ctx, await checkCutOff(ctx, notification));
+}
+
+async function demote(ctx: Ctx): Promise<void> {
+  // Waiting for the timeout would only delay the stop, and so the failover.
+  if (await hasDiskFailed(ctx))
+    throw new AgentError("generic", "Not demoted: PostgreSQL cannot restart on a hung disk.");
+  if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
+  if (await isStandby(ctx)) return;
+  await checkManualPromotion(ctx);
+
+  const successor = await ctx.state.get(SUCCESSOR);
+  // A primary becomes a standby only by a restart.
+  if (await takeCutOff(ctx)) {
+    await stopWithoutCheckpoint(ctx);
+    await recordCutOff(ctx);
+  } else await shutDown(ctx, successor !== "");
+
+  await ctx.state.remove(SUCCESSOR);
+  await bringUp(ctx, !successor || successor === ctx.node);
+}
+
+async function notify(ctx: Ctx, notification: Notification): Promise<void> {
+  const { type, operation, promoting } = notification;
+  // A monitor between the steps of a switchover would delay it, or the first clients after it.
+  if (type === "post") await ctx.schedule.recheck(operation === "demote" || operation === "promote" ? CONNECT_MS : 100);
+  const isImminent = type === "pre" && operation === "promote";
+  if (isImminent && (await currentJob(ctx)) === "resting") {
+    // Data that may no longer resume has to be promoted as a standby.
+    if ((await rest(ctx, await readControl(ctx), true)) === undefined) await bringUp(ctx);
+    return;
+  }
+
+  // Such a standby must not stand for election, and follows the next primary once its disk responds.
+  if ((await wasDiskHung(ctx)) && ((await hasDiskFailed(ctx)) || !(await isKnownAsPrimary(ctx)))) return;
+  if (!(await isServing(ctx))) return;
+  if (!(await isStandby(ctx))) return await notifyPrimary(ctx, notification);
+  if (isImminent) return void (await monitorCandidate(ctx, await readIfReady(ctx).catch(ignoreUnavailable), true));
+  if (operation !== "promote") return;
+
+  const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
+  if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
+}
+
+async function start(ctx: Ctx): Promise<void> {
+  if ((await ctx.daemon.adopt()).identity !== undefined) return;
+  await clearJob(ctx);
+  await ctx.state.remove(RESTARTED);
+  if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
+}
+
+async function stop(ctx: Ctx): Promise<void> {
+  await shutDown(ctx, false);
+  await clearJob(ctx);
+  await withdraw(ctx);
+}
+
+async function promoteInstance(ctx: Ctx): Promise<void> {
+  if ((await currentJob(ctx)) === "resting") return await resume(ctx);
+  if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
+  const reading = await read(ctx);
+  if (reading.isPrimary && (await checkManualPromotion(ctx)))
+    throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
+  if (reading.isPrimary) return;
+  if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
+  await promote(ctx, reading);
+}
+
+async function copyAgain(ctx: Ctx): Promise<string> {
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary === undefined)
+    throw new AgentError(
+      "generic",
+      `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
+    );
+  await reinit(ctx, primary.node);
+  return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
+}
+
+export default defineResourceAgent({
+  name: "postgresql",
+  summary: "PostgreSQL with one primary and standbys",
+  traits: { supplies: "service", packagedUnits: "postgresql", siteDefaultsParameter: "siteDefaults" },
+  parameters,
+  permissions,
+  reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],
+  cloneMeta: { notify: "true" },
+  timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
+  monitor: withDefaults(monitor, { mayGuess: true }),
+  preflight: withDefaults(preflight, { mayGuess: true }),
+  restartCheck: withDefaults(restartCheck, { mayGuess: true }),
+  paths: withDefaults(paths),
+  start: withDefaults(start),
+  stop: withDefaults(stop, { mayGuess: true }),
+  promotion: {
+    promote: withDefaults(promoteInstance),
+    demote: withDefaults(demote, { mayGuess: true }),
+    veto: withDefaults(vetoSwitchover),
+    vetoStop: withDefaults(vetoStop),
+  },
+  notify: withDefaults(notify),
+  actions: {
+    reinit: {
+      summary: "Copy a standby again from the primary",
+      warning:
+        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one.",
+      run: withDefaults(copyAgain),
+    },
+    "accept-loss": {
+      summary: "Allow the promotion of this copy although it lacks writes",
+      warning: "Writes that this copy lacks are lost: the other nodes discard them when they follow it.",
+      run: acceptLoss,
+    },
+  },
+});

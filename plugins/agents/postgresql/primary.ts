@@ -1,0 +1,90 @@
+// Monitors and shuts down a PostgreSQL primary.
+
+import type { ResourceReport, ResourceState } from "systole/sdk";
+import { recordHighWater } from "../shared/replication/follower.ts";
+import { closeRecord, type Measurement, measure, supervise } from "../shared/replication/primary.ts";
+import { readRecord } from "../shared/replication/record.ts";
+import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
+import { FULL_BELOW_BYTES, freeBytes, isStandby, readControl } from "./files.ts";
+import { isServing } from "./jobs.ts";
+import { raisedLimitsProblem } from "./limits.ts";
+import { clearManualPromotion } from "./manual-promotion.ts";
+import type { Ctx } from "./parameters.ts";
+import { confirmPromotion } from "./promotion.ts";
+import { positionOf, type Reading, read, sampleOf } from "./reading.ts";
+import { serverNotice } from "./server.ts";
+import { sql } from "./session.ts";
+import { reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
+import { standbySenders, stopServer } from "./shutdown.ts";
+import { dropSlotsBeyondSql } from "./slots.ts";
+import { recordForks } from "./timelines.ts";
+
+/**
+ * WAL that a slot may retain for an absent standby, unless `max_slot_wal_keep_size` is set. That setting would also
+ * bind the slots of backups.
+ */
+const MAX_HELD_BYTES = 4 * 1024 ** 3;
+
+/** An outside consumer of WAL may confirm only every few seconds, so it counts only if commits wait for it. */
+export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {
+  const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
+  const sample = (now: Reading) =>
+    sampleOf({ ...now, links: now.links.filter((link) => link.isAcknowledging || nodes.includes(link.node)) });
+  return await measure(ctx, sample(reading), async () => sample(await read(ctx)));
+}
+
+/** An absent standby must not fill the primary's disk. It gets a full copy instead. */
+async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promise<void> {
+  if (heldBytes === 0) return;
+  const roomBytes = await freeBytes(ctx, [`${ctx.params.dataDirectory}/pg_wal`]);
+  const limitBytes = hasSlotLimit ? roomBytes : Math.min(roomBytes, MAX_HELD_BYTES);
+  if (heldBytes <= limitBytes) return;
+
+  ctx.log.warn(
+    `Dropping the slot of an absent standby: it holds ${heldBytes} bytes of WAL, and ${roomBytes} are free.`,
+  );
+  await sql(ctx, dropSlotsBeyondSql(limitBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
+}
+
+export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
+  // The call that promoted it may have been interrupted.
+  const claimed = await readRecord(ctx.record);
+  if (claimed?.primary === ctx.node && claimed.isUnverified) await confirmPromotion(ctx, claimed);
+
+  const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
+  const archive = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
+  const notice = { ...archive, ...(await serverNotice(ctx)) };
+  const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait, notice);
+  if (record?.primary !== ctx.node) return report;
+
+  await clearManualPromotion(ctx);
+  await recordForks(ctx, reading);
+  await releaseWal(ctx, reading);
+  if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
+    const problem = `The disk of ${ctx.params.dataDirectory} is full`;
+    return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Free disk space.` };
+  }
+
+  // Commits may stop waiting only after the record says so.
+  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, record.inSync)));
+  await recordHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
+  const problems = [report.degraded, await superviseArchive(ctx, reading), raisedLimitsProblem(ctx, reading)];
+  const degraded = problems.filter((problem) => problem !== undefined).join(" ");
+  return degraded === "" ? report : { ...report, degraded };
+}
+
+/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint. */
+export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
+  // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
+  const wasServing = await isServing(ctx).catch(() => false);
+  await stopServer(ctx, isUrgent, wasServing ? await standbySenders(ctx).catch(() => undefined) : undefined);
+  try {
+    if (!wasServing || (await readRecord(ctx.record))?.primary !== ctx.node || (await isStandby(ctx))) return;
+    const control = await readControl(ctx);
+    const { history, offset } = control.checkpoint;
+    if (control.isShutDown) await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
+  } catch (error) {
+    // The server has stopped, and a failed stop would fence the node.
+    ctx.log.warn(`The end of the WAL is not known: ${String(error)}`);
+  }
+}

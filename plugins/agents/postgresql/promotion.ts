@@ -1,0 +1,146 @@
+// Makes a PostgreSQL instance the primary: a standby by a promotion that is verified before and afterwards, a resting
+// primary by a plain start.
+
+import { AgentError, pollUntil } from "systole/sdk";
+import { claimPrimary, isAccepted, SCORES } from "../shared/replication/election.ts";
+import { recordHighWater } from "../shared/replication/follower.ts";
+import { publish, publishGeneration } from "../shared/replication/peers.ts";
+import { resetCaughtUp } from "../shared/replication/primary.ts";
+import { nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../shared/replication/record.ts";
+import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive/backlog.ts";
+import { isStandby, readControl } from "./files.ts";
+import { clearJob } from "./jobs.ts";
+import { clearManualPromotion } from "./manual-promotion.ts";
+import type { Ctx } from "./parameters.ts";
+import { acksOf, positionOf, type Reading } from "./reading.ts";
+import { replayPinned, untilReplayed, verifyReplay } from "./replay.ts";
+import { recordResumption, resumablePosition } from "./resting.ts";
+import { distrustData, isRestored, trustData } from "./restored.ts";
+import { configuredValue, rejectIfExited, serverNotice, startPrimary, untilReady } from "./server.ts";
+import { sql, Unavailable, walFileSql } from "./session.ts";
+import { configure, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
+import { stopServer } from "./shutdown.ts";
+import { createSlotsSql, slotOf } from "./slots.ts";
+import { forksOf, laterHistory, newestHistory, nextHistory, restoreHistories } from "./timelines.ts";
+import { lsnOf, parseHistory } from "./wal.ts";
+
+const POLL_MS = 10;
+const WAKE_AFTER_MS = 5 * POLL_MS;
+/** The timeline, and from the next line on its history file. No row until recovery has ended. */
+const NEW_TIMELINE = `SELECT t || E'\\n' || ${walFileSql("t || '.history'")}
+FROM (SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) t WHERE NOT pg_is_in_recovery()) promoted`;
+
+/** The number of standbys that the first commits wait for. */
+function firstAcks(ctx: Ctx, standbyNames: string): number {
+  return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, []));
+}
+
+/** Without its slot, the old primary would need a full copy after a few checkpoints. */
+async function createSlots(ctx: Ctx, claimed: ReplicationRecord, last: ReplicationRecord | undefined): Promise<void> {
+  const expected = nodeSet([...claimed.followers, ...(last === undefined ? [] : [last.primary, ...last.followers])]);
+  const slots = expected.filter((node) => node !== ctx.node).map(slotOf);
+  await sql(ctx, createSlotsSql(slots)).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
+}
+
+async function announce(ctx: Ctx, { term, floor, inSync }: ReplicationRecord): Promise<void> {
+  await clearManualPromotion(ctx);
+  await resetCaughtUp(ctx, inSync);
+  if (await isRestored(ctx)) await trustData(ctx);
+  await publishGeneration(ctx, term, floor);
+  await ctx.promotionScore(SCORES.primary);
+  await publish(ctx, { role: "primary", ...(await serverNotice(ctx)) });
+}
+
+/** Starts a resting primary. As with any promotion, the record names this node first. */
+export async function resume(ctx: Ctx): Promise<void> {
+  const control = await readControl(ctx);
+  const own = await resumablePosition(ctx, control);
+  if (own === undefined) throw new AgentError("generic", "Not promoted: another copy has become newer than this one.");
+
+  await configure(ctx, await synchronousSettings(ctx, waitsFor(ctx, [])));
+  const acks = firstAcks(ctx, await configuredValue(ctx, "synchronous_standby_names"));
+  const last = await readRecord(ctx.record);
+  const forks = forksOf(last, own.database);
+  const claimed = await claimPrimary(ctx, own, { nextHistory: () => own.history, acks, details: { forks } });
+  if (last?.database !== own.database) await forgetBacklog(ctx);
+  await recordHighWater(ctx, own);
+  await recordResumption(ctx, control);
+
+  await stopServer(ctx);
+  await clearJob(ctx);
+  await startPrimary(ctx);
+  await untilReady(ctx);
+  await createSlots(ctx, claimed, last);
+  await announce(ctx, claimed);
+}
+
+/**
+ * Records the new timeline, if it has all that the claim promised. No other copy is rewound before that. Resolves with
+ * false until recovery has ended.
+ */
+export async function confirmPromotion(ctx: Ctx, claimed: ReplicationRecord): Promise<boolean> {
+  const text = await sql(ctx, NEW_TIMELINE);
+  if (text === "") return false;
+
+  const [history = ""] = text.split("\n");
+  const parent = parseHistory(text.slice(history.length)).at(-1);
+  if (parent === undefined || parent.offset < claimed.floor) {
+    await distrustData(ctx);
+    throw new AgentError("generic", `The promotion has discarded WAL before ${lsnOf(claimed.floor)}, and is not used.`);
+  }
+
+  await updateRecord(ctx.record, (record) => {
+    if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
+    const { isUnverified: _, ...rest } = record;
+    return { ...rest, history, floor: parent.offset, parent };
+  });
+  await announce(ctx, { ...claimed, floor: parent.offset });
+  return true;
+}
+
+async function untilPromoted(ctx: Ctx, claimed: ReplicationRecord): Promise<void> {
+  await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
+    await rejectIfExited(ctx);
+    // A standby whose connection has just failed sleeps out wal_retrieve_retry_interval, even after it has seen the
+    // request.
+    if (waitedMs === WAKE_AFTER_MS) await ctx.daemon.signal("SIGHUP");
+    if (await isStandby(ctx)) return false;
+
+    return await confirmPromotion(ctx, claimed).catch((error: unknown) => {
+      // Returning clients can take all connections for a moment.
+      if (error instanceof Unavailable && error.kind === "refusing") return false;
+      throw error;
+    });
+  });
+}
+
+/** Promotes a standby that has read all of its WAL. */
+export async function promote(ctx: Ctx, received: Reading): Promise<void> {
+  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, [])));
+  const last = await readRecord(ctx.record);
+  const known = laterHistory(await newestHistory(ctx), received.history);
+
+  const unpinned = known === received.history ? await untilReplayed(ctx, received) : undefined;
+  const replayed = unpinned ?? (await replayPinned(ctx, received.history));
+  if (!(await isAccepted(ctx, last))) await verifyReplay(ctx, replayed, received.offset);
+  await inheritBacklog(ctx, replayed, last);
+
+  // Only the node that claimed a timeline can know that it never began.
+  const isUnused = last?.isUnverified === true && last.primary === ctx.node && last.history > known;
+  const reusable = isUnused && !(await isRestored(ctx)) ? last.history : undefined;
+  const forks = forksOf(last, received.database).filter(({ history }) => history !== reusable);
+  const parent = { history: received.history, offset: replayed.applied };
+  const claimed = await claimPrimary(ctx, positionOf(received), {
+    nextHistory: (used = known) => (used === reusable ? used : nextHistory(laterHistory(used, known))),
+    acks: firstAcks(ctx, received.standbyNames),
+    details: { parent, floor: parent.offset, forks, isUnverified: true },
+  });
+
+  if (claimed.history > nextHistory(known)) {
+    if (unpinned !== undefined) await replayPinned(ctx, received.history);
+    await inheritHistories(ctx, replayed, await restoreHistories(ctx, known, claimed.history, forks));
+  }
+  await createSlots(ctx, claimed, last);
+  await sql(ctx, "SELECT pg_promote(false)");
+  await untilPromoted(ctx, claimed);
+}

@@ -1,0 +1,81 @@
+// A primary that has stopped cleanly, and has no successor, rests: it stands for election with its server down. A start
+// as a standby would be a recovery, which empties unlogged tables and leaves data that pg_upgrade refuses. Its
+// promotion starts the server as a primary, in the same timeline.
+
+import type { ResourceReport } from "systole/sdk";
+import { hasRegressed } from "../shared/replication/follower.ts";
+import { readPeers } from "../shared/replication/peers.ts";
+import { type Position, readRecord } from "../shared/replication/record.ts";
+import { stand } from "./candidate.ts";
+import { type Control, hasFile, readRecordEnd } from "./files.ts";
+import { currentJob, idle } from "./jobs.ts";
+import type { Ctx } from "./parameters.ts";
+import { isRestored } from "./restored.ts";
+
+/**
+ * State key for the checkpoint from which a primary was last started. If the data is there again, it was rolled back.
+ */
+const RESUMED = "resumed";
+/** State key: since when it rests. */
+const SINCE = "resting-since";
+/** A promotion normally follows within this time. */
+const PATIENCE_MS = 30_000;
+
+export const RESTING = { state: "running", detail: "shut down cleanly, awaits promotion" } as const;
+
+function nameOf({ database, checkpoint }: Control): string {
+  return `${database} ${checkpoint.history} ${checkpoint.offset}`;
+}
+
+export async function recordResumption({ state }: Ctx, control: Control): Promise<void> {
+  await state.set(RESUMED, nameOf(control));
+}
+
+/** Called when the server cannot start at all, so that it may rest again once its configuration is repaired. */
+export async function forgetResumption({ state }: Ctx): Promise<void> {
+  await state.remove(RESUMED);
+}
+
+/** The positions that the other copies of this database have published. */
+async function otherPositions(ctx: Ctx, { database }: Position): Promise<readonly Position[]> {
+  return (await readPeers(ctx)).flatMap(({ notice }) =>
+    notice?.position?.database === database ? notice.position : [],
+  );
+}
+
+/** The end of the WAL, if the data may continue its timeline: no other copy has, or can have, anything after it. */
+export async function resumablePosition(ctx: Ctx, control: Control): Promise<Position | undefined> {
+  const { database, checkpoint, isShutDown } = control;
+  if (!isShutDown || (await ctx.state.get(RESUMED)) === nameOf(control)) return undefined;
+  if ((await hasFile(ctx, "backup_label")) || (await hasFile(ctx, "recovery.signal"))) return undefined;
+  const offset = await readRecordEnd(ctx, checkpoint, control);
+  if (offset === undefined) return undefined;
+
+  const own = { database, history: checkpoint.history, offset };
+  const isAhead = (other: Position) =>
+    other.history === own.history ? other.offset > offset : other.history > own.history;
+  if ((await otherPositions(ctx, own)).some(isAhead)) return undefined;
+
+  const record = await readRecord(ctx.record);
+  if (record?.database !== database) return own;
+  const isLast = record.primary === ctx.node && record.history === own.history && record.rival === undefined;
+  const isCurrent = record.isClosed || (!(await isRestored(ctx)) && !(await hasRegressed(ctx, own)));
+  return isLast && isCurrent && offset >= record.floor ? own : undefined;
+}
+
+/** Begins or continues to rest. Undefined if the server has to start as a standby instead. */
+export async function rest(ctx: Ctx, control: Control, isImminent: boolean): Promise<ResourceReport | undefined> {
+  const own = await resumablePosition(ctx, control);
+  if (own === undefined) return undefined;
+
+  if ((await currentJob(ctx)) !== "resting") await ctx.state.set(SINCE, `${Date.now()}`);
+  const isOverdue = Math.abs(Date.now() - Number(await ctx.state.get(SINCE))) > PATIENCE_MS;
+  // The cluster may be waiting for a standby that can get the last WAL only from here.
+  if (isOverdue && (await otherPositions(ctx, own)).some(({ offset }) => offset < own.offset)) return undefined;
+
+  await idle(ctx, "resting");
+  const overdue =
+    "Its server stays down until a node is promoted, because a start as a standby empties unlogged tables.";
+  const { degraded = isOverdue ? overdue : undefined } = await stand(ctx, own, { isImminent, condition: "sound" });
+  return degraded === undefined ? RESTING : { ...RESTING, degraded };
+}

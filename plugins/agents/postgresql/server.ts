@@ -1,0 +1,109 @@
+// Starts the local PostgreSQL server, as a standby or as a primary.
+
+import { AgentError, pollUntil, type RunResult } from "systole/sdk";
+import { recordRestart } from "../shared/replication/contact.ts";
+import type { Notice } from "../shared/replication/peers.ts";
+import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
+import { isDamaged } from "./health/condition.ts";
+import type { Ctx } from "./parameters.ts";
+
+const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
+/**
+ * A recovery target would end a promotion early, and discard the commits after it. As options, these do not stay with
+ * the data.
+ */
+const STANDBY_OPTIONS = [
+  ...TARGETS.map((name) => `--${name}=`),
+  "--recovery_target_timeline=latest",
+  "--hot_standby=on",
+];
+/** State key: the modification time of the control file before the last start. */
+const CONTROL_TIME = "control-time";
+/** State key: the `Installation` of the last start. */
+export const LAUNCHED_WITH = "launched-with";
+const POLL_MS = 10;
+
+export function configurationFile({ params }: Ctx, prefix: readonly string[], option: string): readonly string[] {
+  return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
+}
+
+/** Has the server read its configuration files, and print one setting. */
+export async function querySetting(ctx: Ctx, name: string): Promise<RunResult> {
+  const { binaries, dataDirectory, user } = ctx.params;
+  const args = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
+  return await ctx.run(`${binaries}/postgres`, args, { user, allowFailure: true });
+}
+
+/** The value of a setting in the configuration files. Empty if they are invalid, which the start then reports. */
+export async function configuredValue(ctx: Ctx, name: string): Promise<string> {
+  return (await querySetting(ctx, name)).stdout.trim();
+}
+
+/** Whether the data was restored for a point-in-time recovery that has not run yet. */
+export async function awaitsTargetedRecovery(ctx: Ctx): Promise<boolean> {
+  if (!(await hasFile(ctx, "recovery.signal"))) return false;
+  return (await Promise.all(TARGETS.map((name) => configuredValue(ctx, name)))).some((value) => value !== "");
+}
+
+/** Options that raise settings to the primary's values, because a standby refuses to start with lower ones. */
+export async function raisedLimits(ctx: Ctx): Promise<readonly string[]> {
+  const options = [...(await readControl(ctx)).limits].map(async ([name, needed]) =>
+    Number.parseInt(await configuredValue(ctx, name), 10) < needed ? [`--${name}=${needed}`] : [],
+  );
+  return (await Promise.all(options)).flat();
+}
+
+async function controlTime({ fs, params }: Ctx): Promise<string> {
+  return `${(await fs.stat(`${params.dataDirectory}/global/pg_control`))?.modifiedAtMs}`;
+}
+
+/** Whether the last server got as far as its recovery, so that its configuration was valid. */
+export async function hasWrittenControl(ctx: Ctx): Promise<boolean> {
+  return (await controlTime(ctx)) !== (await ctx.state.get(CONTROL_TIME));
+}
+
+export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server" | "condition">> {
+  const version = await dataVersion(ctx);
+  return {
+    ...(version !== undefined && { server: { version, port: ctx.params.port } }),
+    ...((await isDamaged(ctx)) && { condition: "damaged" }),
+  };
+}
+
+async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
+  const { binaries, configuration, dataDirectory, port, socket, user } = ctx.params;
+  await ctx.state.set(LAUNCHED_WITH, JSON.stringify({ binaries, configuration, port, socket }));
+  await ctx.state.set(CONTROL_TIME, await controlTime(ctx));
+  await recordRestart(ctx);
+
+  const args = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
+  await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user });
+}
+
+/** Does not wait for readiness. `options`: additional arguments, which must include `raisedLimits`. */
+export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
+  const { dataDirectory, user } = ctx.params;
+  await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
+  // A promotion would leave it behind.
+  if (await hasFile(ctx, "recovery.signal")) await ctx.run("rm", ["-f", `${dataDirectory}/recovery.signal`], { user });
+  await launch(ctx, [...STANDBY_OPTIONS, ...options]);
+}
+
+/** Only for the node that the record names as the primary. Does not wait for readiness. */
+export async function startPrimary(ctx: Ctx): Promise<void> {
+  await ctx.run("rm", ["-f", `${ctx.params.dataDirectory}/standby.signal`], { user: ctx.params.user });
+  await launch(ctx, []);
+}
+
+export async function rejectIfExited({ daemon }: Ctx): Promise<void> {
+  const { identity, ended = "PostgreSQL exited" } = await daemon.adopt();
+  if (identity === undefined) throw new AgentError("generic", `${ended}.`);
+}
+
+/** Waits until the server accepts connections. */
+export async function untilReady(ctx: Ctx): Promise<void> {
+  await pollUntil(ctx, { interval: POLL_MS }, async () => {
+    await rejectIfExited(ctx);
+    return await isReady(ctx);
+  });
+}

@@ -1,0 +1,94 @@
+// Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it runs.
+
+import { parentOf, resolvePath } from "../../shared/path-names.ts";
+import type { Ctx } from "../parameters.ts";
+
+const ASSIGNMENT = /^[ \t]*([\w.]+)[ \t=]*(?:'((?:[^'\\\n]|\\.|'')*)'|"([^"\n]*)"|([^\s#]+))/gm;
+/** In pg_hba.conf, a file with names of users or databases. */
+const NAME_LIST = /(?<=[\s,]@)[^\s,]+/g;
+/** Ends a cycle through a link to a directory. */
+const MAX_FILES = 256;
+
+interface Configuration {
+  readonly settings: Map<string, string>;
+  /** With those that do not exist. */
+  readonly files: Set<string>;
+  /** Those of `include_dir`. */
+  readonly directories: Set<string>;
+  /** Those of `include_if_exists`. */
+  readonly optionalFiles: Set<string>;
+}
+
+interface Credentials {
+  readonly credentials: string[];
+  /** Those of them that identify this host. */
+  readonly hostCredentials: string[];
+}
+
+/** As the server's user, since the files may be anywhere. Empty for one that it cannot read. */
+export async function outputOf({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<string> {
+  return (await run(program, args, { user: params.user, allowFailure: true })).stdout;
+}
+
+async function include(ctx: Ctx, file: string, found: Configuration, hasNameLists = false): Promise<void> {
+  if (found.files.has(file) || found.files.size >= MAX_FILES) return;
+  found.files.add(file);
+  const text = await outputOf(ctx, "cat", file);
+
+  const included: string[] = hasNameLists ? (text.replace(/#.*/g, "").match(NAME_LIST) ?? []) : [];
+  for (const name of included) await include(ctx, resolvePath(parentOf(file), name), found, hasNameLists);
+
+  for (const [, word = "", quoted, doubleQuoted, bare = ""] of text.matchAll(ASSIGNMENT)) {
+    const name = word.toLowerCase();
+    const value = quoted?.replace(/['\\](.)/g, "$1") ?? doubleQuoted ?? bare;
+    const path = resolvePath(parentOf(file), value);
+    found.settings.set(name, value);
+    if (name === "include_if_exists") found.optionalFiles.add(path);
+    if (name === "include" || name === "include_if_exists") await include(ctx, path, found, hasNameLists);
+    if (name !== "include_dir") continue;
+
+    found.directories.add(path);
+    const entries = (await outputOf(ctx, "ls", "-A", path)).match(/^[^.\n].*\.conf$/gm) ?? [];
+    for (const entry of entries) await include(ctx, `${path}/${entry}`, found, hasNameLists);
+  }
+}
+
+export async function readSettings(ctx: Ctx): Promise<Configuration> {
+  const { dataDirectory, configuration = `${dataDirectory}/postgresql.conf` } = ctx.params;
+  const found: Configuration = {
+    settings: new Map(),
+    files: new Set(),
+    directories: new Set(),
+    optionalFiles: new Set(),
+  };
+  for (const file of [configuration, `${dataDirectory}/postgresql.auto.conf`]) await include(ctx, file, found);
+  return found;
+}
+
+/** Adds the files of authentication and TLS. */
+export async function readConfiguration(ctx: Ctx): Promise<Configuration & Credentials> {
+  const { dataDirectory, sslrootcert } = ctx.params;
+  const found = await readSettings(ctx);
+  const pathsOf = (setting: string, preset = ""): string[] => {
+    const value = found.settings.get(setting)?.replace(/^FILE:/, "") ?? preset;
+    return value === "" ? [] : [resolvePath(dataDirectory, value)];
+  };
+
+  for (const file of [...pathsOf("hba_file", "pg_hba.conf"), ...pathsOf("ident_file", "pg_ident.conf")])
+    await include(ctx, file, { ...found, settings: new Map() }, true);
+
+  const hasTls = /^(on|t|y|1)/i.test(found.settings.get("ssl") ?? "");
+  const hostCredentials = [
+    ...pathsOf("ssl_cert_file", hasTls ? "server.crt" : ""),
+    ...pathsOf("ssl_key_file", hasTls ? "server.key" : ""),
+    ...pathsOf("krb_server_keyfile"),
+  ];
+  const credentials = [
+    ...hostCredentials,
+    ...["ssl_ca_file", "ssl_crl_file", "ssl_dh_params_file"].flatMap((name) => pathsOf(name)),
+    ...(sslrootcert === undefined ? [] : [sslrootcert]),
+  ];
+  for (const file of credentials) found.files.add(file);
+  for (const directory of pathsOf("ssl_crl_dir")) found.directories.add(directory);
+  return { ...found, hostCredentials, credentials: [...credentials, ...pathsOf("ssl_crl_dir")] };
+}

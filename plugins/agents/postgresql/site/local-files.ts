@@ -1,0 +1,143 @@
+// Keeps a node's own files through a rewind or a copy, which replace the whole data directory.
+// They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
+
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { parentOf, resolvePath } from "../../shared/path-names.ts";
+import { readRecord } from "../../shared/replication/record.ts";
+import { hasData, readControl } from "../files.ts";
+import { canWrite, entriesOf, keptSuffix, lines, realPath, renameProblem, succeeds } from "../layout.ts";
+import type { Ctx } from "../parameters.ts";
+import { readSettings } from "./configuration.ts";
+import { below, find, type LocalEntries, linkedEntries, localEntries } from "./entries.ts";
+
+/** State key, set while a complete backup of the files exists. */
+const BACKUP = "local-files";
+
+const Backup = Type.Object({
+  directory: Type.String(),
+  /** Entries of the data directory. */
+  names: Type.Array(Type.String()),
+  /** Those of them that are restored only if the copy lacks them. */
+  fallbackNames: Type.Array(Type.String()),
+  /** Entries that the node must not inherit. */
+  optionalNames: Type.Array(Type.String()),
+});
+type Backup = Static<typeof Backup>;
+
+async function currentBackup({ state }: Ctx): Promise<Backup | undefined> {
+  const backup = parseJson(await state.get(BACKUP));
+  return matchesSchema(Backup, backup) ? backup : undefined;
+}
+
+/** Data without a readable control file is more likely damaged than foreign. */
+async function isForeign(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  const control = await readControl(ctx).catch(() => undefined);
+  return record !== undefined && control !== undefined && control.database !== record.database;
+}
+
+/** Makes the directories at and below this path writable. Returns the first that belongs to another user. */
+async function unlockDirectories(ctx: Ctx, path: string): Promise<string | undefined> {
+  for (const directory of await find(ctx, path, "-type", "d", "!", "-writable"))
+    if (!(await succeeds(ctx, "chmod", "u+w", directory))) return directory;
+  return undefined;
+}
+
+async function copyDurably(ctx: Ctx, names: readonly string[], source: string, target: string): Promise<void> {
+  await lines(ctx, "cp", "-a", "-t", target, ...below(source, names));
+  const copies: string[] = [];
+  for (const path of below(target, names)) copies.push(...(await lines(ctx, "find", path, "-type", "f,d")));
+  await lines(ctx, "sync", "--", ...copies, target, parentOf(target));
+}
+
+/** Called once the data directory is complete, and has the files again. */
+export async function finishLocalFiles(ctx: Ctx): Promise<void> {
+  const backup = await currentBackup(ctx);
+  if (backup === undefined) return;
+
+  // The server accepts a key that its group can read only from root, and the restored one belongs to the user.
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const { settings } = await readSettings(ctx);
+  const key = await realPath(ctx, resolvePath(data, settings.get("ssl_key_file") ?? "server.key"));
+  if (key.startsWith(`${data}/`))
+    await succeeds(ctx, "chmod", "go=", ctx.params.dataDirectory + key.slice(data.length));
+
+  await ctx.state.remove(BACKUP);
+  await succeeds(ctx, "rm", "-rf", backup.directory);
+}
+
+/** After an interrupted transfer the earlier backup stays, because the data directory may have the primary's files. */
+export async function saveLocalFiles(ctx: Ctx): Promise<void> {
+  const { dataDirectory, socket, port } = ctx.params;
+  if ((await currentBackup(ctx)) !== undefined && !(await hasData(ctx))) return;
+  await finishLocalFiles(ctx);
+  if ((await entriesOf(ctx, dataDirectory)).length === 0) return;
+
+  const data = await realPath(ctx, dataDirectory);
+  const { names, settingNames, optionalNames } = await localEntries(ctx);
+  if (names.length === 0) return;
+
+  // Unlike a copy, a rewind needs no access to the parent directory.
+  const directory = `${(await canWrite(ctx, parentOf(data))) ? data : `${socket}/${port}`}.systole-files`;
+  await unlockDirectories(ctx, directory);
+  await lines(ctx, "rm", "-rf", directory);
+  await lines(ctx, "mkdir", "-m", "700", directory);
+  await copyDurably(ctx, names, data, directory);
+  await unlockDirectories(ctx, directory);
+
+  // The settings of another database, such as the defaults of initdb, would lock this one's clients out.
+  const backup: Backup = (await isForeign(ctx))
+    ? { directory, names, fallbackNames: settingNames, optionalNames: [] }
+    : { directory, names, fallbackNames: [], optionalNames };
+  await ctx.state.set(BACKUP, JSON.stringify(backup));
+}
+
+/** Why pg_rewind would fail halfway. Rejects if it would destroy files, and a copy is impossible too. */
+export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<string | undefined> {
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const locked = await unlockDirectories(ctx, data);
+  const endangered = otherNames.filter((name) => name !== logName);
+  const obstacles = locked === undefined ? below(data, endangered) : [locked];
+  if (obstacles.length > 0 && (await renameProblem(ctx, data)) !== undefined)
+    throw new AgentError("generic", `A rewind cannot keep ${obstacles.join(", ")}. Move that out of ${data}.`);
+
+  return locked && `pg_rewind cannot write to ${locked}, which does not belong to ${ctx.params.user}.`;
+}
+
+/** Moves what is not saved out of the reach of pg_rewind, to where a copy would leave it. */
+export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<void> {
+  const data = await realPath(ctx, ctx.params.dataDirectory);
+  const hasLogDisk = logName !== undefined && (await renameProblem(ctx, `${data}/${logName}`)) !== undefined;
+  const names = otherNames.filter((name) => name !== logName || !hasLogDisk);
+  if (names.length === 0 || (await renameProblem(ctx, data)) !== undefined) return;
+
+  const kept = data + keptSuffix();
+  await lines(ctx, "mkdir", "-m", "700", kept);
+  await lines(ctx, "mv", "-t", kept, ...below(data, names));
+  await lines(ctx, "sync", "--", kept, data, parentOf(data));
+  ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
+}
+
+/** pg_rewind fails at a link or a read-only file. Only those that were saved are removed. */
+export async function removeUnwritableFiles(ctx: Ctx): Promise<void> {
+  for (const path of below(ctx.params.dataDirectory, (await currentBackup(ctx))?.names ?? []))
+    await succeeds(ctx, "find", path, "(", "-type", "l", "-o", "-type", "f", "!", "-writable", ")", "-delete");
+}
+
+/** Replaces the primary's files in `target`, a rewound or copied data directory. */
+export async function restoreLocalFiles(ctx: Ctx, target: string): Promise<void> {
+  const backup = await currentBackup(ctx);
+  if (backup === undefined) return;
+
+  const { directory, fallbackNames, optionalNames } = backup;
+  const inherited = (await entriesOf(ctx, target)).filter((name) => fallbackNames.includes(name));
+  // The primary may have made a tablespace of a directory meanwhile.
+  const linked = await linkedEntries(ctx);
+  const names = backup.names.filter((name) => !inherited.includes(name) && !linked.includes(name));
+  if (names.length === 0) return;
+  if ((await entriesOf(ctx, directory)).length === 0)
+    return ctx.log.warn(`${directory} was deleted, so this node gets the primary's ${names.join(", ")}. Check them.`);
+
+  await lines(ctx, "rm", "-rf", ...below(target, [...names, ...optionalNames]));
+  await copyDurably(ctx, names, directory, target);
+}

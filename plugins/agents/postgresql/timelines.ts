@@ -1,0 +1,116 @@
+// Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost
+// primary may have used one that never arrived here. So the record keeps where each timeline forked, which is all that
+// its history file says.
+//
+// A restore from the archive stops at the first missing history file. Before such files are written, the server is
+// restarted with a fixed timeline: one that followed them could name the wrong parent.
+
+import { AgentError } from "systole/sdk";
+import { readPeers } from "../shared/replication/peers.ts";
+import { type Fork, type Position, type ReplicationRecord, readRecord, updateRecord } from "../shared/replication/record.ts";
+import { listWalFiles } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { sql, walFileSql } from "./session.ts";
+import { FIRST_HISTORY, formatHistory, historyOf, parseHistory, timelineOf } from "./wal.ts";
+
+/** State key: the timelines whose files were written for a promotion that may not have happened. */
+const RESTORED_HISTORIES = "restored-histories";
+/** Limited by the size of the record. */
+const MAX_FORKS = 32;
+
+export function nextHistory(history: string): string {
+  return historyOf(timelineOf(history) + 1);
+}
+
+export function laterHistory(one: string, other: string): string {
+  return historyOf(Math.max(timelineOf(one), timelineOf(other)));
+}
+
+/** The newest timeline that has a history file here. */
+export async function newestHistory(ctx: Ctx): Promise<string> {
+  return [...(await listWalFiles(ctx, "", ".history")).keys()].at(-1) ?? FIRST_HISTORY;
+}
+
+/** The forks that a record knows, including that of its own history. */
+export function forksOf(record: ReplicationRecord | undefined, database: string): Fork[] {
+  if (record?.database !== database) return [];
+  const { history, parent, forks = [] } = record;
+  // A primary that has resumed is its own parent.
+  const own = parent === undefined || parent.history === history ? [] : [{ history, parent }];
+  return [...forks, ...own].slice(-MAX_FORKS);
+}
+
+function readHistory(ctx: Ctx, history: string, node?: string): Promise<string> {
+  return sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`, node);
+}
+
+/**
+ * Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand or by an earlier
+ * release.
+ */
+export async function recordForks(ctx: Ctx, { database, history }: Pick<Position, "database" | "history">) {
+  const isLacking = (record: ReplicationRecord | undefined): record is ReplicationRecord =>
+    record?.database === database &&
+    record.history === history &&
+    !forksOf(record, database).some((fork) => fork.history === history);
+  if (history === FIRST_HISTORY || !isLacking(await readRecord(ctx.record))) return;
+
+  const ancestors = parseHistory(await readHistory(ctx, history));
+  const found = ancestors.map((parent, index) => ({ history: ancestors[index + 1]?.history ?? history, parent }));
+  await updateRecord(ctx.record, (record) => {
+    if (!isLacking(record)) return undefined;
+    const others = (record.forks ?? []).filter((known) => found.every((fork) => fork.history !== known.history));
+    const forks = [...others, ...found].sort((one, other) => (one.history < other.history ? -1 : 1));
+    return { ...record, forks: forks.slice(-MAX_FORKS) };
+  });
+}
+
+/** From the record, from another node, or from the operator. */
+async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): Promise<string> {
+  const fork = forks.findLast((one) => one.history === history);
+  if (fork !== undefined) return formatHistory(await readHistory(ctx, fork.parent.history), fork.parent);
+
+  for (const { node } of await readPeers(ctx)) {
+    const text = await readHistory(ctx, history, node).catch(() => "");
+    if (text !== "") return `${text}\n`;
+  }
+
+  const path = `${ctx.params.dataDirectory}/${history}.history`;
+  const supplied = await ctx.fs.readText(path);
+  if (supplied !== undefined) return supplied;
+  throw new AgentError(
+    "generic",
+    `Not promoted: no running node has ${history}.history, so this promotion would use that timeline again. Copy the file from the WAL archive or from a backup to ${path}.`,
+  );
+}
+
+/**
+ * Writes the history files between two timelines, and resolves with their names. The server must be pinned to its
+ * timeline, or it would follow them.
+ */
+export async function restoreHistories(ctx: Ctx, after: string, before: string, forks: readonly Fork[]) {
+  const { dataDirectory, user } = ctx.params;
+  const histories: string[] = [];
+  for (let history = nextHistory(after); history < before; history = nextHistory(history)) histories.push(history);
+  await ctx.state.set(RESTORED_HISTORIES, histories.join(" "));
+
+  for (const history of histories) {
+    const args = [`of=${dataDirectory}/pg_wal/${history}.history`, "conv=fsync", "status=none"];
+    await ctx.run("dd", args, { user, input: await historyText(ctx, history, forks) });
+  }
+  return histories.map((history) => `${history}.history`);
+}
+
+/**
+ * Called before a start. A standby would try to follow the newest history file, even one that a failed promotion has
+ * left.
+ */
+export async function removeUnusedHistories(ctx: Ctx): Promise<void> {
+  const { dataDirectory, user } = ctx.params;
+  const restored = (await ctx.state.get(RESTORED_HISTORIES))?.split(" ");
+  for (const [history, bytes] of [...(await listWalFiles(ctx, "", ".history"))].reverse()) {
+    if (bytes > 0 && !restored?.includes(history)) break;
+    await ctx.run("rm", ["-f", `${dataDirectory}/pg_wal/${history}.history`], { user });
+  }
+  if (restored !== undefined) await ctx.state.remove(RESTORED_HISTORIES);
+}

@@ -1,0 +1,55 @@
+// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a
+// write, but the file grows by the same commands as the replication stream. So the bytes after the marker are a lower
+// bound of what the primary wrote since: only pings and acknowledgements are not in the file.
+
+import type { Position } from "../shared/replication/record.ts";
+import { dataFiles, readConfiguration } from "./configuration.ts";
+import type { Ctx } from "./parameters.ts";
+
+/**
+ * State key: the last marker that this node wrote, and of the last reading since: the file's size, the time in seconds
+ * and the offset.
+ */
+const MARKED_SIZE = "marked-size";
+
+export interface AppendOnlyFile {
+  /** Of all its parts, with what the server has yet to write. */
+  readonly bytes: number;
+  /** Taken before the size. */
+  readonly readAtMs: number;
+}
+
+interface Server {
+  readonly appendOnlyFile: AppendOnlyFile | undefined;
+  readonly hasBacklog: boolean;
+}
+
+/**
+ * Called after the primary has written a marker for this reading. `idleOffset`: the reading's offset, if the marker was
+ * left as it is.
+ */
+export async function recordFileSize(ctx: Ctx, server: Server, marker: Position, idleOffset?: number): Promise<void> {
+  // Without a backlog, the offset does not count bytes.
+  if (server.appendOnlyFile === undefined || !server.hasBacklog) return;
+  const { bytes, readAtMs } = server.appendOnlyFile;
+  const words = [marker.history, marker.offset, bytes, Math.floor(readAtMs / 1_000), idleOffset ?? marker.offset];
+  await ctx.state.set(MARKED_SIZE, words.join(" "), { lazy: idleOffset !== undefined });
+}
+
+/** A rewrite changes the size, and the manifest. True if that is not known. */
+async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean> {
+  const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  const { code, stdout } = await ctx.run("stat", ["-c", "%Y", manifest], { user: ctx.params.user, allowFailure: true });
+  return code !== 0 || Number(stdout) >= epochSeconds;
+}
+
+/** The position of a server that has restarted with this marker. */
+export async function positionAfter(ctx: Ctx, marker: Position, { appendOnlyFile }: Server): Promise<Position> {
+  const [history, offset, bytes, epochSeconds, readOffset = offset] =
+    (await ctx.state.get(MARKED_SIZE))?.split(" ") ?? [];
+  if (appendOnlyFile === undefined || history !== marker.history || Number(offset) !== marker.offset) return marker;
+
+  const tailBytes = appendOnlyFile.bytes - Number(bytes);
+  if (tailBytes < 0 || (await isRewrittenSince(ctx, Number(epochSeconds)))) return marker;
+  return { ...marker, offset: Number(readOffset) + tailBytes };
+}

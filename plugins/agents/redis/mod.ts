@@ -1,0 +1,269 @@
+// Resource agent for Redis with replication. The promoted instance is the primary, and all others are its replicas.
+//
+// Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
+
+import {
+  AgentError,
+  defineResourceAgent,
+  pollUntil,
+  type ResourceReport,
+  type ResourceState,
+  requireReady,
+} from "systole/sdk";
+import { type HungDisk, wasDiskHung } from "../shared/disks.ts";
+import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./busy.ts";
+import { type Connection, errorCode, isNotListening, Unavailable } from "./client.ts";
+import { accessProblem, isCutOffPrimary } from "./clients.ts";
+import { lastWarnings, setDamagedDataAside } from "./files.ts";
+import { withDefaults } from "./installation.ts";
+import { type Ctx, parameters, permissions } from "./parameters.ts";
+import { checkDisks, paths, recordDirectories } from "./paths.ts";
+import { prepareData, recordPersistence, withFinalPersistence } from "./persistence.ts";
+import { isInPhase, recordPhase } from "./phase.ts";
+import { currentPosition } from "./position.ts";
+import { checkFiles, preflight } from "./preflight.ts";
+import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./primary.ts";
+import { reinit } from "./reinit.ts";
+import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./replica.ts";
+import { DAY_MS, isAlive, launch, type Reading, read, withServer, withServerBriefly } from "./server.ts";
+import { vetoStop } from "./stop-veto.ts";
+import { checkPort, stopStrayServer, strayServer } from "./stray.ts";
+import { acceptLoss } from "../shared/replication/election.ts";
+import { checkCutOff } from "../shared/replication/link-loss.ts";
+import { primaryOf, readPeers, withdraw } from "../shared/replication/peers.ts";
+import { recordProbedPrimary, switchoverProblem } from "../shared/replication/primary.ts";
+import { NotCommitted, readRecord } from "../shared/replication/record.ts";
+
+const POLL_MS = 20;
+const RETRY_MS = 500;
+/** How long a start waits for the data to load. A longer load continues under the monitor. */
+const SHORT_LOAD_MS = 5_000;
+/**
+ * Time that a monitor reserves for reporting a server that has not answered: at most this long, and at most this share
+ * of its timeout.
+ */
+const REPORTING_MS = 3_000;
+const REPORTING_SHARE = 0.15;
+/** A server that takes longer to log the agent in and describe itself is degraded. */
+const SLOW_MS = 2_000;
+/** On a hung disk, silence is expected. This leaves time to measure the replicas. */
+const HUNG_DISK_WAIT_MS = 5_000;
+
+/** Rejects if the server exits, as it does with an invalid configuration, or if it refuses the agent. */
+async function untilResponding(ctx: Ctx): Promise<void> {
+  await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
+    try {
+      const { loadedPercent } = await withServer(ctx, read);
+      return loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS;
+    } catch (error) {
+      const { identity, ended } = await ctx.daemon.adopt();
+      if (identity === undefined)
+        throw new AgentError("generic", `${ended ?? "Redis exited"}. ${await lastWarnings(ctx)}`.trim());
+      if (waitedMs >= SHORT_LOAD_MS && !isNotListening(error)) throw error;
+      return false;
+    }
+  });
+}
+
+async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<"promoted" | ResourceReport> {
+  if (reading.isPrimary) {
+    if ((await ctx.schedule.intervalMs()) > 0) return await monitorPrimary(ctx, redis, reading);
+    await recordProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
+    return "promoted";
+  }
+  if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
+  const primary = primaryOf(await readPeers(ctx));
+  if (primary !== undefined) return await monitorFollower(ctx, redis, reading, primary);
+  return await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), false);
+}
+
+async function monitorServer(
+  ctx: Ctx,
+  pid: number,
+  disk: HungDisk | undefined,
+): Promise<ResourceState | ResourceReport> {
+  const reserveMs = Math.min(REPORTING_MS, ctx.remainingMs() * REPORTING_SHARE);
+  const beganMs = performance.now();
+  const check = async (redis: Connection): Promise<ResourceState | ResourceReport> => {
+    const reading = await read(redis);
+    const tookMs = performance.now() - beganMs;
+    await recordPhase(ctx, reading.isPrimary ? "primary" : reading.loadedPercent === undefined ? "replica" : "loading");
+    await recordUnblocked(ctx);
+    await recordDirectories(ctx, redis, pid);
+    if ((await ctx.schedule.intervalMs()) > 0) await recordPersistence(ctx, redis, reading);
+    // As the primary, it would block at its first write.
+    if (disk !== undefined && !reading.isPrimary && reading.appendOnlyFile !== undefined)
+      return await monitorHungDisk(ctx, disk, false);
+
+    const state = reading.isPrimary ? "promoted" : "running";
+    const report = await monitorRole(ctx, redis, reading).catch(async (error: unknown): Promise<ResourceReport> => {
+      if (!(error instanceof NotCommitted)) throw error;
+      await ctx.schedule.recheck(RETRY_MS);
+      return { state, degraded: error.message };
+    });
+
+    const isLoaded = reading.loadedPercent === undefined;
+    const problem = disk?.problem ?? (isLoaded ? await accessProblem(ctx, redis, reading) : undefined);
+    if (problem !== undefined) {
+      const known: ResourceReport = typeof report === "string" ? { state } : report;
+      const isDown = disk === undefined && (await isCutOffPrimary(ctx, redis, reading));
+      return {
+        ...known,
+        degraded: `${problem} ${known.degraded ?? ""}`.trim(),
+        ...(isDown && { unavailable: problem }),
+      };
+    }
+    if (tookMs < SLOW_MS || typeof report === "string") return report;
+    return { degraded: "Redis answers slowly. Look for long commands with SLOWLOG GET.", ...report };
+  };
+
+  const endMs = disk === undefined ? Number.POSITIVE_INFINITY : beganMs + HUNG_DISK_WAIT_MS;
+  return await withServer(ctx, check, () => Math.min(ctx.remainingMs() - reserveMs, endMs - performance.now()));
+}
+
+async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+  const { identity, leftBehind, ended } = await ctx.daemon.adopt();
+  if (identity === undefined) {
+    if (leftBehind.length > 0) return { failed: `${ended ?? "Redis exited"}, and left processes behind` };
+    const pid = (await strayServer(ctx))?.identity?.pid;
+    return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
+  }
+
+  const { pid } = identity;
+  // Clients wait for the read-back of a demotion or a promotion, and a recurring monitor follows it.
+  const isDiskDue = (await ctx.schedule.intervalMs()) > 0 || (await wasDiskHung(ctx));
+  const disk = isDiskDue ? await checkDisks(ctx, pid) : undefined;
+  const before = await readActivity(ctx, pid);
+  try {
+    return await monitorServer(ctx, pid, disk);
+  } catch (error) {
+    // An exit breaks the connection too.
+    if (!(error instanceof Unavailable) || !(await isAlive(ctx))) throw error;
+
+    const { cpuTicks, waitsForDisk } = await readActivity(ctx, pid);
+    const hungDisk = disk ?? (waitsForDisk ? await checkDisks(ctx, pid, true) : undefined);
+    if (hungDisk !== undefined) return await monitorHungDisk(ctx, hungDisk, error.kind === "silent");
+    return await monitorBusy(ctx, error, cpuTicks - before.cpuTicks);
+  }
+}
+
+/**
+ * Without a grace period, the host waits while the server saves. A primary that could not be demoted first waits for
+ * its replicas, which nothing shows.
+ */
+async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
+  if (ctx.params.killAfter !== undefined) return { graceMs: ctx.params.killAfter };
+  if (!(await isInPhase(ctx, "primary").catch(() => false))) return {};
+
+  const allMs = Math.floor(Math.min(ctx.remainingMs(), DAY_MS));
+  const answers = await withServerBriefly(ctx, (redis) => redis.attempt("PING")).then(
+    (reply) => errorCode(reply) !== "BUSY",
+    (error: unknown) => error instanceof Unavailable && (error.kind === "login" || error.kind === "refused"),
+  );
+  return answers ? { graceMs: allMs } : {};
+}
+
+export default defineResourceAgent({
+  name: "redis",
+  summary: "Redis with one primary and replicas",
+  traits: {
+    supplies: "service",
+    packagedUnits: "redis-server redis valkey-server valkey",
+    siteDefaultsParameter: "siteDefaults",
+  },
+  parameters,
+  permissions,
+  reloadable: ["maxLag", "maxLagBytes", "takeDataOf", "password", "replicationPassword", "killAfter"],
+  cloneMeta: { notify: "true" },
+  timeouts: { monitor: "20s", start: "120s", stop: "300s", promote: "30s", demote: "30s", notify: "20s" },
+  monitor: withDefaults(monitor),
+  preflight: withDefaults(preflight),
+  restartCheck: withDefaults(checkFiles),
+  paths: withDefaults(paths),
+  start: withDefaults(async (ctx) => {
+    if (!(await isAlive(ctx))) {
+      requireReady(await checkPort(ctx));
+      const overrides = await prepareData(ctx);
+      // A long load fails after the start has returned.
+      if (await isInPhase(ctx, "unloadable")) await setDamagedDataAside(ctx);
+      await recordUnblocked(ctx);
+      await launch(ctx, overrides);
+    }
+    await untilResponding(ctx).catch(async (error: unknown) => {
+      if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx))) throw error;
+      await launch(ctx);
+      await untilResponding(ctx);
+    });
+    await monitor(ctx);
+  }),
+  stop: withDefaults(async (ctx) => {
+    const isRunning = await isAlive(ctx);
+    if (!isRunning && (await isInPhase(ctx, "loading"))) await recordPhase(ctx, "unloadable");
+
+    const stop = async () => ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
+    await (isRunning && !(await isHung(ctx).catch(() => true)) ? withFinalPersistence(ctx, stop) : stop());
+    await stopStrayServer(ctx);
+    await withdraw(ctx);
+  }),
+  promotion: {
+    promote: withDefaults(async (ctx) => {
+      if (!(await isAlive(ctx))) throw new AgentError("generic", "Not promoted: Redis does not run here.");
+      await withServer(ctx, async (redis) => {
+        const reading = await undoManualPromotion(ctx, redis, await read(redis));
+        if (reading.isPrimary) return;
+        const detached = await detach(ctx, redis, reading);
+        await promote(ctx, redis, detached, await positionToPromote(ctx, detached));
+      });
+    }),
+    demote: withDefaults(async (ctx) => {
+      // It would not answer, and the failover would wait for this operation's timeout.
+      if (await isHung(ctx)) await ctx.daemon.stop({ graceMs: 0 });
+      if (!(await isAlive(ctx))) {
+        await stopStrayServer(ctx);
+        return await withdraw(ctx);
+      }
+      await withServer(ctx, async (redis) => {
+        const reading = await read(redis);
+        if (!reading.isPrimary) return;
+        await demote(ctx, redis, reading);
+        await monitorCandidate(ctx, redis, await read(redis), false);
+      });
+    }),
+    veto: withDefaults(async (ctx, { target }) => {
+      // A restart in place hands nothing over.
+      if (target === ctx.node) return undefined;
+      return await withServer(ctx, async (redis) =>
+        switchoverProblem(await measurePrimary(ctx, redis, await read(redis)), target),
+      );
+    }),
+    vetoStop: withDefaults(vetoStop),
+  },
+  notify: withDefaults(async (ctx, notification) => {
+    const { type, operation, promoting } = notification;
+    if (type === "pre" && operation === "demote") await checkCutOff(ctx, notification);
+    // A monitor between the steps of a switchover would delay it.
+    await ctx.schedule.recheck(type === "post" && operation !== "demote" ? 100 : RETRY_MS);
+    if (operation !== "promote" || !(await isAlive(ctx))) return;
+    await withServer(ctx, async (redis) => {
+      const found = await read(redis);
+      const reading = type === "pre" ? await undoManualPromotion(ctx, redis, found) : found;
+      if (reading.isPrimary || reading.loadedPercent !== undefined) return;
+      if (type === "pre") return void (await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), true));
+      const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
+      if (chosen?.isPromoted === true || chosen?.notice?.role === "primary")
+        await monitorFollower(ctx, redis, reading, chosen);
+    });
+  }),
+  actions: {
+    reinit: {
+      summary: "Copy a replica again from the primary",
+      warning: "The replica's data is replaced. A snapshot of it is kept in its data directory.",
+      run: withDefaults(reinit),
+    },
+    "accept-loss": {
+      summary: "Allow the promotion of this copy although it lacks writes",
+      warning: "Writes that this copy lacks are lost: the other nodes discard them when they follow it.",
+      run: acceptLoss,
+    },
+  },
+});

@@ -1,0 +1,275 @@
+// Promotes, monitors and demotes a Redis primary.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { claimPrimary, isManuallyPromoted, recordManualPromotion, SCORES } from "../shared/replication/election.ts";
+import { recordHighWater } from "../shared/replication/follower.ts";
+import { recordCutOff, takeCutOff } from "../shared/replication/link-loss.ts";
+import { addressOf } from "../shared/replication/parameters.ts";
+import { publish, publishGeneration, readPeers } from "../shared/replication/peers.ts";
+import {
+  closeRecord,
+  type Measurement,
+  measure,
+  resetCaughtUp,
+  type Sample,
+  supervise,
+} from "../shared/replication/primary.ts";
+import { type Position, readRecord, updateRecord } from "../shared/replication/record.ts";
+import { recordFileSize } from "./append-only.ts";
+import { type Command, type Connection, errorCode } from "./client.ts";
+import { detachFromClients } from "./clients.ts";
+import { liveSetting } from "./login.ts";
+import type { Ctx } from "./parameters.ts";
+import { recordPhase } from "./phase.ts";
+import { currentPosition, historyAfter, isHistoryOf, UNNAMED, writeMarker } from "./position.ts";
+import { type Reading, read, recordMembership, replicaOf, serverNotice } from "./server.ts";
+import { isUnwrittenBetween, isUnwrittenSince, recordWrites } from "./writes.ts";
+
+/** Short, since WAIT only prompts the replicas: the measurement afterwards waits for them. */
+const ACKNOWLEDGE_TIMEOUT_MS = 100;
+const UNPAUSE: Command = ["CLIENT", "UNPAUSE"];
+
+/** Unless they are asked, replicas acknowledge only once a second. */
+function waitCommand({ replicas }: Reading): Command {
+  return ["WAIT", `${replicas.length}`, `${ACKNOWLEDGE_TIMEOUT_MS}`];
+}
+
+/** Maps the addresses under which the primary lists its replicas to their nodes. */
+async function nodesByAddress(ctx: Ctx, { replicas }: Reading): Promise<ReadonlyMap<string, string>> {
+  const nodes = new Map((await readPeers(ctx)).map(({ node }) => [addressOf(ctx.params.addresses, node), node]));
+  if (replicas.every(({ address }) => nodes.has(address))) return nodes;
+  // A server started by release 5ee2072 does not announce its host name.
+  for (const [name, node] of [...nodes]) {
+    if (/^[\d.]+$|:/.test(name) || replicas.some(({ address }) => address === name)) continue;
+    const { stdout } = await ctx.run("getent", ["ahosts", name], { allowFailure: true });
+    for (const [address] of stdout.matchAll(/^\S+/gm)) nodes.set(address, node);
+  }
+  return nodes;
+}
+
+export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<Measurement> {
+  const record = await readRecord(ctx.record);
+  const nodes = await nodesByAddress(ctx, reading);
+  const sampleOf = (now: Reading): Sample => ({
+    position: currentPosition(now, record),
+    links: now.replicas.flatMap(({ address, offset }) => {
+      const node = nodes.get(address);
+      return node === undefined ? [] : [{ node, offset, isAcknowledging: false }];
+    }),
+    acks: 0,
+  });
+  await redis.attempt(...waitCommand(reading));
+  return await measure(ctx, sampleOf(reading), async () => sampleOf(await read(redis)));
+}
+
+/** Marker offsets increase strictly, even while the server's own offset does not change. */
+function nextMarker({ marker }: Reading, position: Position): Position {
+  return {
+    ...position,
+    offset: Math.max(position.offset, marker?.history === position.history ? marker.offset + 1 : 0),
+  };
+}
+
+/** The limits that make a server refuse writes, by error code. */
+const WRITE_LIMITS = new Map([
+  ["OOM", "maxmemory"],
+  ["NOREPLICAS", "min-replicas-to-write"],
+]);
+
+/**
+ * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit
+ * is lifted only within the marker's pipeline, so no client can exploit that. `before` and `after` join that pipeline.
+ * `onLimit` learns of each limit that clients run into.
+ */
+async function storeMarker(
+  redis: Connection,
+  marker: Position,
+  before: readonly Command[] = [],
+  after: readonly Command[] = [],
+  onLimit?: (limit: string) => void,
+): Promise<boolean> {
+  const reply = (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
+  if (reply?.isError === false) return true;
+  const limit = reply && WRITE_LIMITS.get(errorCode(reply));
+  if (limit === undefined || before.some((command) => command.includes(limit))) return false;
+  onLimit?.(limit);
+  const { isError, text } = await redis.attempt("CONFIG", "GET", limit);
+  const set = (value: string): Command => ["CONFIG", "SET", limit, value];
+  const value = isError ? undefined : text.split("\n")[1];
+  return value !== undefined && (await storeMarker(redis, marker, [...before, set("0")], [set(value), ...after]));
+}
+
+/** Only a write shows for certain whether the server accepts one. */
+async function mayRefuseWrites(redis: Connection, reading: Reading): Promise<boolean> {
+  const { canPersist, isAboveMaxMemory, goodReplicas } = reading;
+  if (!canPersist || isAboveMaxMemory) return true;
+  return goodReplicas !== undefined && goodReplicas < (await neededReplicas(redis));
+}
+
+/** Resolves with the reason for which the server refuses the writes of clients, if it does. */
+async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<string | undefined> {
+  const { marker, hasKeys, appendOnlyFile } = reading;
+  const isCurrent = marker?.history === position.history && (await isUnwrittenSince(ctx, marker, reading));
+  if (isCurrent && !(await mayRefuseWrites(redis, reading))) {
+    await recordWrites(ctx, marker, reading, 0);
+    await recordFileSize(ctx, reading, marker, position.offset);
+    await recordMembership(ctx, true);
+    await recordHighWater(ctx, marker);
+    return undefined;
+  }
+
+  const next = nextMarker(reading, position);
+  const limits: string[] = [];
+  const isError = !(await storeMarker(redis, next, [], [], (limit) => limits.push(limit)));
+  if (!isError) {
+    await recordWrites(ctx, next, reading, 1);
+    await recordFileSize(ctx, reading, next);
+  }
+
+  // After a crash, a snapshot without a marker would count as a foreign database.
+  if (!isError && marker === undefined && hasKeys && appendOnlyFile === undefined)
+    await redis.attempt("BGSAVE", "SCHEDULE");
+  await recordMembership(ctx, !isError || marker !== undefined);
+  // The new marker may not be on the disk yet.
+  await recordHighWater(ctx, !isError && marker?.history === position.history ? marker : position);
+
+  if (isError && !reading.canPersist) return "Redis refuses writes, because it cannot write to its disk.";
+  return limits.length === 0 ? undefined : `Redis refuses writes, because of its setting ${limits[0]}.`;
+}
+
+/** With fewer replicas, the server refuses writes. Either setting turns that limit off with 0. */
+export async function neededReplicas(redis: Connection): Promise<number> {
+  const needed = Number(await liveSetting(redis, "min-replicas-to-write"));
+  return needed > 0 && Number(await liveSetting(redis, "min-replicas-max-lag")) > 0 ? needed : 0;
+}
+
+async function withWriteQuorum(
+  redis: Connection,
+  report: ResourceReport,
+  { caughtUp }: Measurement,
+): Promise<ResourceReport> {
+  const count = await neededReplicas(redis);
+  if (report.failover === undefined || count === 0) return report;
+  return { ...report, failover: { ...report.failover, writeQuorum: { count, nodes: caughtUp } } };
+}
+
+export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
+  const measurement = await measurePrimary(ctx, redis, reading);
+  const { report: measured, record } = await supervise(ctx, measurement, () => false, serverNotice(ctx));
+  const supervised = await withWriteQuorum(redis, measured, measurement);
+  const isPrimary = record?.primary === ctx.node;
+  const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
+  const report = unavailable === undefined ? supervised : { ...supervised, unavailable };
+  if (reading.canPersist) return report;
+  const advice = "Free disk space, or move the primary to another node. See the server's log.";
+  return { ...report, degraded: `Redis cannot write to its disk, and by default it refuses writes then. ${advice}` };
+}
+
+/** Why the server is not a primary with the data that was elected. */
+function promotionProblem(before: Reading, now: Reading): string | undefined {
+  if (!now.isPrimary) return "it is still a replica";
+  if (now.loadedPercent !== undefined) return "it is loading other data";
+  if (JSON.stringify(now.marker) !== JSON.stringify(before.marker)) return "its data has been replaced";
+  if (before.hasBacklog && now.offset < before.offset)
+    return `it lacks ${before.offset - now.offset} bytes that it had`;
+  return undefined;
+}
+
+export async function promote(ctx: Ctx, redis: Connection, before: Reading, own: Position): Promise<void> {
+  const last = (await readRecord(ctx.record))?.history;
+  const nextHistory = (): string => historyAfter([last, own.history], "");
+  const claimed = await claimPrimary(ctx, own, { nextHistory, acks: 0, details: { isUnverified: true } });
+  await recordPhase(ctx, "primary");
+  await redis.call("REPLICAOF", "NO", "ONE");
+
+  const now = await read(redis);
+  const problem = promotionProblem(before, now);
+  if (problem !== undefined) {
+    await redis.call(...replicaOf(ctx, undefined));
+    await recordPhase(ctx, "replica");
+    throw new AgentError("generic", `The promotion of Redis was undone: ${problem}. No other copy was changed.`);
+  }
+
+  const position = {
+    database: own.database === UNNAMED ? now.replicationId : own.database,
+    history: historyAfter([last, own.history], now.replicationId),
+  };
+  // Offsets restart after a server restart, so those of the other copies say nothing about the new history.
+  const isContinuous = before.hasBacklog && isHistoryOf(before, own.history) && before.offset === own.offset;
+  const offset = isContinuous ? own.offset : now.offset;
+  await updateRecord(ctx.record, (record) => {
+    if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
+    const { isUnverified: _, ...verified } = record;
+    const { parent: __, ...withoutParent } = verified;
+    const { database, history } = position;
+    return { ...(isContinuous ? verified : { ...withoutParent, inSync: [] }), database, history, floor: offset };
+  });
+  await mark(ctx, redis, now, { ...position, offset });
+  await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
+  await publishGeneration(ctx, claimed.term, offset);
+  await ctx.promotionScore(SCORES.primary);
+  await publish(ctx, { role: "primary", ...serverNotice(ctx) });
+}
+
+export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
+  const record = await readRecord(ctx.record);
+  const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
+  if (!isRecorded && !(await isManuallyPromoted(ctx, record)))
+    // This fails without quorum, and the demotion must continue.
+    await monitorPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
+  await stepDown(ctx, redis, await takeCutOff(ctx));
+}
+
+/** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
+export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
+  if (!reading.isPrimary || !(await isManuallyPromoted(ctx, await readRecord(ctx.record)))) return reading;
+  await stepDown(ctx, redis);
+  return await read(redis);
+}
+
+function pauseCommand(ctx: Ctx): Command {
+  return ["CLIENT", "PAUSE", `${Math.ceil(Math.min(ctx.remainingMs(), 60_000))}`, "WRITE"];
+}
+
+/** Pauses writes, with a marker as the last one. Resolves with the final position. */
+async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Promise<Position> {
+  await redis.call(...pauseCommand(ctx));
+  const paused = await read(redis);
+  const position = currentPosition(paused, await readRecord(ctx.record));
+  // A marker of its own history would make an unchanged copy look diverged.
+  if (isManual && paused.isUnwritten) return position;
+  if (isManual) await recordManualPromotion(ctx);
+
+  const marker = nextMarker(paused, position);
+  return (await storeMarker(redis, marker, [UNPAUSE], [pauseCommand(ctx)])) ? marker : position;
+}
+
+/**
+ * A paused server does not ask its replicas for acknowledgements, so this lifts the pause for one request. Resolves with
+ * whether all have confirmed the last write. Otherwise a client may have written after the marker.
+ */
+async function confirmLastWrite(ctx: Ctx, redis: Connection): Promise<boolean> {
+  const marked = await read(redis);
+  const isConfirmed = ({ replicas }: Reading) => replicas.every(({ offset }) => offset >= marked.offset);
+  if (isConfirmed(marked)) return true;
+
+  const [, , pause] = await redis.pipeline(UNPAUSE, waitCommand(marked), pauseCommand(ctx));
+  const now = await read(redis);
+  return pause?.isError === false && isUnwrittenBetween(marked, now) && isConfirmed(now);
+}
+
+/** Pauses writes, lets the replicas catch up, and records the final offset. */
+async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<void> {
+  const isManual = await isManuallyPromoted(ctx, await readRecord(ctx.record));
+  let end = await pauseAtMarker(ctx, redis, isManual);
+  if (!isCutOff && (isManual || !(await confirmLastWrite(ctx, redis)))) {
+    if (!isManual) end = await pauseAtMarker(ctx, redis, isManual);
+    await measurePrimary(ctx, redis, await read(redis));
+  }
+
+  await detachFromClients(ctx, redis);
+  await recordPhase(ctx, "replica");
+  await redis.call(...UNPAUSE);
+  if (isCutOff) await recordCutOff(ctx);
+  else await closeRecord(ctx, end.history, end.offset);
+}

@@ -1,0 +1,196 @@
+// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a foreign
+// database never follows.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { refusalAdvice } from "../shared/replication/advice.ts";
+import { recordContact } from "../shared/replication/contact.ts";
+import {
+  formatRefusal,
+  isAccepted,
+  publishPosition,
+  publishUnfit,
+  SCORES,
+  standForElection,
+} from "../shared/replication/election.ts";
+import {
+  hasRegressed,
+  isAdmitted,
+  isLegacy,
+  predatesManualPromotion,
+  recordForLegacy,
+  recordHighWater,
+  registerFollower,
+  reportFollower,
+} from "../shared/replication/follower.ts";
+import { addressOf } from "../shared/replication/parameters.ts";
+import { type Peer, publish, readPeers, resourceId } from "../shared/replication/peers.ts";
+import { type Position, readRecord } from "../shared/replication/record.ts";
+import type { Refusal } from "../shared/replication/rules.ts";
+import { type Command, type Connection, expectSuccess } from "./client.ts";
+import { closeRemainingClients, conditionOf } from "./clients.ts";
+import { setReplicationLogin } from "./login.ts";
+import type { Ctx } from "./parameters.ts";
+import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
+import { isFollowing, isMarkedMember, ownPosition, type Reading, read, recordMembership, replicaOf } from "./server.ts";
+import { isUnverified } from "./upstream.ts";
+
+const RECHECK_MS = 500;
+/** While a replica lags, the primary's monitor writes a marker more often than this. */
+const MAX_SILENCE_MS = 5_000;
+
+/** `first`: commands to pipeline before REPLICAOF. */
+export async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: readonly Command[]): Promise<void> {
+  await registerFollower(ctx);
+  await setReplicationLogin(ctx, redis);
+  await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(ctx.params.addresses, ctx.node));
+  expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, primary)));
+}
+
+export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<ResourceReport> {
+  await ctx.promotionScore(SCORES.never);
+  await publishPosition(ctx, undefined);
+  await ctx.schedule.recheck(RECHECK_MS);
+  const degraded = "It is loading its data, and cannot take over yet.";
+  return { state: "running", detail: "loading", degraded, figures: { loadedPercent } };
+}
+
+/** Why this server must not connect to the primary. */
+async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<string | undefined> {
+  const record = await readRecord(ctx.record);
+  if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
+  const own = await ownPosition(ctx, reading);
+  if (!reading.hasKeys) return undefined;
+  const advice = `To replace it, and keep a copy: systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+  if (own?.database === (record?.database ?? UNNAMED)) {
+    if (record?.primary === primary.node && isOutside(own.history, record.history))
+      return `Its data has writes that ${primary.node} lacks, as after "REPLICAOF NO ONE" by hand or a restore of the cluster. ${advice}`;
+    if (!predatesManualPromotion(record, own)) return undefined;
+    return `Its data may have writes that ${primary.node} lacks, because a server was promoted by hand. ${advice}`;
+  }
+  // A node of release 5ee2072 drops the record when it replaces the configuration.
+  if (record === undefined && primary.notice === undefined && (await isMarkedMember(ctx, reading))) return undefined;
+  return `It holds another database than ${primary.node}. ${advice}`;
+}
+
+/** Redis calls a cut link up until `repl-timeout`, a minute by default. */
+function silenceProblem(ctx: Ctx, { silenceMs }: Reading, primary: Peer): string | undefined {
+  const isLagging = primary.notice?.lags?.some(({ node }) => node === ctx.node) === true;
+  if (!isLagging || silenceMs <= MAX_SILENCE_MS) return undefined;
+  return `It receives nothing from ${primary.node}. Check the network between them.`;
+}
+
+export async function monitorFollower(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+  primary: Peer,
+): Promise<ResourceReport> {
+  const isNew = !isFollowing(ctx, reading, primary);
+  if (isNew && isUnverified(await readRecord(ctx.record), primary))
+    return await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), false);
+  if (isNew) {
+    await closeRemainingClients(ctx, redis);
+    const degraded = await obstacle(ctx, reading, primary);
+    if (degraded !== undefined) {
+      await redis.call(...replicaOf(ctx, undefined));
+      await ctx.promotionScore(SCORES.never);
+      await publish(ctx, { role: "empty" });
+      return { state: "running", detail: "not replicating", degraded };
+    }
+    await follow(ctx, redis, primary);
+  }
+
+  const record = await readRecord(ctx.record);
+  const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
+  await recordContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
+  const hasLegacyPrimary = await isLegacy(ctx, primary);
+  if (hasLegacyPrimary) await recordForLegacy(ctx, primary, own, 0);
+
+  const { marker, copiedBytes } = reading;
+  const notice = { condition: await conditionOf(ctx, redis, reading) };
+  if (own !== undefined) {
+    await recordMembership(ctx, marker !== undefined);
+    const durable = marker?.history === own.history ? marker : own;
+    // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
+    const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
+    if (isNamed && !(await hasRegressed(ctx, durable))) await recordHighWater(ctx, durable);
+    return await reportFollower(ctx, primary, silenceProblem(ctx, reading, primary), notice);
+  }
+
+  if (copiedBytes === undefined) {
+    // The password may have changed.
+    if (!isNew) await setReplicationLogin(ctx, redis);
+    const advice = "If this lasts, see the server's log, and check `bind` and the login for replication.";
+    return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`, notice);
+  }
+
+  const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`, notice);
+  return { ...report, detail: "copying", figures: { ...report.figures, copiedBytes } };
+}
+
+/** An empty server is promoted only at the first start, and only if no node can have data. */
+async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
+  const record = await readRecord(ctx.record);
+  if (record !== undefined)
+    return { code: "old-history", reason: `it is empty, and lacks everything that ${record.primary} served` };
+  const peers = await readPeers(ctx);
+  const holders = peers.filter(({ notice, legacy }) => (notice ? notice.role !== "empty" : legacy !== undefined));
+  const offline = (await ctx.cluster.nodes()).filter(({ online }) => !online);
+  const nodes = new Set([...holders.map(({ node }) => node), ...offline.map(({ name }) => name)]);
+  if (nodes.size === 0) return undefined;
+  return { code: "undecided", reason: `it is empty, and data may be on ${[...nodes].join(", ")}` };
+}
+
+/**
+ * `own`: undefined for an empty server. `refusal`: a reason that the record cannot know, since it describes the data
+ * before a restart.
+ */
+async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; refusal?: Refusal | undefined }> {
+  const own = await ownPosition(ctx, reading);
+  if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };
+  if (own === undefined) return { refusal: await refusalOfEmpty(ctx) };
+  if (!(await hasRegressed(ctx, own))) return { own };
+  return {
+    own,
+    refusal: { code: "behind", reason: "its data is older than it has been, as after a restart from a snapshot" },
+  };
+}
+
+/** Disconnects the server, which makes its position final. */
+export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
+  if (isFollowing(ctx, reading, undefined)) return reading;
+  await redis.attempt(...replicaOf(ctx, undefined));
+  const now = await read(redis);
+  // It refuses while it loads a copy that has just arrived.
+  if (isFollowing(ctx, now, undefined) || now.loadedPercent !== undefined) return now;
+  await redis.call(...replicaOf(ctx, undefined));
+  return await read(redis);
+}
+
+/** The position with which a detached server claims the primary role. Rejects if it is not eligible. */
+export async function positionToPromote(ctx: Ctx, reading: Reading): Promise<Position> {
+  if (reading.loadedPercent !== undefined) throw new AgentError("generic", "Not promoted: Redis is loading its data.");
+  const { own, refusal } = await candidacy(ctx, reading);
+  if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
+  return own ?? unknownPosition(reading);
+}
+
+/** Monitors a detached server while there is no primary. `isImminent`: a promotion is about to begin. */
+export async function monitorCandidate(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+  isImminent: boolean,
+): Promise<ResourceReport> {
+  if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
+  await ctx.schedule.recheck(RECHECK_MS);
+  let { own, refusal } = await candidacy(ctx, reading);
+  if (own !== undefined && refusal === undefined) {
+    const condition = await conditionOf(ctx, redis, reading);
+    ({ refusal } = await standForElection(ctx, own, { isImminent, isAble: true, condition }));
+  } else {
+    await ctx.promotionScore(refusal === undefined ? SCORES.older : SCORES.never);
+    await (own === undefined ? publish(ctx, { role: "empty" }) : publishUnfit(ctx));
+  }
+  return { state: "running", detail: "no primary", ...(refusal && { degraded: await refusalAdvice(ctx, refusal) }) };
+}

@@ -1,0 +1,110 @@
+// Resource agent for a QEMU domain of libvirt.
+//
+// libvirtd completes a request even if the call that made it has timed out. So no single request may leave a guest
+// running where a stop has found none.
+
+import { defineResourceAgent, requireReady } from "systole/sdk";
+import { frozenHealth } from "../shared/frozen.ts";
+import { checkTimeMs, urlHealth } from "../shared/http.ts";
+import { type Observation, untilRunning } from "../shared/startup.ts";
+import { acceptDefinition, updateDefinition } from "./actions.ts";
+import { bootDomain, followGuest, followStoppedGuest } from "./domain.ts";
+import { findQemu, withShare } from "./libvirt.ts";
+import { type Ctx, parameters, permissions } from "./manifest.ts";
+import {
+  abortMigration,
+  isInTransit,
+  migrateFrom,
+  migrateTo,
+  settledDomain,
+} from "./migration.ts";
+import { paths } from "./paths.ts";
+import { checkStart, preflight } from "./preflight.ts";
+import { stop } from "./stop.ts";
+
+/** Shares of a monitor's time. */
+const LIBVIRT_SHARE = 0.25;
+const HEALTH_SHARE = 0.75;
+/** Of the time that is left after those. */
+const DISKS_SHARE = 0.25;
+
+async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {
+  const { name, readyUrl } = ctx.params;
+  const healthMs = Math.ceil(timeoutMs * HEALTH_SHARE);
+  const domain = await settledDomain(ctx, timeoutMs * LIBVIRT_SHARE).catch((error: Error) => error);
+  const qemu = await findQemu(ctx);
+
+  // libvirt learns of an exit later than the node does.
+  if (qemu === undefined)
+    return domain === undefined || domain instanceof Error ? "stopped" : { failed: "QEMU has exited.", final: true };
+  if (qemu.isFrozen) return await frozenHealth(ctx, "QEMU", qemu, healthMs);
+  if (domain === undefined)
+    return { failed: `QEMU runs ${name} (pid ${qemu.identity.pid}), but libvirt does not know that.` };
+
+  if (!(domain instanceof Error)) {
+    const { state, reason } = domain;
+    if (state === "crashed" || (state === "paused" && reason === "crashed"))
+      return { failed: `The guest has crashed (${reason}).`, final: true };
+    if (isInTransit(domain)) return { failed: `An unfinished migration or start has left ${name} paused.` };
+    if (state === "paused" || state === "pmsuspended")
+      return { state: "running", detail: state, unavailable: `${name} is ${state} (${reason}).` };
+  }
+
+  const health = readyUrl === undefined ? "running" : await urlHealth(ctx.fetch, readyUrl, { timeoutMs: healthMs });
+  if (health !== "running" || !(domain instanceof Error)) return health;
+  return { state: "running", degraded: `QEMU runs, but cannot be shut down or migrated: ${domain.message}` };
+}
+
+async function monitor(ctx: Ctx): Promise<Observation> {
+  await abortMigration(withShare(ctx, LIBVIRT_SHARE));
+  const seen = await observe(ctx, checkTimeMs(ctx.remainingMs()));
+  if (seen === "stopped") await followStoppedGuest(withShare(ctx, DISKS_SHARE));
+
+  const report: Observation = seen === "running" ? { state: seen } : seen;
+  const qemu = await findQemu(ctx);
+  if (qemu === undefined || typeof report === "string" || "failed" in report) return seen;
+
+  const problem = await followGuest(withShare(ctx, DISKS_SHARE), qemu);
+  return problem === undefined ? seen : { degraded: problem, ...report };
+}
+
+export default defineResourceAgent({
+  name: "virtual-machine",
+  summary: "A virtual machine of libvirt and QEMU, with live migration",
+  parameters,
+  permissions,
+  exclusive: { reason: "A virtual machine that runs twice corrupts its disks." },
+  reloadable: ["readyUrl", "killAfter", "migrationUri", "memoryUri"],
+  timeouts: { monitor: "30s", start: "5min", stop: "3min", migrate: "10min" },
+  monitor,
+  paths,
+  preflight,
+  stop,
+
+  async watch(ctx) {
+    const qemu = await findQemu(ctx);
+    return qemu === undefined ? [] : [{ process: qemu.identity.pid }];
+  },
+
+  async start(ctx) {
+    if ((await findQemu(ctx)) === undefined) {
+      requireReady(await checkStart(ctx));
+      await bootDomain(ctx);
+    }
+    await untilRunning(ctx, (timeoutMs) => observe(ctx, timeoutMs));
+  },
+
+  migration: { to: migrateTo, from: migrateFrom },
+
+  actions: {
+    "update-definition": {
+      summary: "Writes the guest's latest disks into its definition",
+      run: updateDefinition,
+    },
+    "accept-definition": {
+      summary: "Lets the stopped guest start with the disks of its definition",
+      warning: "The guest loses what it has written to other disks, such as a snapshot's overlay.",
+      run: acceptDefinition,
+    },
+  },
+});
