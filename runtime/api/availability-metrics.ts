@@ -1,8 +1,7 @@
 // The metrics of the availability record. They are the same on every node, and survive restarts.
 
-import type { AvailabilityRecord } from "../model/availability/record.ts";
+import { type AvailabilityRecord, WINDOW_DAYS } from "../model/availability/record.ts";
 import { availabilityOf, type ServiceAvailability } from "../model/availability/totals.ts";
-import { WINDOW_DAYS } from "../model/availability/windows.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { resourcePlaces } from "../model/edits/plan.ts";
 import type { StatusReport } from "../protocol/control/schema.ts";

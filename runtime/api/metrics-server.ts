@@ -3,7 +3,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { METRICS_USER } from "../model/acl/rules.ts";
-import { LONGEST_WINDOW_MS } from "../model/availability/windows.ts";
+import { LONGEST_WINDOW_MS } from "../model/availability/record.ts";
 import type { NodeConfig } from "../node/config/config.ts";
 import type { ObserverScope } from "../node/observers.ts";
 import { Statistics } from "../node/statistics.ts";

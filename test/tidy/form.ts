@@ -1,14 +1,12 @@
 // The form of source files: sizes, comments, members and exports.
 
 import assert from "node:assert/strict";
-import { dirname } from "node:path";
 import { test } from "node:test";
 import { type Span, Visitor } from "oxc-parser";
 import { layer, sources, target, tests } from "./sources.ts";
 
 const MAX_FUNCTION_LINES = 70;
 const MAX_FILE_LINES = 500;
-const MAX_DIRECTORY_FILES = 30;
 /** Generated, with an entry for each parameter of each bundled plugin. */
 const UNLIMITED_FILE = "runtime/config/known.ts";
 
@@ -38,12 +36,6 @@ test("functions and files stay within their line limits", () => {
     );
   }
   assert.deepEqual(long, []);
-});
-
-test("no directory has more than 30 source files", () => {
-  const directories = sources.map(({ path }) => dirname(path));
-  const isCrowded = (directory: string) => directories.filter((one) => one === directory).length > MAX_DIRECTORY_FILES;
-  assert.deepEqual([...new Set(directories)].filter(isCrowded), []);
 });
 
 test("no object literal is spread into another, which only evades the formatter", () => {

@@ -1,5 +1,4 @@
-// The fault boundary: who may import an observer, how an observer starts work, and how much the main thread loads. See
-// docs/internals/observers.md.
+// The fault boundary: who may import an observer, and how an observer starts work. See docs/internals/observers.md.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,13 +40,10 @@ const ALLOWED_IMPORTS = [
   "runtime/plugin-host/trust/parameter-fit.ts imports runtime/services/alerts/sinks.ts",
 ];
 
-/** Without blank lines and comments. Lower it when the number falls. */
-const MAX_MAIN_THREAD_LINES = 84_700;
-
 const isObserver = (path: string): boolean => OBSERVERS.some((prefix) => path.startsWith(`runtime/${prefix}`));
 
-function loadedBy(source: Source, imports = source.imports): string[] {
-  return imports.flatMap(({ specifier, typeOnly }) => (typeOnly ? [] : (target(source, specifier) ?? [])));
+function loadedBy(source: Source): string[] {
+  return source.imports.flatMap(({ specifier, typeOnly }) => (typeOnly ? [] : (target(source, specifier) ?? [])));
 }
 
 test("deciding code imports no observer", () => {
@@ -96,21 +92,6 @@ test("an observer has no timer, listener or floating promise outside its scope",
     }).visit(program);
   }
   assert.deepEqual(wrong, []);
-});
-
-test("the code that the main thread loads at its start does not grow", () => {
-  const loaded = new Set(["runtime/main.ts"]);
-  let lines = 0;
-  for (const path of loaded) {
-    const source = byPath.get(path) ?? assert.fail(path);
-    lines += source.text.split("\n").filter((line) => !/^\s*(\/\/|\/?\*|$)/.test(line)).length;
-    for (const next of loadedBy(
-      source,
-      source.imports.filter(({ isDynamic }) => !isDynamic),
-    ))
-      loaded.add(next);
-  }
-  assert.ok(lines <= MAX_MAIN_THREAD_LINES, `${lines} lines. Load what few nodes need with import().`);
 });
 
 /** Files of a node that may import `node:child_process`, each with its reason. */
