@@ -279,7 +279,8 @@ export interface Cluster {
 
 /**
  * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes,
- * and `undo`, `restore` and `apply` never roll it back. Each change is written to every node's disk, so use it for
+ * and `undo`, `restore` and `apply` never roll it back. Where it could be outdated, it is removed: by `cib recover`, and
+ * by a restore onto new machines. Each change is written to every node's disk, so use it for
  * facts that rarely change.
  */
 export interface SharedRecord {
@@ -342,6 +343,11 @@ export interface Placement {
   readonly isExcluded: boolean;
   /** In a monitor: it is unmanaged, in maintenance or deleted. A service that is found running must be left as it is. */
   readonly isUnmanaged: boolean;
+  /**
+   * Set while it is unmanaged or in maintenance, and in the first operation afterwards. What the agent finds may then be
+   * an administrator's deliberate work.
+   */
+  readonly wasUnmanaged?: true;
   /** The addresses that groups and mandatory colocations tie to it, unless they could be meant for another server. */
   readonly virtualIps: readonly string[];
 }

@@ -3,6 +3,7 @@
 // It enforces all timeouts; the host performs single calls. A result is resent to each new coordinator until one
 // acknowledges its commit. A recurring monitor reports its first result and each change.
 
+import type { Placement } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Machine } from "../../kernel/machine.ts";
@@ -108,6 +109,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#accept(input.operation, nowMs);
         break;
       case "operation-cancel":
+        this.#noteMaintenance(input.resource);
         this.#cancel(input.resource, input.operationKey, nowMs);
         this.#abortMigration(input.resource, input.operationKey, nowMs);
         break;
@@ -263,6 +265,19 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#report(managed, operation, recurring.last, nowMs, 0, 0);
   }
 
+  #placementOf(resource: string): Placement | undefined {
+    return this.#config.placement?.({ id: `${this.#config.self}`, name: this.#config.name }, resource);
+  }
+
+  /** Maintenance cancels the monitors. Anything may happen meanwhile, so the last observation ends with them. */
+  #noteMaintenance(resource: string): void {
+    const managed = this.#resources.get(resource);
+    if (managed === undefined || this.#placementOf(resource)?.isUnmanaged !== true) return;
+
+    managed.wasUnmanaged = true;
+    managed.observed = undefined;
+  }
+
   #cancel(resource: string, operationKey: string, nowMs: number): void {
     const managed = this.#resources.get(resource);
     if (managed === undefined || !managed.recurring.has(operationKey)) return;
@@ -403,8 +418,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       const call = { id, device, verb: "check", timeoutMs: next.timeoutMs } as const;
       this.#effects.push({ type: "plugin-call", kind: "fence-device", call });
     } else {
-      const placement = this.#config.placement?.({ id: `${this.#config.self}`, name: this.#config.name }, resource.id);
-      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement);
+      const placement = this.#placementOf(resource.id);
+      managed.wasUnmanaged ||= placement?.isUnmanaged === true;
+      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement, managed.wasUnmanaged);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
@@ -461,6 +477,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       managed.promoted = promotedAfter(managed.promoted, operation, exit);
       managed.active = activeAfter(managed.active, operation, exit);
     }
+
+    if (managed.wasUnmanaged && operation.action !== "notify")
+      managed.wasUnmanaged = this.#placementOf(managed.id)?.isUnmanaged === true;
 
     if (running.waiting.recurring) {
       const recurring = managed.recurring.get(operation.operationKey);

@@ -7,15 +7,17 @@ import type { AgentCall } from "../calls.ts";
 export const PLACEMENT_PREFIX = "systole_placement_";
 const EXCLUDED = `${PLACEMENT_PREFIX}excluded`;
 const UNMANAGED = `${PLACEMENT_PREFIX}unmanaged`;
+const WAS_UNMANAGED = `${PLACEMENT_PREFIX}was_unmanaged`;
 const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
 
-export function withPlacement(call: AgentCall, placement: Placement | undefined): AgentCall {
+export function withPlacement(call: AgentCall, placement: Placement | undefined, wasUnmanaged = false): AgentCall {
   if (placement === undefined) return call;
 
   const { isExcluded, isUnmanaged, virtualIps } = placement;
   const meta: Record<string, string> = { ...call.meta, [EXCLUDED]: `${isExcluded}` };
   // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
   if (isUnmanaged && call.verb === "monitor") meta[UNMANAGED] = "true";
+  if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
   if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
   return { ...call, meta };
 }
@@ -30,6 +32,7 @@ export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
   return {
     isExcluded: meta[EXCLUDED] === "true",
     isUnmanaged: UNMANAGED in meta,
+    ...(WAS_UNMANAGED in meta && { wasUnmanaged: true }),
     virtualIps: meta[VIRTUAL_IPS]?.split(" ") ?? [],
   };
 }

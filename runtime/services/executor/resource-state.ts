@@ -50,6 +50,8 @@ export interface ResourceState {
   promoted: boolean;
   /** It may be running here. */
   active: boolean;
+  /** It is unmanaged, or no operation but notifications has ended since it was. */
+  wasUnmanaged: boolean;
   history: Element | undefined;
   notes: ParameterNotes | undefined;
 }
@@ -67,6 +69,7 @@ export function newResourceState(id: string): ResourceState {
     observed: undefined,
     promoted: false,
     active: false,
+    wasUnmanaged: false,
     history: undefined,
     notes: undefined,
   };
