@@ -25,6 +25,8 @@ export interface Founding {
   readonly survivors?: readonly NodeId[];
   /** The arbiter's register names this view. Otherwise it knows nothing of the era, and loses its vote. */
   readonly isRegistered: boolean;
+  /** The operator has accepted that the log lacks changes. */
+  readonly isRecovery?: boolean;
 }
 
 /** Reads and writes the eras of a document. */

@@ -247,6 +247,7 @@ export class Offering {
       members: view.members.map((member) => member.id),
       ...given({ survivors: verdict.survivors }),
       isRegistered: verdict.arbiter === "granted",
+      isRecovery: this.#deps.carried.override !== undefined,
     });
     const who = startsFromBackup(this.#states) ? "systole restore" : "systole cib recover";
     return foundingEntry(candidate.log, founded, { primaryNumber, requestId: `era-${id}`, who, epochMs: epochMs() });

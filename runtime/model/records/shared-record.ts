@@ -4,7 +4,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { baseId } from "../cib/resources.ts";
-import { clusterRecordEdit, RECORD_PREFIX, recordNamed } from "./safety-state.ts";
+import { clusterRecordEdit, RECORD_PREFIX, recordNamed, safetyRecords } from "./safety-state.ts";
 
 /** The instances of a clone share one name. */
 export function recordProperty(resource: string): string {
@@ -19,4 +19,8 @@ export function sharedRecord(cib: Element, resource: string): string | undefined
 /** Writes the record, or (undefined) removes it. */
 export function sharedRecordEdit(cib: Element, resource: string, value: string | undefined): CibEdit {
   return clusterRecordEdit(cib, recordProperty(resource), value, `systole-cluster-record-${baseId(resource)}`);
+}
+
+export function sharedRecordRemovals(cib: Element): CibEdit[] {
+  return safetyRecords(cib).flatMap(({ kind, path }) => (kind.name === RECORD_PREFIX ? { edit: "delete", path } : []));
 }

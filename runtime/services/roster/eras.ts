@@ -15,6 +15,7 @@ import { erasEdit, erasOf } from "../../model/records/eras.ts";
 import { withoutExpectedVotes } from "../../model/records/quorum.ts";
 import { type Roster, rosterEdit, rosterOf } from "../../model/records/roster.ts";
 import { clusterRecordEdit } from "../../model/records/safety-state.ts";
+import { sharedRecordRemovals } from "../../model/records/shared-record.ts";
 import { isDown } from "../controller/status/node-states.ts";
 import { ARBITER, committedVoters, formatVoters, hasMajority, VOTERS } from "../controller/voters.ts";
 import { commanded } from "./node-changes.ts";
@@ -28,7 +29,12 @@ export function eraRecords(knownNodes: () => NodeList): EraRecords {
     read: erasOf,
     found(document, founding) {
       const founders = knownNodes().filter(({ id }) => founding.members.includes(id));
-      const edited = applyEdits(document, [...foundingEdits(document, founding), ...founderEdits(document, founders)]);
+      const edited = applyEdits(document, [
+        ...foundingEdits(document, founding),
+        ...founderEdits(document, founders),
+        // The lost nodes may have changed them, so the agents have to go by their data, as after a restore.
+        ...(founding.isRecovery ? sharedRecordRemovals(document) : []),
+      ]);
       assert(edited.ok, "the records of an era do not fit the configuration");
       return edited.cib;
     },
