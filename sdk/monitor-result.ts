@@ -8,7 +8,17 @@ const MAX_FIGURES = 16;
 const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 
 /** The members of a result, and how deeply each may be nested. */
-const DEPTHS = { state: 0, failed: 0, final: 0, degraded: 0, unavailable: 0, detail: 0, figures: 1, failover: 3 };
+const DEPTHS = {
+  state: 0,
+  failed: 0,
+  final: 0,
+  degraded: 0,
+  unavailable: 0,
+  warning: 0,
+  detail: 0,
+  figures: 1,
+  failover: 3,
+};
 /** Above every valid number of members and length of a name, so that an excess stays visible. */
 const MAX_ENTRIES = 65;
 /** Of each member. All together fit into one message from the sandbox. */
@@ -98,12 +108,12 @@ function readFailover(written: unknown, state: unknown, problems: string[]): Pic
 }
 
 function readReport(result: object, problems: string[]): ReportContent {
-  const { degraded, unavailable, detail, figures, failover, state, ...unknown }: Record<string, unknown> = {
+  const { degraded, unavailable, warning, detail, figures, failover, state, ...unknown }: Record<string, unknown> = {
     ...result,
   };
   if (Object.keys(unknown).length > 0)
-    problems.push("it has members besides state, degraded, unavailable, detail, figures and failover");
-  const report: { degraded?: string; unavailable?: string; detail?: string } = {};
+    problems.push("it has members besides state, degraded, unavailable, warning, detail, figures and failover");
+  const report: { degraded?: string; unavailable?: string; warning?: string; detail?: string } = {};
   if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
   else if (degraded !== undefined) {
     problems.push("degraded is not a reason");
@@ -114,6 +124,8 @@ function readReport(result: object, problems: string[]): ReportContent {
     report.unavailable = unavailable;
     report.degraded ??= unavailable;
   } else if (unavailable !== undefined) problems.push("unavailable is not a reason");
+  if (typeof warning === "string" && warning.trim() !== "") report.warning = warning;
+  else if (warning !== undefined) problems.push("warning is not a text");
   if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
   else if (detail !== undefined && typeof detail !== "string") problems.push("detail is not a string");
   return { ...report, ...readFigures(figures, problems), ...readFailover(failover, state, problems) };

@@ -33,6 +33,11 @@ export interface ResourceReport {
    * counts as downtime, and the instance as degraded.
    */
   readonly unavailable?: string;
+  /**
+   * Set if the service works fully, but the operator has something to clean up, in at most 600 characters.
+   * `status --check` warns. Unlike `degraded`, it holds up no rolling restart, patch or drill.
+   */
+  readonly warning?: string;
   /** At most 100 characters for the instance's line in `status`, such as "streaming" or "copying, 40%". */
   readonly detail?: string;
   /** At most 16 numbers for `status` and metrics, named in camelCase with the unit last: `lagBytes`, `lagMs`. */

@@ -180,7 +180,8 @@ class SimulatedCluster implements TestCluster {
   report(resource: string, node: string): ReturnType<TestCluster["report"]> {
     const { name } = this.#node(node);
     const activity = this.#activities(resource).find((one) => one.node === name);
-    return given({ degraded: activity?.degraded, detail: activity?.detail, figures: activity?.figures });
+    const { degraded, warning, detail, figures } = activity ?? {};
+    return given({ degraded, warning, detail, figures });
   }
 
   record(resource: string): string | undefined {

@@ -21,7 +21,13 @@ import { isConnection, isRemote } from "../../model/status/kinds.ts";
 import { clusterRemarks } from "../../model/status/problems/cluster.ts";
 import { readinessLines } from "../../model/status/readiness.ts";
 import { evidenceLines } from "../../model/status/readiness-evidence.ts";
-import { degradations, degradationText, instanceText } from "../../model/status/reports.ts";
+import {
+  degradations,
+  degradationText,
+  instanceText,
+  instanceWarnings,
+  warningText,
+} from "../../model/status/reports.ts";
 import { resourceKind, resourceLabel } from "../../model/status/resource-label.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "./text.ts";
@@ -184,7 +190,7 @@ function renderAttributes({ nodes }: ClusterStatus, options: RenderOptions, isFu
   return [...columns(cells, "   ", options), ...(rows.length > cells.length ? wrap(more, "  ", options, "dim") : [])];
 }
 
-/** The tree of resources with the reports of their monitors, and why instances are degraded. */
+/** The tree of resources with the reports of their monitors, why instances are degraded, and their warnings. */
 export function renderResources(status: ClusterStatus, options: RenderOptions): string[] {
   const rows = status.resources.flatMap((resource) => resourceRows(resource, 1, options));
   if (rows.length === 0) rows.push({ cells: [span("  none configured", "dim")], reports: [] });
@@ -194,10 +200,14 @@ export function renderResources(status: ClusterStatus, options: RenderOptions): 
     options,
   );
   const reasons = degradations(status.resources).flatMap((one) => wrap(degradationText(one), "  ", options, "warn"));
+  const warnings = instanceWarnings(status.resources).flatMap((facts) =>
+    wrap(warningText(facts), "  ", options, "warn"),
+  );
   return [
     heading("Resources", options),
     ...lines.flatMap((text, at) => [text, ...(rows[at]?.reports ?? [])]),
     ...section("Degraded", options, reasons),
+    ...section("Warnings", options, warnings),
   ];
 }
 

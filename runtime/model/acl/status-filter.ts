@@ -129,7 +129,7 @@ class StatusFilter {
 
   /** Of what the view lacks, only the verdict is left, and the reason if the event `degraded` would show it too. */
   #activity({ id, activities }: ResourceStatus, activity: Activity): Activity {
-    const { degraded, unavailable, detail, figures, ...state } = activity;
+    const { degraded, unavailable, warning, detail, figures, ...state } = activity;
     const visible = activities.find(({ node, instance }) => node === state.node && instance === state.instance);
 
     const reason = degraded && (degraded === visible?.degraded || this.tells(id, degraded) ? degraded : HIDDEN_REASON);
@@ -140,6 +140,7 @@ class StatusFilter {
       ...given({
         degraded: reason,
         unavailable: unavailable && (isKnown(unavailable) ? unavailable : HIDDEN_REASON),
+        warning: warning && (visible?.warning ?? HIDDEN_REASON),
         detail: detail && visible?.detail,
         figures: figures && visible?.figures,
       }),

@@ -13,6 +13,7 @@ export const VETOES_ATTRIBUTE = "systole-vetoes";
 export interface Report {
   readonly degraded?: string;
   readonly unavailable?: string;
+  readonly warning?: string;
   readonly detail?: string;
   readonly figures?: Readonly<Record<string, number>>;
   readonly failover?: FailoverReport;
@@ -29,8 +30,8 @@ export function reportAttribute(resource: string): string {
 }
 
 /** Null for an empty report, which removes the attribute. */
-export function reportText({ degraded, unavailable, detail, figures, failover }: Report): string | null {
-  const text = JSON.stringify({ degraded, unavailable, detail, figures, failover });
+export function reportText({ degraded, unavailable, warning, detail, figures, failover }: Report): string | null {
+  const text = JSON.stringify({ degraded, unavailable, warning, detail, figures, failover });
   return text === "{}" ? null : text;
 }
 
@@ -42,13 +43,14 @@ const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 export function readReport(text: string | undefined): Omit<Report, "failover"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
-  const { degraded, unavailable, detail, figures } = parsed;
+  const { degraded, unavailable, warning, detail, figures } = parsed;
   const numbers = Object.entries(isRecord(figures) ? figures : {})
     .filter((entry): entry is [string, number] => FIGURE_NAME.test(entry[0]) && Number.isFinite(entry[1]))
     .slice(0, MAX_FIGURES);
   return given({
     degraded: typeof degraded === "string" ? oneLine(degraded) : undefined,
     unavailable: typeof unavailable === "string" ? oneLine(unavailable) : undefined,
+    warning: typeof warning === "string" ? oneLine(warning) : undefined,
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
   });

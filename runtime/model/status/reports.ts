@@ -59,6 +59,24 @@ export function degradationText({ resource, node, reason }: Omit<Degradation, "i
   return `${resource} is degraded on ${node}${reason === "" ? "" : `: ${reason}`}`;
 }
 
+export interface InstanceWarning {
+  readonly resource: string;
+  readonly node: string;
+  readonly warning: string;
+}
+
+export function instanceWarnings(resources: readonly ResourceStatus[]): InstanceWarning[] {
+  return resources.flatMap(({ id, activities, members }) => [
+    ...activities.flatMap(({ instance = id, node, warning }) => (warning ? { resource: instance, node, warning } : [])),
+    ...instanceWarnings(members),
+  ]);
+}
+
+/** "db on n2: Replaced data is kept in /srv/db.kept-20300101T000000Z." */
+export function warningText({ resource, node, warning }: InstanceWarning): string {
+  return `${resource} on ${node}: ${warning}`;
+}
+
 /** "n2: streaming, lag 1.5 MiB, lag 40 ms"; undefined if its monitor reported neither detail nor figures. */
 export function instanceText({ node, instance, detail, figures = {} }: Activity): string | undefined {
   const parts = [...(detail === undefined ? [] : [detail]), ...Object.entries(figures).map(figureText)];

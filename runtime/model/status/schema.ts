@@ -96,6 +96,7 @@ const ActivitySchema = Type.Object({
   unavailable: Type.Optional(
     Type.String({ description: "It runs, but its agent says that it does not serve, and why." }),
   ),
+  warning: Type.Optional(Type.String({ description: "It works fully, but its agent names something to clean up." })),
   detail: Type.Optional(Type.String({ description: "A short status from its latest monitor, such as streaming." })),
   figures: Type.Optional(
     Type.Record(Type.String(), Type.Number(), { description: "From its latest monitor; units last, as in lagBytes." }),

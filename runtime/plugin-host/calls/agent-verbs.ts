@@ -90,10 +90,11 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;
   if (read.state === "stopped" || read.report === undefined) return { outcome };
-  const { degraded, unavailable, detail, figures, failover } = read.report;
+  const { degraded, unavailable, warning, detail, figures, failover } = read.report;
   const report = given({
     degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
     unavailable: unavailable && redactedLine(agent, unavailable, MAX_DEGRADED_LENGTH),
+    warning: warning && redactedLine(agent, warning, MAX_DEGRADED_LENGTH),
     detail: detail && redactedLine(agent, detail, MAX_DETAIL_LENGTH),
     figures,
     failover: failover && redactedFailover(agent, failover),

@@ -27,12 +27,13 @@ interface AttributeState {
 
 /** Every reader sees attributes, so they never quote a service's output. */
 function publishable(report: Report): Report {
-  const { degraded, unavailable, failover } = report;
+  const { degraded, unavailable, warning, failover } = report;
   return {
     ...report,
     ...given({
       degraded: degraded && withoutOutput(degraded),
       unavailable: unavailable && withoutOutput(unavailable),
+      warning: warning && withoutOutput(warning),
       failover: failover?.reason === undefined ? failover : { ...failover, reason: withoutOutput(failover.reason) },
     }),
   };

@@ -59,5 +59,7 @@ function reportOf(activity: Activity | undefined): string {
   const figures = Object.entries(activity?.figures ?? {}).map(
     ([name, value]) => `${name} ${value.toLocaleString("en")}`,
   );
-  return [...new Set([activity?.degraded, activity?.detail, ...figures])].filter(Boolean).join(" · ");
+  return [...new Set([activity?.degraded, activity?.warning, activity?.detail, ...figures])]
+    .filter(Boolean)
+    .join(" · ");
 }

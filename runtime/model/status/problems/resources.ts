@@ -6,7 +6,7 @@ import { isUncallable } from "../../history/stop-rules.ts";
 import { INFINITY } from "../../values/score.ts";
 import { isConnection, isLeaf, promotablePrimitives, withMembers } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
-import { degradations } from "../reports.ts";
+import { degradations, instanceWarnings } from "../reports.ts";
 import type { ClusterStatus, Failure, ResourceStatus } from "../schema.ts";
 import { lacksQuorum } from "./cluster.ts";
 import { type FailureHistory, MAX_SINGLE_STOPPED, newestFirst, type Recovery } from "./phrases.ts";
@@ -64,6 +64,7 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
       if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
       return problem("resource-degraded", id, planned.has(id) ? { ...facts, isOutage: false } : facts);
     }),
+    ...instanceWarnings(status.resources).map((facts) => problem("resource-warning", baseId(facts.resource), facts)),
   ];
 }
 

@@ -14,7 +14,7 @@ import {
   sentence,
 } from "../format.ts";
 import type { Fault } from "../readiness-schema.ts";
-import { type Degradation, degradationText } from "../reports.ts";
+import { type Degradation, degradationText, type InstanceWarning, warningText } from "../reports.ts";
 import type {
   ClusterStatus,
   ConnectionStatus,
@@ -325,6 +325,13 @@ const PROBLEMS = {
     cause: reason === "" ? undefined : sentence(`Its agent reports: ${reason}`),
     resource: id,
     node,
+  }),
+  "resource-warning": (id: string, facts: InstanceWarning) => ({
+    ...warning(`${facts.resource} needs attention on ${facts.node}`),
+    message: warningText(facts),
+    cause: sentence(`Its agent reports: ${facts.warning}`),
+    resource: id,
+    node: facts.node,
   }),
   "agent-uncallable": (id: string, { resource, node, reason }: Degradation) => ({
     ...critical(`${resource} is not monitored on ${node}, and cannot be stopped there`),
