@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createFakeWorld, testResourceAgent } from "systole/sdk/testing";
-import container from "../../plugins/agents/container/mod.ts";
+import container from "../../plugins/agents/container.ts";
 import { UNSTARTABLE } from "../../runtime/model/records/resource-report.ts";
 import { readParameters } from "../../runtime/plugin-host/catalogue/parameters.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createFakeWorld, type FakeRecord, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
-import mariadb from "../../plugins/agents/mariadb/mod.ts";
+import mariadb from "../../plugins/agents/mariadb.ts";
 import { mariadbService } from "./mariadb-fake.ts";
 import { showProcess } from "./process-fake.ts";
 

@@ -17,13 +17,6 @@ test("a replica that refuses the agent keeps running, and is not promoted until 
   assert.deepEqual([await two.degraded(), await two.isEligible()], ["", true]);
 });
 
-test("a primary that an earlier release has promoted keeps its role when it refuses the first monitor", async () => {
-  const { one } = await replicating();
-  await one.context().state.remove("phase");
-  one.redis.refusal = "ERR";
-  assert.equal(await stateOf(one.context()), "promoted");
-});
-
 for (const [refusal, isHeard, isEligible] of [
   ["ERR", true, true],
   ["ERR", false, false],

@@ -16,6 +16,9 @@ export interface FakeRedis {
   offset: number;
   /** The offset at its last promotion. */
   forkOffset: number;
+  /** The replication id before it. */
+  formerId?: string;
+  hasSaveFailed?: boolean;
   /** Unless it is "0", the memory is full. */
   maxMemory: string;
   keys: number;
@@ -69,6 +72,8 @@ function info(redis: FakeRedis): string {
     `master_replid:${redis.replicationId}`,
     `master_repl_offset:${redis.offset}`,
     `second_repl_offset:${redis.forkOffset + 1}`,
+    `master_replid2:${redis.formerId}`,
+    `rdb_last_bgsave_status:${redis.hasSaveFailed ? "err" : "ok"}`,
     `repl_backlog_active:${Number(redis.offset > 0)}`,
     `aof_enabled:${Number(redis.fileBytes !== undefined)}`,
     `aof_current_size:${redis.fileBytes}`,

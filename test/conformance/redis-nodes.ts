@@ -1,8 +1,8 @@
 // Two nodes in memory that run the Redis agent.
 
 import type { TestContext } from "node:test";
-import agent from "../../plugins/agents/redis/mod.ts";
 import type { Installation, Parameters } from "../../plugins/agents/redis/parameters.ts";
+import agent from "../../plugins/agents/redis.ts";
 import { newReplicationId, redisWorld } from "./redis-fake.ts";
 
 export const { spec } = agent;
@@ -25,11 +25,16 @@ export function twoNodes() {
   const lostAtMs = new Map<string, number>();
   const params: { -readonly [Name in keyof Parameters]?: Parameters[Name] } = {};
   const manifest = { changedAtMs: 0 };
-  const stat = () => ({ stdout: `${manifest.changedAtMs / 1_000}` });
   const listeners = { stdout: "LISTEN 0 511 *:6379 *:*" };
   const route = { stdout: "192.0.2.0/24 dev eth0", code: 0 };
   const nodeOf = (node: string) => {
-    const { world, redis } = redisWorld({ node, record, commands: { stat, ip: () => route, ss: () => listeners } });
+    const hasSaved = () => redis.commands.includes("BGSAVE");
+    const stat = ([, , path]: readonly string[]) => ({
+      stdout: `${(path === "/dump.rdb" && hasSaved() ? Date.now() : manifest.changedAtMs) / 1_000}`,
+    });
+    const commands = { stat, ln: () => ({}), ip: () => route, ss: () => listeners };
+    const { world, redis } = redisWorld({ node, record, commands });
+    const hasKeptData = () => world.commands.some((line) => line.startsWith("ln -T /dump.rdb /dump.rdb.kept-"));
     const context = () => {
       const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
       const nodes = async () => [
@@ -54,7 +59,7 @@ export function twoNodes() {
       Object.assign(redis, { replicationId: newReplicationId(), offset: 0, replicas: {} }, data);
       await spec.start(context());
     };
-    return { node, world, redis, context, degraded, isEligible, restart };
+    return { node, world, redis, context, degraded, isEligible, restart, hasKeptData };
   };
   const [one, two] = [nodeOf("node1"), nodeOf("node2")];
   one.world.others.set(two.node, two.world.attributes);

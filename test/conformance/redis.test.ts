@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exampleNotification } from "systole/sdk/testing";
-import { type FakeRedis, newReplicationId } from "./redis-fake.ts";
-import { NOBODY, PARAMS, replicating, spec, twoNodes, useClock } from "./redis-nodes.ts";
+import { newReplicationId } from "./redis-fake.ts";
+import { NOBODY, replicating, spec, twoNodes, useClock } from "./redis-nodes.ts";
 
 test("at the first start, the server with data wins over an empty one; of two databases, neither does", async () => {
   const { one, two, promote } = twoNodes();
@@ -115,14 +115,6 @@ test("a monitor that cannot update the record reports that, and does not fail", 
   const report = await spec.monitor(one.context());
   assert.ok(typeof report === "object" && "state" in report && report.degraded !== undefined);
   assert.equal(report.state, "promoted");
-});
-
-test("a replica follows a primary of 5ee2072 that has dropped the record", async () => {
-  const { one, two } = await replicating();
-  one.world.attributes.delete("replication-resource1");
-  one.world.record.value = undefined;
-  await two.restart();
-  assert.equal(two.redis.upstream, "192.0.2.1 6379");
 });
 
 test("takeDataOf promotes a copy that lacks writes, and counts once", async () => {
@@ -239,53 +231,6 @@ test("the time without power does not count as maintenance", async (t) => {
   assert.equal(await two.isEligible(), true);
 });
 
-/** As after `REPLICAOF NO ONE` by hand, and `bytes` of writes. */
-function promoteByHand(redis: FakeRedis, bytes: number): void {
-  const [replicationId, forkOffset] = [newReplicationId(), redis.offset];
-  Object.assign(redis, { upstream: undefined, isStreaming: false, replicationId, forkOffset });
-  redis.offset += bytes;
-}
-
-test("a replica that took writes by hand is not promoted when the primary is lost", async () => {
-  for (const isNotified of [true, false]) {
-    const { two, losePrimary, promote } = await replicating();
-    promoteByHand(two.redis, 30);
-    losePrimary();
-    if (isNotified) await spec.notify?.(two.context(), exampleNotification("pre", "promote"));
-    else await assert.rejects(promote(two), { code: "generic" });
-    assert.equal(two.redis.upstream, NOBODY);
-    assert.equal(await two.isEligible(), false);
-  }
-});
-
-test("a replica that was detached by hand follows again, unless it has taken writes", async () => {
-  for (const [bytes, upstream] of [
-    [0, "192.0.2.1 6379"],
-    [30, NOBODY],
-  ] as const) {
-    const { two } = await replicating();
-    promoteByHand(two.redis, bytes);
-    await spec.promotion?.demote(two.context());
-    await two.restart();
-    assert.equal(two.redis.upstream, upstream);
-  }
-});
-
-test("an adopted primary that was promoted by hand overwrites no other copy, also after its next promotion", async () => {
-  const { one, two, setPrimary, promote } = await replicating();
-  await spec.stop(one.context());
-  promoteByHand(two.redis, 30);
-  await spec.monitor(two.world.context(PARAMS));
-  setPrimary(two.node);
-  await spec.monitor(two.context());
-  await spec.promotion?.demote(two.context());
-  setPrimary();
-  await promote(two);
-  await one.restart();
-  assert.match(await one.degraded(), /systole resource reinit resource1 --node node1/);
-  assert.equal(one.redis.upstream, NOBODY);
-});
-
 test("a primary at its memory limit is promoted again after a clean restart, and keeps the limit", async () => {
   const { one, setPrimary, replicate } = await replicating();
   one.redis.maxMemory = "8000";
@@ -313,20 +258,6 @@ test("a replica stays eligible when its primary was restarted by hand", async ()
   Object.assign(two.redis, { replicationId: newReplicationId(), offset: 70 });
   await spec.monitor(two.context());
   losePrimary();
-  assert.equal(await two.isEligible(), true);
-});
-
-test("after a manual failover no copy is promoted until an operator chooses", async () => {
-  const { one, two, setPrimary } = await replicating();
-  await spec.stop(one.context());
-  promoteByHand(two.redis, 30);
-  setPrimary(two.node);
-  await spec.monitor(two.context());
-  await spec.promotion?.demote(two.context());
-  setPrimary();
-  await one.restart();
-  assert.deepEqual([await two.isEligible(), await one.isEligible()], [false, false]);
-  await spec.actions?.["accept-loss"]?.run(two.context());
   assert.equal(await two.isEligible(), true);
 });
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testResourceAgent } from "systole/sdk/testing";
-import virtualMachine from "../../plugins/agents/virtual-machine/mod.ts";
+import virtualMachine from "../../plugins/agents/virtual-machine.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { FakeLibvirt } from "./libvirt-fake.ts";
 import { showProcess } from "./process-fake.ts";

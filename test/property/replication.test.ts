@@ -97,6 +97,40 @@ test("the first promotion needs one database, and a report from every node", () 
   assert.equal(firstRefusalOf(at(5), new Map(), ["b"])?.code, "undecided");
 });
 
+const after = (history: string, offset: number, ...ancestors: readonly (readonly [string, number])[]) => ({
+  ...at(offset, history),
+  ancestors: ancestors.map(([name, end]) => ({ history: name, offset: end })),
+});
+
+test("a history that the record does not know stops the election, and an old one does not", () => {
+  const record = { ...RECORD, acks: 0, inSync: ["a", "b"], parent: { history: "1", offset: 3 } };
+  const verdicts = (position: ReturnType<typeof at>, change: Partial<ReplicationRecord> = {}) => {
+    const all = new Map(Object.entries({ a: after("2", 5, ["1", 3]), b: position }));
+    return ["a", "b"].map((node) => refusalOf({ ...record, floor: 4, ...change }, node, all)?.code);
+  };
+  assert.deepEqual(verdicts(after("2", 5, ["1", 3])), [undefined, undefined]);
+  assert.deepEqual(verdicts(at(9, "1")), [undefined, "behind"], "an old backup, or a former primary");
+  assert.deepEqual(verdicts(at(9, "3", "8")), [undefined, "foreign"]);
+  assert.deepEqual(verdicts(after("3", 9, ["1", 3], ["2", 5])), ["rival", "rival"]);
+  assert.deepEqual(verdicts(after("2", 9, ["1", 2])), ["rival", "rival"], "the same number, from another fork");
+  assert.deepEqual(verdicts(after("2", 9, ["1", 2]), { accepted: "a" }), [undefined, "rival"]);
+  assert.deepEqual(verdicts(at(9, "1"), { primaries: ["b"] }), ["rival", undefined]);
+  assert.deepEqual(verdicts(at(9, "3"), { primaries: ["a", "b"] }), ["rival", "rival"]);
+  assert.deepEqual(verdicts(at(5), { primaries: ["p"] }), [undefined, undefined], "the record's primary may be lost");
+});
+
+test("without a record, a copy is promoted only if it has the writes of all others", () => {
+  const verdict = (copy: ReturnType<typeof at>, other: ReturnType<typeof at>) =>
+    firstRefusalOf(copy, new Map(Object.entries({ a: copy, b: other })), [])?.code;
+  assert.equal(verdict(after("2", 9, ["1", 5]), at(5, "1")), undefined);
+  assert.equal(verdict(at(5, "1"), after("2", 9, ["1", 5])), "behind");
+  assert.equal(verdict(after("2", 9, ["1", 5]), at(6, "1")), "rival");
+  assert.equal(verdict(at(6, "1"), after("2", 9, ["1", 5])), "rival");
+  assert.equal(verdict(after("2", 9, ["1", 5]), after("2", 7, ["1", 4])), "rival");
+  assert.equal(verdict(at(9, "2-a"), at(5, "2-b")), "rival");
+  assert.equal(verdict(at(1, "3-a"), at(5, "2-b")), undefined);
+});
+
 test("a standby has diverged if it went beyond the fork, or onto another branch", () => {
   const forks = "1\t0/100\tno recovery target specified\n\n10\t1/0\tno recovery target specified\n";
   const follows = (offset: number, history: string) => isAncestor(at(offset, history), "0000000B", forks);

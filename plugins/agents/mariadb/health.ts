@@ -1,6 +1,6 @@
 // Judges a running server: its disks, its answer, and whether clients and other nodes could use it.
 
-import { findHungDisk } from "../shared/disks.ts";
+import { findHungDisk, fullDiskProblem } from "../shared/disks.ts";
 import { checkTimeMs, type Health } from "../shared/http.ts";
 import { whyUnreachable } from "../shared/reachability.ts";
 import { recordDataDirectory } from "./data-directory.ts";
@@ -37,6 +37,8 @@ export async function serverHealth(ctx: Ctx): Promise<Health> {
 
   await recordDataDirectory(ctx, layout);
   await recordTableDirectories(ctx, layout);
+  const full = await fullDiskProblem(ctx);
+  if (full !== undefined) return { state: "running", detail: "disk full", degraded: full };
   if (health !== "running") return health;
 
   const problem = await whyUnreachable(ctx);

@@ -4,22 +4,20 @@ import type { ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../shared/replication/advice.ts";
 import {
   type Candidacy,
-  isAccepted,
+  mayStand,
   publishPosition,
   publishUnfit,
   SCORES,
   standForElection,
 } from "../shared/replication/election.ts";
-import { hasRegressed } from "../shared/replication/follower.ts";
-import { type Position, readRecord } from "../shared/replication/record.ts";
-import { reachOf } from "../shared/replication/rules.ts";
+import type { Position } from "../shared/replication/record.ts";
 import { freeBytes } from "./files.ts";
 import { conditionOf } from "./health/condition.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import type { Ctx } from "./parameters.ts";
 import { positionOf, type Reading, replayLagBytes } from "./reading.ts";
-import { isRestored } from "./restored.ts";
 import { reconfigure, upstreamSettings } from "./settings.ts";
+import { withAncestors } from "./timelines.ts";
 
 const MIB = 1024 * 1024;
 /** A promotion writes a WAL segment, and the next one follows soon. */
@@ -34,14 +32,6 @@ export function replayPenalty(reading: Reading): number {
   return 1 + Math.max(0, Math.floor(Math.log2(lagBytes / MIB)));
 }
 
-/** Whether the record describes this data, or that does not matter. */
-export async function isTrusted(ctx: Ctx, own: Position): Promise<boolean> {
-  const record = await readRecord(ctx.record);
-  if (record === undefined || (await isAccepted(ctx, record))) return true;
-  if (record.isClosed && reachOf(record, own) >= record.floor) return true;
-  return !(await isRestored(ctx)) && !(await hasRegressed(ctx, own));
-}
-
 /** Sets the score. Resolves with why this copy is not promoted, and with a node that has newer data. */
 export async function stand(ctx: Ctx, own: Position, candidacy: Omit<Candidacy, "isAble">) {
   await ctx.schedule.recheck(RECHECK_MS);
@@ -49,7 +39,7 @@ export async function stand(ctx: Ctx, own: Position, candidacy: Omit<Candidacy, 
   const { refusal, newer } = await standForElection(ctx, own, { ...candidacy, isAble: !isFull });
 
   if (refusal !== undefined) return { newer, degraded: await refusalAdvice(ctx, refusal) };
-  return isFull ? { newer, degraded: "It cannot be promoted, because its disk is full. Free disk space." } : { newer };
+  return isFull ? { newer, degraded: "It cannot be promoted, because its disk has too little room." } : { newer };
 }
 
 /**
@@ -60,12 +50,12 @@ export async function monitorCandidate(
   reading: Reading | undefined,
   isImminent: boolean,
 ): Promise<ResourceReport> {
-  const own = reading?.isSettled === true ? positionOf(reading) : undefined;
-  if (reading === undefined || own === undefined || !(await isTrusted(ctx, own))) {
+  const own = reading?.isSettled === true ? await withAncestors(ctx, positionOf(reading)) : undefined;
+  if (reading === undefined || own === undefined || !(await mayStand(ctx, own))) {
     await ctx.schedule.recheck(RECHECK_MS);
     await ctx.promotionScore(SCORES.never);
     await (own === undefined ? publishPosition(ctx, undefined) : publishUnfit(ctx));
-    const reason = "its data was restored from a backup or is damaged, and may lack writes that it had";
+    const reason = "its data was restored from a backup, is damaged or was about to be replaced, so it may lack writes";
     return own === undefined
       ? RECOVERING
       : { state: "running", degraded: await refusalAdvice(ctx, { code: "behind", reason }) };

@@ -1,19 +1,19 @@
 // Rewinds the data of a PostgreSQL instance to the primary's history, or copies it from the primary.
 
 import { AgentError, matchesSchema, parseJson, type ResourceReport } from "systole/sdk";
-import { recordHighWater } from "../shared/replication/follower.ts";
 import { type Peer, resourceId } from "../shared/replication/peers.ts";
+import { recordHighWater } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
-import { HALF_COPIED, isStandby } from "./files.ts";
+import { trustData } from "./examination.ts";
+import { HALF_COPIED, hasFile, isStandby } from "./files.ts";
 import { DAMAGE_SCAN } from "./health/condition.ts";
 import { forgetLostFiles } from "./health/lost-files.ts";
 import { begin, currentJob, KEYS, RECHECK_MS, reinitCommand, reportWaiting, wait } from "./jobs.ts";
 import { CopyPlan, copyOptions, directoriesOf, installCopy, planCopy } from "./layout.ts";
-import { clearManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
-import { trustData } from "./restored.ts";
 import { configurationFile } from "./server.ts";
 import { keepaliveConnectionTo, sql } from "./session.ts";
+import { configure, upstreamSettings } from "./settings.ts";
 import { localEntries } from "./site/entries.ts";
 import {
   removeUnwritableFiles,
@@ -88,14 +88,14 @@ async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
   const plan = await planCopy(ctx, primary.node);
   await saveLocalFiles(ctx);
   // The copy advances the slot, which a long one would otherwise lose.
-  const slots = primary.notice === undefined ? [] : [slotOf(ctx.node)];
-  if (slots.length > 0) await sql(ctx, createSlotsSql(slots), primary.node);
+  const slot = slotOf(ctx.node);
+  await sql(ctx, createSlotsSql([slot]), primary.node);
   await ctx.state.set(PLAN, JSON.stringify(plan));
   // The old data may have a link to that directory.
   if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
 
   ctx.log.info(`Copying all data from ${primary.node}.`);
-  const options = ["-X", "stream", "-c", "fast", ...copyOptions(plan), ...slots.map((slot) => `--slot=${slot}`)];
+  const options = ["-X", "stream", "-c", "fast", ...copyOptions(plan), `--slot=${slot}`];
   const args = ["-d", keepaliveConnectionTo(ctx, primary.node), ...options];
   await begin(ctx, "copying", `${ctx.params.binaries}/pg_basebackup`, args);
   return await reportTransfer(ctx, "copying");
@@ -135,13 +135,14 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<Resource
   if (plan === undefined || !(await isComplete(plan)))
     throw new AgentError("generic", ended ?? "pg_basebackup exited early");
 
+  // A server that is started on the kept data must not pass for this node's standby. That data may be unwritable.
+  if (await hasFile(ctx, "PG_VERSION")) await configure(ctx, await upstreamSettings(ctx, undefined)).catch(() => false);
   // They may have changed during a long copy.
   await saveLocalFiles(ctx);
   await restoreLocalFiles(ctx, plan.data.target);
   await installCopy(ctx, plan);
   await recordHighWater(ctx, undefined);
   await trustData(ctx);
-  await clearManualPromotion(ctx);
   await forgetLostFiles(ctx);
   await ctx.state.set(UNPROVEN, "yes");
   for (const key of [HALF_COPIED, REPLACE, PLAN, DAMAGE_SCAN]) await ctx.state.remove(key);

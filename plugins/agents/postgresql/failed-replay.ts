@@ -2,20 +2,13 @@
 // since its log may be anywhere.
 
 import type { ResourceReport } from "systole/sdk";
+import { FULL_BELOW_BYTES } from "../shared/disks.ts";
 import { isAdmitted } from "../shared/replication/follower.ts";
 import { type Peer, primaryOf, readPeers } from "../shared/replication/peers.ts";
+import { noteSuperseded, provenanceOf } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
 import { replaceData, UNPROVEN } from "./copy.ts";
-import {
-  type Control,
-  FULL_BELOW_BYTES,
-  freeBytes,
-  hasData,
-  hasFile,
-  isStandby,
-  readControl,
-  readRecordEnd,
-} from "./files.ts";
+import { type Control, freeBytes, hasData, hasFile, isStandby, readControl, readRecordEnd } from "./files.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import { absentLocation, linkedPaths } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
@@ -43,7 +36,7 @@ async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefin
     return true;
   const own = { database, ...(needed.offset === 0 ? checkpoint : needed) };
   const diagnosis = primary && (await diagnose(ctx, primary.node, own).catch(() => undefined));
-  return diagnosis === "diverged" || diagnosis === "diverged-long-ago";
+  return diagnosis === "diverged" || diagnosis === "diverged-long-ago" || diagnosis === "namesake";
 }
 
 /**
@@ -75,5 +68,6 @@ export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): P
 
   if (primary === undefined || !isAdmitted(await readRecord(ctx.record), primary)) return undefined;
   if ((await ctx.state.get(UNPROVEN)) !== undefined) return undefined;
+  if ((await provenanceOf(ctx)) === "written") await noteSuperseded(ctx);
   return await replaceData(ctx, `the standby cannot replay its WAL. ${ended}`);
 }

@@ -1,17 +1,20 @@
 // Reads a PostgreSQL data directory without its server: the control file, the lock file, the WAL and the free space.
 
+import { freeBytesOf } from "../shared/disks.ts";
 import type { Ctx } from "./parameters.ts";
 import { contentAt, endOfRecord, type Geometry, historyOf, offsetOf, type Point, segmentOf } from "./wal.ts";
 
 /** State key for data in the middle of a rewind, which is not a valid database. */
 export const HALF_COPIED = "half-copied";
-/** With less free space, a disk counts as full. */
-export const FULL_BELOW_BYTES = 1024 * 1024;
 /** Labels in the output of programs are parsed. */
 export const ENGLISH = { LC_ALL: "C" } as const;
 
 export interface Control extends Geometry {
   readonly database: string;
+  /** It is a primary, or last ran as one. */
+  readonly isPrimary: boolean;
+  /** When a server last wrote the control file, in whole seconds. A copy of the file has the same time. */
+  readonly writtenAtMs: number;
   /** It was a primary and shut down cleanly. */
   readonly isShutDown: boolean;
   /** It is a standby that runs, or has not shut down cleanly. */
@@ -31,6 +34,7 @@ const LIMITS = {
   max_prepared_transactions: "max_prepared_xacts",
   max_locks_per_transaction: "max_locks_per_xact",
 } as const;
+const PRIMARY_STATES = ["in production", "shutting down", "shut down", "in crash recovery"];
 /** The line of postmaster.pid that has the server's status. */
 export const STATUS_LINE = 7;
 
@@ -64,7 +68,7 @@ export async function isReady(ctx: Ctx): Promise<boolean> {
 
 export async function readControl({ params, run }: Ctx): Promise<Control> {
   const { binaries, dataDirectory, user } = params;
-  const { stdout } = await run(`${binaries}/pg_controldata`, [dataDirectory], { user, env: ENGLISH });
+  const { stdout } = await run(`${binaries}/pg_controldata`, [dataDirectory], { user, env: { ...ENGLISH, TZ: "UTC" } });
   const field = (label: string): string => new RegExp(`^${label}: *(.*)$`, "m").exec(stdout)?.[1] ?? "";
   const point = (timeline: string, lsn: string) => ({
     history: historyOf(Number(field(timeline))),
@@ -72,6 +76,8 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
   });
   return {
     database: field("Database system identifier"),
+    isPrimary: PRIMARY_STATES.includes(field("Database cluster state")),
+    writtenAtMs: Date.parse(`${field("pg_control last modified")} UTC`),
     isShutDown: field("Database cluster state") === "shut down",
     isInRecovery: field("Database cluster state") === "in archive recovery",
     checkpoint: point("Latest checkpoint's TimeLineID", "Latest checkpoint location"),
@@ -93,6 +99,14 @@ export async function readRecordEnd(ctx: Ctx, start: Point, geometry: Geometry):
   return recordBytes > 0 ? endOfRecord(start.offset, recordBytes, geometry) : undefined;
 }
 
+/** The WAL from a position on, within its segment, in hexadecimal. Empty if the segment is missing. */
+export async function readWal(ctx: Ctx, start: Point, bytes: number, segmentBytes: number): Promise<string> {
+  const { dataDirectory, user } = ctx.params;
+  const file = `${dataDirectory}/pg_wal/${segmentOf(start, segmentBytes)}`;
+  const args = ["-An", "-vtx1", `-N${bytes}`, `-j${start.offset % segmentBytes}`, file];
+  return (await ctx.run("od", args, { user, allowFailure: true })).stdout.replace(/\s/g, "");
+}
+
 /** The sizes of the files with this suffix in a directory below pg_wal, by name without the suffix, sorted. */
 export async function listWalFiles(ctx: Ctx, directory: string, suffix: string): Promise<ReadonlyMap<string, number>> {
   const { dataDirectory, user } = ctx.params;
@@ -104,9 +118,7 @@ export async function listWalFiles(ctx: Ctx, directory: string, suffix: string):
 }
 
 /** The minimum over these directories' disks. Default: those of the data and the WAL. */
-export async function freeBytes({ params, run }: Ctx, directories?: readonly string[]): Promise<number> {
-  const { dataDirectory, user } = params;
-  const args = ["--output=avail", "-B1", ...(directories ?? [dataDirectory, `${dataDirectory}/pg_wal`])];
-  const { stdout } = await run("df", args, { user });
-  return Math.min(...(stdout.match(/^ *\d+$/gm) ?? []).map(Number));
+export async function freeBytes(ctx: Ctx, directories?: readonly string[]): Promise<number> {
+  const { dataDirectory } = ctx.params;
+  return Math.min(...(await freeBytesOf(ctx, directories ?? [dataDirectory, `${dataDirectory}/pg_wal`])));
 }

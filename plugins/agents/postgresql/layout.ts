@@ -2,6 +2,7 @@
 // and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { parentOf } from "../shared/path-names.ts";
 import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -170,14 +171,21 @@ export function copyOptions({ data, linked }: CopyPlan): readonly string[] {
   return ["-D", data.target, ...mappings];
 }
 
-export function keptSuffix(): string {
-  return `.kept-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}`;
+/** The data directories that were set aside, without those that hold only a node's own files. */
+export async function findKeptCopies(ctx: Ctx): Promise<readonly string[]> {
+  const { dataDirectory, user } = ctx.params;
+  const path = await realPath(ctx, dataDirectory);
+  const args = [parentOf(path), "-mindepth", "2", "-maxdepth", "2", "-path", "*.kept-*/PG_VERSION"];
+  // Other directories beside the data may be unreadable.
+  const { stdout } = await ctx.run("find", args, { user, allowFailure: true });
+  return stdout.split("\n").flatMap((file) => (file.startsWith(`${path}.kept-`) ? parentOf(file) : []));
 }
 
 /** Renames a directory, or removes it if it is empty. */
 async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
   if ((await succeeds(ctx, "rmdir", path)) || !(await succeeds(ctx, "test", "-e", path))) return;
   await lines(ctx, "mv", "-T", path, `${path}${suffix}`);
+  await expectKeptCopy(ctx);
   ctx.log.warn(`The replaced data is kept in ${path}${suffix}. Delete it when you do not need it.`);
 }
 

@@ -87,7 +87,7 @@ export const parameters = Type.Object({
   synchronous: Type.Optional(
     Type.Enum(["on", "preferred", "off"], {
       description:
-        "`on`: each commit waits for one standby. `preferred`: the same, but not while no standby is in sync. Without it, `synchronous_standby_names` counts as you set it",
+        "`on`: each commit waits for one standby. `preferred`: the same, but only while a standby keeps receiving. Without it, `synchronous_standby_names` counts as you set it",
     }),
   ),
   maxLag: Duration("With asynchronous replication, a standby that may lack writes older than this is not promoted", {
@@ -141,6 +141,7 @@ export const permissions = {
     "rm -f {dataDirectory}/pg_wal/*.history",
     "find {dataDirectory}/pg_wal/* -maxdepth 1 -name * -printf *",
     "od -An -tu4 -N4 -j* {dataDirectory}/pg_wal/*",
+    "od -An -vtx1 -N* -j* {dataDirectory}/pg_wal/*",
     "pgrep -f -P * *",
     "pgrep -x -u {user} postgres|postmaster",
     "kill -TERM * ...",
@@ -150,7 +151,6 @@ export const permissions = {
     "rm -f {dataDirectory}/standby.signal",
     "dd of={dataDirectory}/postgresql.auto.conf.new conv=fsync status=none",
     "mv -T {dataDirectory}/postgresql.auto.conf.new {dataDirectory}/postgresql.auto.conf",
-    "df --output=avail -B1 * ...",
     "df --output=avail,target -B1 *",
     "stat -c %i:%W {dataDirectory}/global/pg_control",
     "stat -L -c %d:%i /proc/*/cwd {dataDirectory}",
@@ -177,6 +177,7 @@ export const permissions = {
     "find * -maxdepth 1 -type d -name pg_*",
     "find * ! -type l ! -readable",
     "find * -type d ! -writable",
+    "find * -mindepth 2 -maxdepth 2 -path *.kept-*/PG_VERSION",
     "du -skl * ...",
     "mkdir -m 700 *.kept-*",
     "mv -t *.kept-* ...",

@@ -1,17 +1,19 @@
 // Monitors and shuts down a PostgreSQL primary.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
-import { recordHighWater } from "../shared/replication/follower.ts";
-import { closeRecord, type Measurement, measure, supervise } from "../shared/replication/primary.ts";
+import { FULL_BELOW_BYTES } from "../shared/disks.ts";
+import { type Measurement, measure } from "../shared/replication/measurement.ts";
+import { closeRecord, supervise } from "../shared/replication/primary.ts";
+import { recordHighWater } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
 import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
-import { FULL_BELOW_BYTES, freeBytes, isStandby, readControl } from "./files.ts";
+import { recordPrimaryStart } from "./examination.ts";
+import { freeBytes, isStandby, readControl } from "./files.ts";
 import { isServing } from "./jobs.ts";
 import { raisedLimitsProblem } from "./limits.ts";
-import { clearManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { confirmPromotion } from "./promotion.ts";
-import { positionOf, type Reading, read, sampleOf } from "./reading.ts";
+import { type Reading, read, replayedPosition, sampleOf } from "./reading.ts";
 import { serverNotice } from "./server.ts";
 import { sql } from "./session.ts";
 import { reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
@@ -51,23 +53,22 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   const claimed = await readRecord(ctx.record);
   if (claimed?.primary === ctx.node && claimed.isUnverified) await confirmPromotion(ctx, claimed);
 
-  const mayWait = (inSync: readonly string[]) => ctx.params.synchronous === undefined || waitsFor(ctx, inSync);
+  const mayWait = (hasReceiver: boolean) => ctx.params.synchronous === undefined || waitsFor(ctx, hasReceiver);
   const archive = reading.archiver ? { backlog: await currentBacklog(ctx, reading, reading.archiver) } : {};
   const notice = { ...archive, ...(await serverNotice(ctx)) };
-  const { report, record } = await supervise(ctx, await measurePrimary(ctx, reading), mayWait, notice);
-  if (record?.primary !== ctx.node) return report;
+  const { report, record, hasReceiver } = await supervise(ctx, await measurePrimary(ctx, reading), { mayWait, notice });
+  if (record?.primary !== ctx.node || "failed" in report) return report;
 
-  await clearManualPromotion(ctx);
+  await recordPrimaryStart(ctx);
   await recordForks(ctx, reading);
   await releaseWal(ctx, reading);
-  if ((await freeBytes(ctx)) < FULL_BELOW_BYTES) {
-    const problem = `The disk of ${ctx.params.dataDirectory} is full`;
-    return record.inSync.length > 0 ? { failed: problem } : { ...report, degraded: `${problem}. Free disk space.` };
-  }
 
-  // Commits may stop waiting only after the record says so.
-  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, record.inSync)));
-  await recordHighWater(ctx, { ...positionOf(reading), offset: reading.applied });
+  // Commits may stop waiting only after the record says so. The file cannot be written on a full disk.
+  const settings = await synchronousSettings(ctx, waitsFor(ctx, hasReceiver));
+  await reconfigure(ctx, settings).catch(async (error: unknown) => {
+    if ((await freeBytes(ctx)) >= FULL_BELOW_BYTES) throw error;
+  });
+  await recordHighWater(ctx, replayedPosition(reading));
   const problems = [report.degraded, await superviseArchive(ctx, reading), raisedLimitsProblem(ctx, reading)];
   const degraded = problems.filter((problem) => problem !== undefined).join(" ");
   return degraded === "" ? report : { ...report, degraded };

@@ -3,25 +3,24 @@
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { claimPrimary, isAccepted, SCORES } from "../shared/replication/election.ts";
-import { recordHighWater } from "../shared/replication/follower.ts";
-import { publish, publishGeneration } from "../shared/replication/peers.ts";
-import { resetCaughtUp } from "../shared/replication/primary.ts";
-import { nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../shared/replication/record.ts";
+import { resetCaughtUp } from "../shared/replication/measurement.ts";
+import { publish } from "../shared/replication/peers.ts";
+import { provenanceOf, recordHighWater, setProvenance } from "../shared/replication/provenance.ts";
+import { forksOf, nodeSet, type ReplicationRecord, readRecord, updateRecord } from "../shared/replication/record.ts";
 import { forgetBacklog, inheritBacklog, inheritHistories } from "./archive/backlog.ts";
+import { recordPrimaryStart } from "./examination.ts";
 import { isStandby, readControl } from "./files.ts";
 import { clearJob } from "./jobs.ts";
-import { clearManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { acksOf, positionOf, type Reading } from "./reading.ts";
 import { replayPinned, untilReplayed, verifyReplay } from "./replay.ts";
 import { recordResumption, resumablePosition } from "./resting.ts";
-import { distrustData, isRestored, trustData } from "./restored.ts";
 import { configuredValue, rejectIfExited, serverNotice, startPrimary, untilReady } from "./server.ts";
 import { sql, Unavailable, walFileSql } from "./session.ts";
 import { configure, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
-import { forksOf, laterHistory, newestHistory, nextHistory, restoreHistories } from "./timelines.ts";
+import { laterHistory, newestHistory, nextHistory, restoreHistories, withAncestors } from "./timelines.ts";
 import { lsnOf, parseHistory } from "./wal.ts";
 
 const POLL_MS = 10;
@@ -32,7 +31,7 @@ FROM (SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) t WHERE NOT pg_is_in
 
 /** The number of standbys that the first commits wait for. */
 function firstAcks(ctx: Ctx, standbyNames: string): number {
-  return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, []));
+  return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, false));
 }
 
 /** Without its slot, the old primary would need a full copy after a few checkpoints. */
@@ -42,11 +41,9 @@ async function createSlots(ctx: Ctx, claimed: ReplicationRecord, last: Replicati
   await sql(ctx, createSlotsSql(slots)).catch((error: unknown) => ctx.log.warn(`Slots are missing: ${String(error)}`));
 }
 
-async function announce(ctx: Ctx, { term, floor, inSync }: ReplicationRecord): Promise<void> {
-  await clearManualPromotion(ctx);
+async function announce(ctx: Ctx, { inSync }: ReplicationRecord): Promise<void> {
   await resetCaughtUp(ctx, inSync);
-  if (await isRestored(ctx)) await trustData(ctx);
-  await publishGeneration(ctx, term, floor);
+  await setProvenance(ctx, undefined);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary", ...(await serverNotice(ctx)) });
 }
@@ -57,11 +54,10 @@ export async function resume(ctx: Ctx): Promise<void> {
   const own = await resumablePosition(ctx, control);
   if (own === undefined) throw new AgentError("generic", "Not promoted: another copy has become newer than this one.");
 
-  await configure(ctx, await synchronousSettings(ctx, waitsFor(ctx, [])));
+  await configure(ctx, await synchronousSettings(ctx, waitsFor(ctx, false)));
   const acks = firstAcks(ctx, await configuredValue(ctx, "synchronous_standby_names"));
   const last = await readRecord(ctx.record);
-  const forks = forksOf(last, own.database);
-  const claimed = await claimPrimary(ctx, own, { nextHistory: () => own.history, acks, details: { forks } });
+  const claimed = await claimPrimary(ctx, own, { nextHistory: () => own.history, acks });
   if (last?.database !== own.database) await forgetBacklog(ctx);
   await recordHighWater(ctx, own);
   await recordResumption(ctx, control);
@@ -70,6 +66,7 @@ export async function resume(ctx: Ctx): Promise<void> {
   await clearJob(ctx);
   await startPrimary(ctx);
   await untilReady(ctx);
+  await recordPrimaryStart(ctx);
   await createSlots(ctx, claimed, last);
   await announce(ctx, claimed);
 }
@@ -85,16 +82,16 @@ export async function confirmPromotion(ctx: Ctx, claimed: ReplicationRecord): Pr
   const [history = ""] = text.split("\n");
   const parent = parseHistory(text.slice(history.length)).at(-1);
   if (parent === undefined || parent.offset < claimed.floor) {
-    await distrustData(ctx);
+    await setProvenance(ctx, "unexplained");
     throw new AgentError("generic", `The promotion has discarded WAL before ${lsnOf(claimed.floor)}, and is not used.`);
   }
 
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
     const { isUnverified: _, ...rest } = record;
-    return { ...rest, history, floor: parent.offset, parent };
+    return { ...rest, history, floor: parent.offset, parent: { ...record.parent, ...parent } };
   });
-  await announce(ctx, { ...claimed, floor: parent.offset });
+  await announce(ctx, claimed);
   return true;
 }
 
@@ -116,7 +113,7 @@ async function untilPromoted(ctx: Ctx, claimed: ReplicationRecord): Promise<void
 
 /** Promotes a standby that has read all of its WAL. */
 export async function promote(ctx: Ctx, received: Reading): Promise<void> {
-  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, [])));
+  await reconfigure(ctx, await synchronousSettings(ctx, waitsFor(ctx, false)));
   const last = await readRecord(ctx.record);
   const known = laterHistory(await newestHistory(ctx), received.history);
 
@@ -127,13 +124,12 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
 
   // Only the node that claimed a timeline can know that it never began.
   const isUnused = last?.isUnverified === true && last.primary === ctx.node && last.history > known;
-  const reusable = isUnused && !(await isRestored(ctx)) ? last.history : undefined;
+  const reusable = isUnused && !(await provenanceOf(ctx)) ? last.history : undefined;
   const forks = forksOf(last, received.database).filter(({ history }) => history !== reusable);
-  const parent = { history: received.history, offset: replayed.applied };
-  const claimed = await claimPrimary(ctx, positionOf(received), {
+  const claimed = await claimPrimary(ctx, await withAncestors(ctx, positionOf(received)), {
     nextHistory: (used = known) => (used === reusable ? used : nextHistory(laterHistory(used, known))),
     acks: firstAcks(ctx, received.standbyNames),
-    details: { parent, floor: parent.offset, forks, isUnverified: true },
+    details: { floor: replayed.applied, forks, isUnverified: true },
   });
 
   if (claimed.history > nextHistory(known)) {
@@ -141,6 +137,7 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
     await inheritHistories(ctx, replayed, await restoreHistories(ctx, known, claimed.history, forks));
   }
   await createSlots(ctx, claimed, last);
+  await recordPrimaryStart(ctx);
   await sql(ctx, "SELECT pg_promote(false)");
   await untilPromoted(ctx, claimed);
 }

@@ -1,7 +1,7 @@
 // The state of the local server, read with one query.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
-import type { Sample } from "../shared/replication/primary.ts";
+import type { Sample } from "../shared/replication/measurement.ts";
 import type { Position } from "../shared/replication/record.ts";
 import { isStandby } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
@@ -162,6 +162,10 @@ export async function readIfReady(ctx: Ctx): Promise<Reading | undefined> {
 
 export function positionOf({ database, history, offset }: Reading): Position {
   return { database, history, offset };
+}
+
+export function replayedPosition({ database, history, applied }: Reading): Position {
+  return { database, history, offset: applied };
 }
 
 /** The WAL that a standby has received and has yet to replay. What an idle replay leaves is an incomplete record. */

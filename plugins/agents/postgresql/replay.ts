@@ -1,10 +1,10 @@
 // Makes a standby replay all the WAL that it has, which both a promotion and a change of timeline need.
 
 import { AgentError } from "systole/sdk";
+import { setProvenance } from "../shared/replication/provenance.ts";
 import { readControl, readRecordEnd } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Reading, read, replayLagBytes } from "./reading.ts";
-import { distrustData } from "./restored.ts";
 import { raisedLimits, startStandby, untilReady } from "./server.ts";
 import { sql } from "./session.ts";
 import { stopServer } from "./shutdown.ts";
@@ -49,7 +49,7 @@ export async function verifyReplay(ctx: Ctx, { history, applied }: Reading, rece
   const end = await readRecordEnd(ctx, { history, offset: applied }, await readControl(ctx));
   if (end !== undefined && end > received) return;
 
-  await distrustData(ctx);
+  await setProvenance(ctx, "unexplained");
   const range = `received WAL up to ${lsnOf(received)}, but can replay it only up to ${lsnOf(applied)}`;
   throw new AgentError("generic", `Not promoted: PostgreSQL has ${range}. See the server's log.`);
 }

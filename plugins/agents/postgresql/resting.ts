@@ -3,14 +3,15 @@
 // promotion starts the server as a primary, in the same timeline.
 
 import type { ResourceReport } from "systole/sdk";
-import { hasRegressed } from "../shared/replication/follower.ts";
 import { readPeers } from "../shared/replication/peers.ts";
+import { hasRegressed, provenanceOf } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
+import { rivalOf } from "../shared/replication/rules.ts";
 import { stand } from "./candidate.ts";
 import { type Control, hasFile, readRecordEnd } from "./files.ts";
 import { currentJob, idle } from "./jobs.ts";
 import type { Ctx } from "./parameters.ts";
-import { isRestored } from "./restored.ts";
+import { withAncestors } from "./timelines.ts";
 
 /**
  * State key for the checkpoint from which a primary was last started. If the data is there again, it was rolled back.
@@ -51,15 +52,16 @@ export async function resumablePosition(ctx: Ctx, control: Control): Promise<Pos
   const offset = await readRecordEnd(ctx, checkpoint, control);
   if (offset === undefined) return undefined;
 
-  const own = { database, history: checkpoint.history, offset };
+  const own = await withAncestors(ctx, { database, history: checkpoint.history, offset });
   const isAhead = (other: Position) =>
     other.history === own.history ? other.offset > offset : other.history > own.history;
   if ((await otherPositions(ctx, own)).some(isAhead)) return undefined;
 
   const record = await readRecord(ctx.record);
   if (record?.database !== database) return own;
-  const isLast = record.primary === ctx.node && record.history === own.history && record.rival === undefined;
-  const isCurrent = record.isClosed || (!(await isRestored(ctx)) && !(await hasRegressed(ctx, own)));
+  const isLast =
+    record.primary === ctx.node && record.history === own.history && rivalOf(record, new Map()) === undefined;
+  const isCurrent = record.isClosed || (!(await provenanceOf(ctx)) && !(await hasRegressed(ctx, own)));
   return isLast && isCurrent && offset >= record.floor ? own : undefined;
 }
 

@@ -51,8 +51,8 @@ export async function reconfigure(ctx: Ctx, settings: Settings): Promise<void> {
   if (await configure(ctx, settings)) await ctx.daemon.signal("SIGHUP");
 }
 
-/** Settings for following the server on that node, or none. */
-export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot: boolean): Promise<Settings> {
+/** Settings for following the server on that node, or none. Only a primary has slots. */
+export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSlot = true): Promise<Settings> {
   const version = (await dataVersion(ctx)) ?? 0;
   const database = version >= SLOT_SYNC_VERSION ? " dbname=postgres" : "";
   const options = `application_name=${ctx.node} options=-cwal_sender_timeout=${LINK_TIMEOUT}${database}`;
@@ -64,9 +64,9 @@ export async function upstreamSettings(ctx: Ctx, node: string | undefined, hasSl
   };
 }
 
-/** Whether the parameter `synchronous` makes commits wait, given the standbys that are in sync. */
-export function waitsFor({ params }: Ctx, inSync: readonly string[]): boolean {
-  return params.synchronous === "on" || (params.synchronous === "preferred" && inSync.length > 0);
+/** Whether the parameter `synchronous` makes commits wait. `hasReceiver`: a standby would confirm them. */
+export function waitsFor({ params }: Ctx, hasReceiver: boolean): boolean {
+  return params.synchronous === "on" || (params.synchronous === "preferred" && hasReceiver);
 }
 
 /**

@@ -44,7 +44,7 @@ async function truncateQueue(ctx: Ctx): Promise<readonly string[]> {
 }
 
 /** The pids of the server's processes with such a title. Undefined if they are not known. */
-async function findChildren(ctx: Ctx, title: string): Promise<readonly string[] | undefined> {
+export async function findChildren(ctx: Ctx, title: string): Promise<readonly string[] | undefined> {
   const args = ["-f", "-P", `${(await ctx.daemon.adopt()).identity?.pid}`, title];
   const result = await ctx.run("pgrep", args, { allowFailure: true }).catch(() => undefined);
   return result?.code === 1 ? [] : (result?.stdout.match(/\d+/g) ?? undefined);

@@ -1,38 +1,30 @@
-// Monitors a running PostgreSQL standby that has a primary: follows it, and repairs replication.
+// Monitors a running PostgreSQL standby that has a primary: connects it, and reports on its replication.
 
-import { AgentError, type ResourceReport } from "systole/sdk";
+import type { ResourceReport } from "systole/sdk";
 import { recordContact } from "../shared/replication/contact.ts";
 import { SCORES } from "../shared/replication/election.ts";
-import {
-  hasRegressed,
-  isAdmitted,
-  isLegacy,
-  predatesManualPromotion,
-  recordForLegacy,
-  recordHighWater,
-  reportFollower,
-} from "../shared/replication/follower.ts";
+import { reportFollower } from "../shared/replication/follower.ts";
 import type { Peer } from "../shared/replication/peers.ts";
+import { hasRegressed, provenanceOf, recordHighWater } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import { followBacklog } from "./archive/backlog.ts";
 import { replayPenalty } from "./candidate.ts";
-import { beginRewind, replaceData, UNPROVEN, waitAsForeign } from "./copy.ts";
+import { connect } from "./connection.ts";
+import { UNPROVEN } from "./copy.ts";
+import { trustData } from "./examination.ts";
 import { RESTARTED } from "./failed-replay.ts";
-import { readControl } from "./files.ts";
 import { conditionOf, scanIfDue } from "./health/condition.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import { canLowerLimits, raisedLimitsProblem } from "./limits.ts";
 import { checkLogins, loginProblem } from "./logins.ts";
-import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
-import { acksOf, positionOf, type Reading, readIfReady, replayLagBytes } from "./reading.ts";
+import { type Reading, readIfReady, replayedPosition, replayLagBytes } from "./reading.ts";
+import { repair, repairUnready } from "./repair.ts";
 import { unblockReplay } from "./replay.ts";
-import { isRestored, trustData } from "./restored.ts";
 import { sql } from "./session.ts";
-import { createSlotsSql, DROP_SLOTS, dropSlotsSql, slotOf } from "./slots.ts";
+import { DROP_SLOTS, dropSlotsSql } from "./slots.ts";
 import { bringUp } from "./startup.ts";
-import { recordForks } from "./timelines.ts";
-import { advanceWal, diagnose, follow } from "./upstream.ts";
+import { isFollowing } from "./upstream.ts";
 
 /** Twice the `wal_retrieve_retry_interval` that the agent sets. */
 const RECONNECT_MS = 2_000;
@@ -45,44 +37,6 @@ const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
   delayed: "replay is delayed",
   paused: "replay is paused",
 };
-
-/**
- * Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts
- * connections.
- */
-async function repair(ctx: Ctx, primary: Peer, own: Position, received?: number): Promise<ResourceReport | string> {
-  const isReady = received !== undefined;
-  try {
-    const diagnosis = await diagnose(ctx, primary.node, own);
-    if (diagnosis === "foreign") return await waitAsForeign(ctx);
-    if (primary.notice !== undefined) await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
-    if (diagnosis === "compatible" && isReady && own.history !== (await readRecord(ctx.record))?.history)
-      await advanceWal(ctx, primary.node, received);
-    if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
-      return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
-    const record = await readRecord(ctx.record);
-    if (!isAdmitted(record, primary))
-      return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
-    // A rewind discards what a copy keeps, also the files that the primary has lost.
-    const mustKeep = predatesManualPromotion(record, own) || primary.notice?.condition === "damaged";
-    if (diagnosis === "diverged" && isReady && !mustKeep) return await beginRewind(ctx, primary.node);
-    const why = diagnosis === "diverged" ? "has another history" : "has removed WAL that this standby needs";
-    return await replaceData(ctx, `${primary.node} ${why}.`);
-  } catch (error) {
-    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
-    return `It cannot replicate from ${primary.node}: ${error.message}`;
-  }
-}
-
-/**
- * Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL.
- */
-async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
-  const { database, needed } = await readControl(ctx);
-  if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
-  const outcome = await repair(ctx, primary, { database, ...needed });
-  return typeof outcome === "string" ? undefined : outcome;
-}
 
 /** Restored data is trusted again once it has the primary's current offset. */
 async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
@@ -107,9 +61,9 @@ async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary
 }
 
 async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean) {
-  const replayed = { ...positionOf(reading), offset: reading.applied };
+  const replayed = replayedPosition(reading);
   for (const key of [UNPROVEN, RESTARTED]) if ((await ctx.state.get(key)) !== undefined) await ctx.state.remove(key);
-  if (await isRestored(ctx)) await setTarget(ctx, primary, replayed);
+  if ((await provenanceOf(ctx)) !== undefined) await setTarget(ctx, primary, replayed);
   if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
 
   if (mayRepair) {
@@ -137,6 +91,18 @@ async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRe
   };
 }
 
+/** A standby whose data differs from the primary's stays unconnected until it is repaired. */
+async function monitorIncompatible(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean) {
+  await ctx.promotionScore(SCORES.never);
+  await ctx.schedule.recheck(RECHECK_MS);
+  const outcome = mayRepair
+    ? await repair(ctx, primary, replayedPosition(reading), reading.offset)
+    : `It cannot follow ${primary.node} until its data is repaired.`;
+  return typeof outcome === "string"
+    ? ({ state: "running", detail: "not replicating", degraded: outcome } as const)
+    : outcome;
+}
+
 /** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
 export async function monitorFollower(
   ctx: Ctx,
@@ -144,9 +110,11 @@ export async function monitorFollower(
   primary: Peer,
   mayRepair: boolean,
 ): Promise<ResourceReport> {
-  if (mayRepair && (await hasManualPromotion(ctx)) && isAdmitted(await readRecord(ctx.record), primary))
-    return await replaceData(ctx, `this server was promoted by hand, and may have commits that ${primary.node} lacks.`);
-  const isNew = await follow(ctx, primary);
+  const link = (await isFollowing(ctx, primary)) ? undefined : await connect(ctx, primary, reading);
+  if (link === "incompatible" && reading !== undefined)
+    return await monitorIncompatible(ctx, reading, primary, mayRepair);
+
+  const isNew = link === "connected";
   // In maintenance, as during an upgrade that changes the settings, no monitor follows the probe. So it reports the
   // state after the reconnect.
   if (isNew && !mayRepair && reading?.isStreaming === true) {
@@ -159,13 +127,9 @@ export async function monitorFollower(
     return (mayRepair && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
   }
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
-  const replayed = { ...positionOf(reading), offset: reading.applied };
+  const replayed = replayedPosition(reading);
   const isStreaming = reading.isStreaming && !isNew;
   await recordContact(ctx, primary, isStreaming ? reading.silenceMs : undefined);
-  if (await isLegacy(ctx, primary)) {
-    await recordForLegacy(ctx, primary, isStreaming ? replayed : undefined, acksOf(reading.standbyNames));
-    if (isStreaming) await recordForks(ctx, reading);
-  }
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
   const record = await readRecord(ctx.record);
@@ -176,7 +140,7 @@ export async function monitorFollower(
   if (mayRepair && isAwaited) await unblockReplay(ctx, reading);
 
   const outcome =
-    mayRepair && !isInSync
+    mayRepair && !isInSync && !isNew
       ? await repair(ctx, primary, replayed, reading.offset)
       : `It is not connected to ${primary.node}.`;
   if (typeof outcome !== "string") return outcome;

@@ -2,17 +2,16 @@
 
 import type { ResourceReport } from "systole/sdk";
 import { isAccepted, SCORES } from "../shared/replication/election.ts";
-import { isAdmitted, registerFollower } from "../shared/replication/follower.ts";
+import { isAdmitted } from "../shared/replication/follower.ts";
 import { primaryOf, publish, readPeers } from "../shared/replication/peers.ts";
 import { NotCommitted, readRecord } from "../shared/replication/record.ts";
 import { copyFrom, REPLACE, waitAsForeign } from "./copy.ts";
+import { examineData } from "./examination.ts";
 import { hasData, readControl } from "./files.ts";
 import { clearJob, reinitCommand, wait } from "./jobs.ts";
 import { canWrite, missingTablespace, succeeds } from "./layout.ts";
-import { hasManualPromotion } from "./manual-promotion.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";
-import { checkForRestore } from "./restored.ts";
 import { awaitsTargetedRecovery, configuredValue, querySetting, raisedLimits, startStandby } from "./server.ts";
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
@@ -54,8 +53,7 @@ async function obstacle(ctx: Ctx): Promise<string | undefined> {
 export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport | undefined> {
   const primary = primaryOf(await readPeers(ctx));
   const record = await readRecord(ctx.record);
-  const isReplaced =
-    primary !== undefined && ((await ctx.state.get(REPLACE)) !== undefined || (await hasManualPromotion(ctx)));
+  const isReplaced = primary !== undefined && (await ctx.state.get(REPLACE)) !== undefined;
   if (isReplaced || !(await hasData(ctx))) {
     await ctx.state.remove(NEEDED_DIRECTORY);
     if (primary !== undefined && isAdmitted(record, primary)) return await copyFrom(ctx, primary);
@@ -66,7 +64,7 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   const isForeign = record !== undefined && control.database !== record.database;
   if (isForeign && !(await isAccepted(ctx, record))) return await waitAsForeign(ctx);
   if (problem !== undefined) return await wait(ctx, problem);
-  await checkForRestore(ctx);
+  await examineData(ctx, control);
   // Without a primary, data that was to be replaced may be the best that is left.
   await ctx.state.remove(REPLACE);
   await finishLocalFiles(ctx);
@@ -77,13 +75,14 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
     const report = isCandidate ? await rest(ctx, control, false) : undefined;
     if (report !== undefined) return report;
     await ctx.promotionScore(SCORES.never);
-    await (primary === undefined ? publish(ctx, { role: "replica" }) : registerFollower(ctx));
+    await publish(ctx, { role: primary === undefined ? "replica" : "empty" });
   } catch (error) {
     if (error instanceof NotCommitted) return await wait(ctx, error.message);
     throw error;
   }
 
-  const upstream = await upstreamSettings(ctx, primary?.node, primary?.notice !== undefined);
+  // It connects only once it has replayed its own WAL, and that has been compared with the primary's.
+  const upstream = await upstreamSettings(ctx, undefined);
   await stopServer(ctx);
   // Concurrently, because clients wait for the restart of a demoted primary.
   const [limits] = await Promise.all([raisedLimits(ctx), configure(ctx, upstream), removeUnusedHistories(ctx)]);

@@ -2,6 +2,7 @@
 // accept writes beside the primary.
 
 import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
+import { examineStrayServer } from "./examination.ts";
 import type { Ctx } from "./parameters.ts";
 
 /** In an immediate shutdown, a postmaster kills its processes after this time. */
@@ -56,6 +57,7 @@ export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> 
 
   if (holder === "server") {
     ctx.log.warn(`Stopping a server on ${dataDirectory} that the cluster has not started.`);
+    await examineStrayServer(ctx, true);
     await requestShutdown(ctx, "fast", graceMs);
     if ((await lockHolder(ctx)) === "server") await requestShutdown(ctx, "immediate", gracePeriodMs(ctx, IMMEDIATE_MS));
   }
@@ -67,6 +69,7 @@ export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> 
   });
   if (!isGone)
     throw new AgentError("generic", `A server on ${dataDirectory} does not exit. Check whether its storage hangs.`);
+  if (holder === "server") await examineStrayServer(ctx, false);
 
   // PostgreSQL refuses to start while any process of its user has that pid.
   if (holder === "reused") await ctx.run("rm", ["-f", `${dataDirectory}/postmaster.pid`], { user, allowFailure: true });

@@ -7,7 +7,15 @@
 
 import { AgentError } from "systole/sdk";
 import { readPeers } from "../shared/replication/peers.ts";
-import { type Fork, type Position, type ReplicationRecord, readRecord, updateRecord } from "../shared/replication/record.ts";
+import {
+  type Fork,
+  forksOf,
+  MAX_FORKS,
+  type Position,
+  type ReplicationRecord,
+  readRecord,
+  updateRecord,
+} from "../shared/replication/record.ts";
 import { listWalFiles } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql, walFileSql } from "./session.ts";
@@ -15,8 +23,8 @@ import { FIRST_HISTORY, formatHistory, historyOf, parseHistory, timelineOf } fro
 
 /** State key: the timelines whose files were written for a promotion that may not have happened. */
 const RESTORED_HISTORIES = "restored-histories";
-/** Limited by the size of the record. */
-const MAX_FORKS = 32;
+/** Limited by the size of an attribute. */
+const MAX_ANCESTORS = 8;
 
 export function nextHistory(history: string): string {
   return historyOf(timelineOf(history) + 1);
@@ -31,38 +39,49 @@ export async function newestHistory(ctx: Ctx): Promise<string> {
   return [...(await listWalFiles(ctx, "", ".history")).keys()].at(-1) ?? FIRST_HISTORY;
 }
 
-/** The forks that a record knows, including that of its own history. */
-export function forksOf(record: ReplicationRecord | undefined, database: string): Fork[] {
-  if (record?.database !== database) return [];
-  const { history, parent, forks = [] } = record;
-  // A primary that has resumed is its own parent.
-  const own = parent === undefined || parent.history === history ? [] : [{ history, parent }];
-  return [...forks, ...own].slice(-MAX_FORKS);
+/** Adds what the timeline's history file says. */
+export async function withAncestors(ctx: Ctx, position: Position): Promise<Position> {
+  if (position.history === FIRST_HISTORY) return position;
+
+  const { dataDirectory, user } = ctx.params;
+  const file = `${dataDirectory}/pg_wal/${position.history}.history`;
+  const ancestors = parseHistory((await ctx.run("cat", [file], { user, allowFailure: true })).stdout);
+  return ancestors.length === 0 ? position : { ...position, ancestors: ancestors.slice(-MAX_ANCESTORS) };
 }
 
 function readHistory(ctx: Ctx, history: string, node?: string): Promise<string> {
   return sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`, node);
 }
 
-/**
- * Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand or by an earlier
- * release.
- */
+/** Whether the record lacks the beginning of its timeline, or of that one's parent. */
+function lacksForks(record: ReplicationRecord): boolean {
+  const forks = forksOf(record, record.database);
+  const parentOf = (history: string) => forks.findLast((fork) => fork.history === history)?.parent.history;
+  const timelines = [record.history, parentOf(record.history) ?? FIRST_HISTORY];
+  return timelines.some((history) => history !== FIRST_HISTORY && parentOf(history) === undefined);
+}
+
+/** Adds the ancestry of the current timeline to a record that lacks it, as after a promotion by hand. */
 export async function recordForks(ctx: Ctx, { database, history }: Pick<Position, "database" | "history">) {
   const isLacking = (record: ReplicationRecord | undefined): record is ReplicationRecord =>
-    record?.database === database &&
-    record.history === history &&
-    !forksOf(record, database).some((fork) => fork.history === history);
-  if (history === FIRST_HISTORY || !isLacking(await readRecord(ctx.record))) return;
+    record?.database === database && record.history === history && lacksForks(record);
+  if (!isLacking(await readRecord(ctx.record))) return;
 
   const ancestors = parseHistory(await readHistory(ctx, history));
   const found = ancestors.map((parent, index) => ({ history: ancestors[index + 1]?.history ?? history, parent }));
   await updateRecord(ctx.record, (record) => {
     if (!isLacking(record)) return undefined;
-    const others = (record.forks ?? []).filter((known) => found.every((fork) => fork.history !== known.history));
-    const forks = [...others, ...found].sort((one, other) => (one.history < other.history ? -1 : 1));
+
+    const known = record.forks ?? [];
+    const added = found.filter((fork) => !known.some((other) => isSameFork(fork, other)));
+    const others = known.filter((fork) => added.every((other) => other.history !== fork.history));
+    const forks = [...others, ...added].sort((left, right) => (left.history < right.history ? -1 : 1));
     return { ...record, forks: forks.slice(-MAX_FORKS) };
   });
+}
+
+function isSameFork({ history, parent }: Fork, other: Fork): boolean {
+  return history === other.history && parent.history === other.parent.history && parent.offset === other.parent.offset;
 }
 
 /** From the record, from another node, or from the operator. */

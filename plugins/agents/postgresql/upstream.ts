@@ -1,10 +1,11 @@
 // Connects a standby to its primary, and diagnoses why it does not stream, by comparing its position with the primary's
 // history and WAL.
 
-import { AgentError, matchesSchema, parseJson, Type } from "systole/sdk";
+import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { registerFollower } from "../shared/replication/follower.ts";
 import type { Peer } from "../shared/replication/peers.ts";
 import type { Position } from "../shared/replication/record.ts";
+import { readWal } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { CHECKPOINT, SEGMENTS, sql, walFileSql } from "./session.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
@@ -13,36 +14,48 @@ import { parseHistory, startOf } from "./wal.ts";
 const Upstream = Type.Object({
   database: Type.String(),
   history: Type.String(),
+  offset: Type.Number(),
   /** The history file of its timeline. */
   forks: Type.String(),
   /** The name of its oldest WAL file, without the timeline. */
   oldest: Type.String(),
   segmentBytes: Type.Number(),
+  /** Its WAL before the standby's position, in each timeline that has the segment. */
+  tails: Type.Array(Type.String()),
 });
 
-const UPSTREAM = `SELECT json_build_object('database', (pg_control_system()).system_identifier::text, 'history', t,
-'forks', ${walFileSql("t || '.history'")},
+/** Holds the checksums of the last records, so two histories do not agree in it by chance. */
+const TAIL_BYTES = 4_096;
+
+function upstreamSql(offset: number): string {
+  const hex = (number: string) => `upper(lpad(to_hex(${number}), 8, '0'))`;
+  return `SELECT json_build_object('database', (pg_control_system()).system_identifier::text, 'history', t,
+'offset', pg_current_wal_flush_lsn() - '0/0', 'forks', ${walFileSql("t || '.history'")},
 'oldest', (SELECT min(right(name, 16) COLLATE "C") FROM ${SEGMENTS}),
-'segmentBytes', (pg_control_init()).bytes_per_wal_segment) FROM left(pg_walfile_name(pg_current_wal_lsn()), 8) t`;
+'segmentBytes', s,
+'tails', array_remove(ARRAY(SELECT encode(pg_read_binary_file('pg_wal/' || name, o % s + 1 - n, n, true), 'hex')
+  FROM ${SEGMENTS} AND right(name, 16) = ${hex("o / 4294967296")} || ${hex("o % 4294967296 / s")}), NULL))
+FROM left(pg_walfile_name(pg_current_wal_lsn()), 8) t, (SELECT (pg_control_init()).bytes_per_wal_segment s, ${offset - 1}::bigint o) last,
+  least(${TAIL_BYTES}, o % s + 1) n`;
+}
 
 const IS_CHECKPOINTED = `SELECT left(redo_wal_file, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_checkpoint()`;
 
 /**
  * `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could
- * never become consistent.
+ * never become consistent. `namesake`: it has other WAL in a timeline of the same number, which pg_rewind cannot see.
  */
-export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "wal-removed" | "compatible";
+export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "namesake" | "wal-removed" | "compatible";
 
-/** Resolves with whether the upstream has changed. */
-export async function follow(ctx: Ctx, { node, notice, legacy }: Peer): Promise<boolean> {
-  // A node that left with its services running has no attributes, but still has its slots.
-  if (legacy === undefined && (await isConfigured(ctx, await upstreamSettings(ctx, node, true)))) return false;
-  const settings = await upstreamSettings(ctx, node, notice !== undefined);
-  if (await isConfigured(ctx, settings)) return false;
+export async function isFollowing(ctx: Ctx, { node }: Peer): Promise<boolean> {
+  return await isConfigured(ctx, await upstreamSettings(ctx, node));
+}
+
+export async function follow(ctx: Ctx, primary: Peer): Promise<void> {
+  if (await isFollowing(ctx, primary)) return;
 
   await registerFollower(ctx);
-  await reconfigure(ctx, settings);
-  return true;
+  await reconfigure(ctx, await upstreamSettings(ctx, primary.node));
 }
 
 /** Whether a position is in the ancestry of a timeline, according to its history file. */
@@ -50,14 +63,26 @@ export function isAncestor({ history, offset }: Position, timeline: string, fork
   return history === timeline || parseHistory(forks).some((fork) => fork.history === history && offset <= fork.offset);
 }
 
+/** False if the primary has other WAL before this position. True also if either no longer has that segment. */
+async function hasSameWal(ctx: Ctx, { history, offset }: Position, { tails, segmentBytes }: Static<typeof Upstream>) {
+  const bytes = (tails[0]?.length ?? 0) / 2;
+  if (bytes === 0) return true;
+
+  const tail = await readWal(ctx, { history, offset: offset - bytes }, bytes, segmentBytes);
+  return tail === "" || tails.includes(tail);
+}
+
 /** `own`: the standby's replay position. Rejects if the primary is unreachable. */
 export async function diagnose(ctx: Ctx, primary: string, own: Position): Promise<Diagnosis> {
-  const upstream = parseJson(await sql(ctx, UPSTREAM, primary));
+  const upstream = parseJson(await sql(ctx, upstreamSql(own.offset), primary));
   if (!matchesSchema(Upstream, upstream)) throw new AgentError("generic", "it sent an unexpected response");
   if (upstream.database !== own.database) return "foreign";
 
   const firstOffset = startOf(upstream.oldest, upstream.segmentBytes);
-  if (isAncestor(own, upstream.history, upstream.forks)) return own.offset < firstOffset ? "wal-removed" : "compatible";
+  if (isAncestor(own, upstream.history, upstream.forks)) {
+    if (own.offset < firstOffset) return "wal-removed";
+    return own.offset <= upstream.offset && (await hasSameWal(ctx, own, upstream)) ? "compatible" : "namesake";
+  }
 
   const fork = parseHistory(upstream.forks).findLast(({ history }) => history <= own.history);
   return (fork?.offset ?? 0) < firstOffset ? "diverged-long-ago" : "diverged";

@@ -1,21 +1,49 @@
-// The files of a Redis server that is down: its log, its runtime directory, and a damaged append-only file.
+// The files of a Redis server that is down: its log, its runtime directory, kept data, and a damaged append-only file.
 
 import { AgentError } from "systole/sdk";
+import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { resolvePath } from "../shared/path-names.ts";
-import { recordHighWater } from "../shared/replication/follower.ts";
+import { recordHighWater } from "../shared/replication/provenance.ts";
 import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 import { primaryToCopy } from "./upstream.ts";
 
 /** The exit code of `redis-check-aof` and `redis-check-rdb` for an invalid file. */
 const INVALID = 1;
+/** State key: the last write to an append-only file that is damaged. A check of a large file takes long. */
+const DAMAGED = "damaged-file";
 
 export async function exists({ run }: Ctx, path: string, options: { readonly user?: string } = {}): Promise<boolean> {
   return (await run("stat", ["-c", "%Y", path], { ...options, allowFailure: true })).code === 0;
 }
 
-export function keptName(path: string, time: Date): string {
-  return `${path}.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
+/** The server must not start yet, but will without an operator once there is a primary to copy, or room for it. */
+export class Obstacle extends AgentError {
+  constructor(problem: string) {
+    super("generic", problem);
+  }
+}
+
+/** The last write to these files, or to those in these directories. 0 if there are none. */
+export async function modifiedSeconds({ params: { user }, run }: Ctx, ...paths: readonly string[]): Promise<number> {
+  const times = [0];
+  for (const path of paths) {
+    const search = ["-L", path, "-maxdepth", "1", "-type", "f", "-not", "-name", "temp-*", "-printf", "%T@,"];
+    const { stdout } = await run("find", search, { user, allowFailure: true });
+    times.push(...stdout.split(",").map(Number));
+  }
+  return Math.max(...times);
+}
+
+/** The name under which a file or directory is about to be kept. */
+export async function keptName(ctx: Ctx, path: string, time = new Date()): Promise<string> {
+  await expectKeptCopy(ctx);
+  return path + keptSuffix(time);
+}
+
+export async function findKeptCopies({ params: { user }, run }: Ctx, directory: string): Promise<readonly string[]> {
+  const search = ["-L", directory, "-maxdepth", "1", "-path", `${directory}/*.kept-*`];
+  return (await run("find", search, { user, allowFailure: true })).stdout.match(/.+/g) ?? [];
 }
 
 /** The last warnings in the log file. A server with a log file prints nothing. */
@@ -46,47 +74,68 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
   }
 }
 
+function checkerOf({ params: { program } }: Ctx, format: string): string {
+  return `${program.endsWith("-server") ? program.replace(/-server$/, "") : "redis"}-check-${format}`;
+}
+
 /**
  * Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every
  * snapshot. They run at a low priority.
  */
 async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise<boolean> {
-  const { program, user } = ctx.params;
-  const options = { user, allowFailure: true };
-  const prefix = program.endsWith("-server") ? program.replace(/-server$/, "") : "redis";
+  const options = { user: ctx.params.user, allowFailure: true };
   const { stdout } = await ctx.run("cat", [manifest], options);
 
   // The last file is the likeliest, and usually small.
-  for (const [, name, format] of [...stdout.matchAll(/^file ([^\s"]+\.(aof|rdb)) .*type [bi]/gm)].reverse()) {
-    const { code } = await ctx.run("nice", [`${prefix}-check-${format}`, `${directory}/${name}`], options);
+  for (const [, name, format = ""] of [...stdout.matchAll(/^file ([^\s"]+\.(aof|rdb)) .*type [bi]/gm)].reverse()) {
+    const { code } = await ctx.run("nice", [checkerOf(ctx, format), `${directory}/${name}`], options);
     if (code === INVALID) return true;
   }
   return false;
 }
 
 /**
- * After a server has exited while it was starting: sets a damaged append-only file aside if there is a primary to copy,
- * and resolves with whether it did. A power loss can damage the file, and so does Redis 7.0 itself when its disk is
- * full.
+ * After a server has exited while it was starting: resolves with whether its append-only file is damaged. A power loss
+ * can damage the file, and so does Redis 7.0 itself when its disk is full.
  */
-export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
-  const primary = await primaryToCopy(ctx);
-  if (primary === undefined) return false;
+export async function checkForDamage(ctx: Ctx): Promise<boolean> {
+  const { appendDirectory, manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  if (!(await isDamaged(ctx, appendDirectory, manifest))) return false;
 
-  const { appendDirectory: path, manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  await ctx.state.set(DAMAGED, `${await modifiedSeconds(ctx, appendDirectory)}`);
+  return true;
+}
+
+async function hasRoomBeside(ctx: Ctx, path: string): Promise<boolean> {
   const options = { user: ctx.params.user, allowFailure: true };
   const size = await ctx.run("du", ["-sb", path], options);
-  if (size.code !== 0 || !(await isDamaged(ctx, path, manifest))) return false;
-
   const [blocks = 0, blockBytes = 0] = (await ctx.run("stat", ["-f", "-c", "%a %S", path], options)).stdout.split(" ");
-  if (Number(blocks) * Number(blockBytes) < Number.parseInt(size.stdout, 10))
-    throw new AgentError(
-      "generic",
-      `${path} is damaged, and there is no space for a new copy beside it. Free disk space.`,
+  return Number(blocks) * Number(blockBytes) >= Number.parseInt(size.stdout, 10);
+}
+
+/** Sets a file aside that was found damaged and has not been repaired since. Resolves with whether it did. */
+export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
+  const damaged = await ctx.state.get(DAMAGED);
+  if (damaged === undefined) return false;
+
+  const { appendDirectory: path, manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  if (damaged !== `${await modifiedSeconds(ctx, path)}`) {
+    await ctx.state.remove(DAMAGED);
+    return false;
+  }
+
+  const primary = await primaryToCopy(ctx);
+  if (primary === undefined)
+    throw new Obstacle(
+      `${path} is damaged, so this node waits for a primary to copy from. If no other node has the data, back that directory up, and repair it: ${checkerOf(ctx, "aof")} --fix ${manifest}`,
     );
-  const kept = keptName(path, new Date());
+  if (!(await hasRoomBeside(ctx, path)))
+    throw new Obstacle(`${path} is damaged, and there is no space for a new copy beside it. Free disk space.`);
+
+  const kept = await keptName(ctx, path);
   await ctx.run("mv", ["-T", path, kept], { user: ctx.params.user });
   await recordHighWater(ctx, undefined);
+  await ctx.state.remove(DAMAGED);
   ctx.log.warn(`Copying all data from ${primary.node}: the append-only file is damaged. It is kept in ${kept}.`);
   return true;
 }

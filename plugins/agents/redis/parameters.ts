@@ -86,6 +86,12 @@ export const DIRECTIVE_PATTERN =
   "^(\\s+)?(include|dir|dbfilename|append\\w+|(tls-)?port|(acl|log|pid|tls-\\S+)file|unixsocket|loadmodule)\\s";
 
 const SERVER_OPTIONS = "--daemonize no --supervised no --replica-announce-ip * --replicaof 127.0.0.1 1";
+const SERVER_COMMANDS = ["{program}", "redis-server", "valkey-server"].flatMap((program) =>
+  ["*", "0 --tls-port * --tls-replication yes"].flatMap((ports) => [
+    `${program} * --port ${ports} ${SERVER_OPTIONS}`,
+    `${program} * --port ${ports} ${SERVER_OPTIONS} --appendonly yes`,
+  ]),
+);
 
 export const permissions = {
   run: [
@@ -111,12 +117,7 @@ export const permissions = {
     "systemctl stop --no-block valkey*",
     ...DISK_PERMISSIONS.run,
   ],
-  daemon: ["{program}", "redis-server", "valkey-server"].flatMap((program) =>
-    ["*", "0 --tls-port * --tls-replication yes"].flatMap((ports) => [
-      `${program} * --port ${ports} ${SERVER_OPTIONS}`,
-      `${program} * --port ${ports} ${SERVER_OPTIONS} --appendonly yes`,
-    ]),
-  ),
+  daemon: [...SERVER_COMMANDS, "sleep infinity"],
   user: ["{user}", "redis", "valkey"],
   net: ["127.0.0.1:*/tcp"],
   read: [

@@ -61,6 +61,10 @@ export async function recordDirectories(ctx: Ctx, redis: Connection, pid: number
   await ctx.state.set(DIRECTORIES, [pid, ...directoriesOf(await liveConfiguration(ctx, redis))].join("\n"));
 }
 
+export async function dataDirectory(ctx: Ctx, pid: number): Promise<string> {
+  return (await recordedDirectories(ctx, pid))[0] ?? (await readConfiguration(ctx, ctx.params.configuration)).directory;
+}
+
 export async function checkDisks(ctx: Ctx, pid: number, isSuspect = false): Promise<HungDisk | undefined> {
   return await findHungDisk(ctx, await recordedDirectories(ctx, pid), isSuspect);
 }

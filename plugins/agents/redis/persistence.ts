@@ -2,10 +2,10 @@
 // overwrites the rest. File times alone do not tell which is stale, because an ordinary shutdown writes the snapshot
 // last. So the agent records how the running server persists.
 
-import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Connection } from "./client.ts";
 import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
-import { exists, keptName } from "./files.ts";
+import { exists, keptName, modifiedSeconds, Obstacle } from "./files.ts";
 import { liveSetting } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
 import { hasBeenMember, type Reading, read, withServerBriefly } from "./server.ts";
@@ -73,17 +73,6 @@ export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown
     .catch(() => undefined);
 }
 
-/** The last write to these files, or to those in these directories. 0 if there are none. */
-async function modifiedSeconds({ params: { user }, run }: Ctx, ...paths: readonly string[]): Promise<number> {
-  const times = [0];
-  for (const path of paths) {
-    const search = ["-L", path, "-maxdepth", "1", "-type", "f", "-not", "-name", "temp-*", "-printf", "%T@,"];
-    const { stdout } = await run("find", search, { user, allowFailure: true });
-    times.push(...stdout.split(",").map(Number));
-  }
-  return Math.max(...times);
-}
-
 /** The second in which a snapshot was begun. It lacks what was written while it was being saved. */
 async function begunSeconds({ params: { user }, run }: Ctx, snapshot: string): Promise<number | undefined> {
   const { stdout } = await run("od", ["-An", "-v", "-tx1", "-N128", snapshot], { user, allowFailure: true });
@@ -100,8 +89,7 @@ async function requireSamePlace(ctx: Ctx, found: Configuration, { dir, dbfilenam
   const newest = (files: DataFiles) => modifiedSeconds(ctx, files.snapshot, files.appendDirectory, files.singleFile);
   // A copy may lose the fraction.
   if (Math.floor(await newest(used)) <= (await newest(next))) return;
-  throw new AgentError(
-    "generic",
+  throw new Obstacle(
     `Redis last ran with "dir ${dir}" and "dbfilename ${dbfilename}", and would now start from older data. Set these in ${ctx.params.configuration}, or move the files.`,
   );
 }
@@ -115,7 +103,7 @@ async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readon
 
   for (const path of stalePaths) {
     if (!(await exists(ctx, path, options))) continue;
-    const kept = keptName(path, new Date());
+    const kept = await keptName(ctx, path);
     await ctx.run("mv", ["-T", path, kept], options);
     ctx.log.warn(`The append-only file is older than the snapshot. It is kept in ${kept}.`);
   }
@@ -126,7 +114,7 @@ async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readon
 
 /** A hard link suffices, because Redis replaces its snapshot by renaming. */
 async function keepUnusedSnapshot(ctx: Ctx, snapshot: string, savedSeconds: number): Promise<void> {
-  const kept = keptName(snapshot, new Date(savedSeconds * 1_000));
+  const kept = await keptName(ctx, snapshot, new Date(savedSeconds * 1_000));
   const { code, stderr } = await ctx.run("ln", ["-T", snapshot, kept], { user: ctx.params.user, allowFailure: true });
   const outcome = code === 0 ? `It is kept in ${kept}.` : stderr.trim();
   ctx.log.warn(`Starting from the append-only file, although ${snapshot} was written later. ${outcome}`);

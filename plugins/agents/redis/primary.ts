@@ -1,20 +1,21 @@
 // Promotes, monitors and demotes a Redis primary.
 
-import { AgentError, type ResourceReport } from "systole/sdk";
-import { claimPrimary, isManuallyPromoted, recordManualPromotion, SCORES } from "../shared/replication/election.ts";
-import { recordHighWater } from "../shared/replication/follower.ts";
+import { AgentError, type ResourceReport, type ResourceState } from "systole/sdk";
+import { claimPrimary, SCORES } from "../shared/replication/election.ts";
 import { recordCutOff, takeCutOff } from "../shared/replication/link-loss.ts";
+import { type Measurement, measure, resetCaughtUp, type Sample } from "../shared/replication/measurement.ts";
 import { addressOf } from "../shared/replication/parameters.ts";
-import { publish, publishGeneration, readPeers } from "../shared/replication/peers.ts";
+import { publish, readPeers } from "../shared/replication/peers.ts";
+import { closeRecord, supervise } from "../shared/replication/primary.ts";
+import { noteUnknownWrites, recordHighWater, setProvenance } from "../shared/replication/provenance.ts";
 import {
-  closeRecord,
-  type Measurement,
-  measure,
-  resetCaughtUp,
-  type Sample,
-  supervise,
-} from "../shared/replication/primary.ts";
-import { type Position, readRecord, updateRecord } from "../shared/replication/record.ts";
+  forksOf,
+  type HistoryEnd,
+  type Position,
+  type ReplicationRecord,
+  readRecord,
+  updateRecord,
+} from "../shared/replication/record.ts";
 import { recordFileSize } from "./append-only.ts";
 import { type Command, type Connection, errorCode } from "./client.ts";
 import { detachFromClients } from "./clients.ts";
@@ -34,22 +35,9 @@ function waitCommand({ replicas }: Reading): Command {
   return ["WAIT", `${replicas.length}`, `${ACKNOWLEDGE_TIMEOUT_MS}`];
 }
 
-/** Maps the addresses under which the primary lists its replicas to their nodes. */
-async function nodesByAddress(ctx: Ctx, { replicas }: Reading): Promise<ReadonlyMap<string, string>> {
-  const nodes = new Map((await readPeers(ctx)).map(({ node }) => [addressOf(ctx.params.addresses, node), node]));
-  if (replicas.every(({ address }) => nodes.has(address))) return nodes;
-  // A server started by release 5ee2072 does not announce its host name.
-  for (const [name, node] of [...nodes]) {
-    if (/^[\d.]+$|:/.test(name) || replicas.some(({ address }) => address === name)) continue;
-    const { stdout } = await ctx.run("getent", ["ahosts", name], { allowFailure: true });
-    for (const [address] of stdout.matchAll(/^\S+/gm)) nodes.set(address, node);
-  }
-  return nodes;
-}
-
 export async function measurePrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<Measurement> {
   const record = await readRecord(ctx.record);
-  const nodes = await nodesByAddress(ctx, reading);
+  const nodes = new Map((await readPeers(ctx)).map(({ node }) => [addressOf(ctx.params.addresses, node), node]));
   const sampleOf = (now: Reading): Sample => ({
     position: currentPosition(now, record),
     links: now.replicas.flatMap(({ address, offset }) => {
@@ -153,9 +141,38 @@ async function withWriteQuorum(
   return { ...report, failover: { ...report.failover, writeQuorum: { count, nodes: caughtUp } } };
 }
 
-export async function monitorPrimary(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceReport> {
+/** For a server that is a primary. Resolves with whether someone else has promoted it. */
+export async function checkPromotion(ctx: Ctx, { isUnwritten }: Reading): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record === undefined || record.primary === ctx.node) return false;
+
+  if (!isUnwritten) await noteUnknownWrites(ctx);
+  return true;
+}
+
+/** The record's own primary has a new replication id, and the same data, when its first replica connects. */
+function parentIn(
+  ctx: Ctx,
+  { former }: Reading,
+  { primary, history, floor }: ReplicationRecord,
+): HistoryEnd | undefined {
+  if (primary === ctx.node) return { history, offset: floor, isLossless: true };
+  return isHistoryOf(former, history) ? { history, offset: former.offset } : undefined;
+}
+
+export async function monitorPrimary(
+  ctx: Ctx,
+  redis: Connection,
+  reading: Reading,
+): Promise<ResourceReport | ResourceState> {
   const measurement = await measurePrimary(ctx, redis, reading);
-  const { report: measured, record } = await supervise(ctx, measurement, () => false, serverNotice(ctx));
+  const { report: measured, record } = await supervise(ctx, measurement, {
+    mayWait: () => false,
+    notice: serverNotice(ctx),
+    parentIn: (last) => parentIn(ctx, reading, last),
+  });
+  if ("failed" in measured) return measured;
+
   const supervised = await withWriteQuorum(redis, measured, measurement);
   const isPrimary = record?.primary === ctx.node;
   const unavailable = isPrimary ? await mark(ctx, redis, reading, measurement.first.position) : undefined;
@@ -200,13 +217,14 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
     const { isUnverified: _, ...verified } = record;
-    const { parent: __, ...withoutParent } = verified;
     const { database, history } = position;
-    return { ...(isContinuous ? verified : { ...withoutParent, inSync: [] }), database, history, floor: offset };
+    const { parent: _parent, ...named } = { ...verified, database, history, floor: offset };
+    if (isContinuous) return { ...verified, ...named };
+    return { ...named, forks: forksOf({ ...verified, ...named }, database), inSync: [] };
   });
+  await setProvenance(ctx, undefined);
   await mark(ctx, redis, now, { ...position, offset });
   await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
-  await publishGeneration(ctx, claimed.term, offset);
   await ctx.promotionScore(SCORES.primary);
   await publish(ctx, { role: "primary", ...serverNotice(ctx) });
 }
@@ -214,7 +232,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
 export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Promise<void> {
   const record = await readRecord(ctx.record);
   const isRecorded = record !== undefined && isHistoryOf(reading, record.history);
-  if (!isRecorded && !(await isManuallyPromoted(ctx, record)))
+  if (!isRecorded && !(await checkPromotion(ctx, reading)))
     // This fails without quorum, and the demotion must continue.
     await monitorPrimary(ctx, redis, reading).catch((error: unknown) => ctx.log.warn(String(error)));
   await stepDown(ctx, redis, await takeCutOff(ctx));
@@ -222,7 +240,7 @@ export async function demote(ctx: Ctx, redis: Connection, reading: Reading): Pro
 
 /** Before a promotion: a manually promoted server becomes a replica again, and is judged as one. */
 export async function undoManualPromotion(ctx: Ctx, redis: Connection, reading: Reading): Promise<Reading> {
-  if (!reading.isPrimary || !(await isManuallyPromoted(ctx, await readRecord(ctx.record)))) return reading;
+  if (!reading.isPrimary || !(await checkPromotion(ctx, reading))) return reading;
   await stepDown(ctx, redis);
   return await read(redis);
 }
@@ -238,7 +256,7 @@ async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Pr
   const position = currentPosition(paused, await readRecord(ctx.record));
   // A marker of its own history would make an unchanged copy look diverged.
   if (isManual && paused.isUnwritten) return position;
-  if (isManual) await recordManualPromotion(ctx);
+  if (isManual) await noteUnknownWrites(ctx);
 
   const marker = nextMarker(paused, position);
   return (await storeMarker(redis, marker, [UNPAUSE], [pauseCommand(ctx)])) ? marker : position;
@@ -260,7 +278,7 @@ async function confirmLastWrite(ctx: Ctx, redis: Connection): Promise<boolean> {
 
 /** Pauses writes, lets the replicas catch up, and records the final offset. */
 async function stepDown(ctx: Ctx, redis: Connection, isCutOff = false): Promise<void> {
-  const isManual = await isManuallyPromoted(ctx, await readRecord(ctx.record));
+  const isManual = ((await readRecord(ctx.record))?.primary ?? ctx.node) !== ctx.node;
   let end = await pauseAtMarker(ctx, redis, isManual);
   if (!isCutOff && (isManual || !(await confirmLastWrite(ctx, redis)))) {
     if (!isManual) end = await pauseAtMarker(ctx, redis, isManual);

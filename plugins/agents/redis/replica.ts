@@ -1,5 +1,5 @@
-// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a foreign
-// database never follows.
+// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a copy
+// with writes of its own is kept first, and a foreign database never follows.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../shared/replication/advice.ts";
@@ -7,31 +7,31 @@ import { recordContact } from "../shared/replication/contact.ts";
 import {
   formatRefusal,
   isAccepted,
+  mayStand,
   publishPosition,
   publishUnfit,
   SCORES,
   standForElection,
 } from "../shared/replication/election.ts";
-import {
-  hasRegressed,
-  isAdmitted,
-  isLegacy,
-  predatesManualPromotion,
-  recordForLegacy,
-  recordHighWater,
-  registerFollower,
-  reportFollower,
-} from "../shared/replication/follower.ts";
+import { isAdmitted, registerFollower, reportFollower } from "../shared/replication/follower.ts";
 import { addressOf } from "../shared/replication/parameters.ts";
 import { type Peer, publish, readPeers, resourceId } from "../shared/replication/peers.ts";
+import {
+  hasRegressed,
+  noteSuperseded,
+  provenanceOf,
+  recordHighWater,
+  setProvenance,
+} from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import type { Refusal } from "../shared/replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
 import { closeRemainingClients, conditionOf } from "./clients.ts";
+import { keepSnapshotInBackground, mayHaveOwnWrites } from "./keeping.ts";
 import { setReplicationLogin } from "./login.ts";
 import type { Ctx } from "./parameters.ts";
-import { currentPosition, isOutside, UNNAMED, unknownPosition } from "./position.ts";
-import { isFollowing, isMarkedMember, ownPosition, type Reading, read, recordMembership, replicaOf } from "./server.ts";
+import { currentPosition, unknownPosition } from "./position.ts";
+import { isFollowing, ownPosition, type Reading, read, recordMembership, replicaOf } from "./server.ts";
 import { isUnverified } from "./upstream.ts";
 
 const RECHECK_MS = 500;
@@ -39,11 +39,20 @@ const RECHECK_MS = 500;
 const MAX_SILENCE_MS = 5_000;
 
 /** `first`: commands to pipeline before REPLICAOF. */
-export async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: readonly Command[]): Promise<void> {
+async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: readonly Command[]): Promise<void> {
   await registerFollower(ctx);
   await setReplicationLogin(ctx, redis);
   await redis.attempt("CONFIG", "SET", "replica-announce-ip", addressOf(ctx.params.addresses, ctx.node));
   expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, primary)));
+}
+
+/** Replaces the data, which must have been kept. */
+export async function copyFrom(ctx: Ctx, redis: Connection, primary: Peer): Promise<void> {
+  await ctx.promotionScore(SCORES.never);
+  // This gives it a new replication id, which rules out a partial resynchronization.
+  await follow(ctx, redis, primary, ["REPLICAOF", "NO", "ONE"]);
+  await recordHighWater(ctx, undefined);
+  if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
 }
 
 export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<ResourceReport> {
@@ -54,22 +63,39 @@ export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<Re
   return { state: "running", detail: "loading", degraded, figures: { loadedPercent } };
 }
 
-/** Why this server must not connect to the primary. */
-async function obstacle(ctx: Ctx, reading: Reading, primary: Peer): Promise<string | undefined> {
+/** Resolves with why the server does not follow yet, if so. */
+async function keepAndFollow(ctx: Ctx, redis: Connection, reading: Reading, primary: Peer) {
+  const problem = `Its data may have writes that ${primary.node} lacks`;
+  try {
+    if (!(await keepSnapshotInBackground(ctx, redis, await detach(ctx, redis, reading))))
+      return `${problem}, so it saves a snapshot before it follows.`;
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    await noteSuperseded(ctx);
+    return `${problem}, and is not replaced until it can be kept. ${error.message}`;
+  }
+
+  await copyFrom(ctx, redis, primary);
+  return undefined;
+}
+
+/** Resolves with why the server must not follow this primary yet, if so. */
+async function connect(ctx: Ctx, redis: Connection, reading: Reading, primary: Peer): Promise<string | undefined> {
   const record = await readRecord(ctx.record);
   if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
-  const own = await ownPosition(ctx, reading);
-  if (!reading.hasKeys) return undefined;
-  const advice = `To replace it, and keep a copy: systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
-  if (own?.database === (record?.database ?? UNNAMED)) {
-    if (record?.primary === primary.node && isOutside(own.history, record.history))
-      return `Its data has writes that ${primary.node} lacks, as after "REPLICAOF NO ONE" by hand or a restore of the cluster. ${advice}`;
-    if (!predatesManualPromotion(record, own)) return undefined;
-    return `Its data may have writes that ${primary.node} lacks, because a server was promoted by hand. ${advice}`;
+
+  const position = reading.hasKeys ? await ownPosition(ctx, reading) : undefined;
+  if (position !== undefined) {
+    if (record === undefined) return `The cluster has not recorded which database ${primary.node} serves yet.`;
+    const command = `systole resource reinit ${resourceId(ctx)} --node ${ctx.node}`;
+    if (position.database !== record.database)
+      return `It holds another database than ${primary.node}. To replace it, and keep a copy: ${command}`;
+    if (await mayHaveOwnWrites(ctx, record, reading, position))
+      return await keepAndFollow(ctx, redis, reading, primary);
   }
-  // A node of release 5ee2072 drops the record when it replaces the configuration.
-  if (record === undefined && primary.notice === undefined && (await isMarkedMember(ctx, reading))) return undefined;
-  return `It holds another database than ${primary.node}. ${advice}`;
+
+  await follow(ctx, redis, primary);
+  return undefined;
 }
 
 /** Redis calls a cut link up until `repl-timeout`, a minute by default. */
@@ -90,29 +116,28 @@ export async function monitorFollower(
     return await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), false);
   if (isNew) {
     await closeRemainingClients(ctx, redis);
-    const degraded = await obstacle(ctx, reading, primary);
+    const degraded = await connect(ctx, redis, reading, primary);
     if (degraded !== undefined) {
       await redis.call(...replicaOf(ctx, undefined));
       await ctx.promotionScore(SCORES.never);
       await publish(ctx, { role: "empty" });
+      await ctx.schedule.recheck(2 * RECHECK_MS);
       return { state: "running", detail: "not replicating", degraded };
     }
-    await follow(ctx, redis, primary);
   }
 
   const record = await readRecord(ctx.record);
   const own = reading.isStreaming && !isNew ? currentPosition(reading, record) : undefined;
   await recordContact(ctx, primary, own === undefined ? undefined : reading.silenceMs);
-  const hasLegacyPrimary = await isLegacy(ctx, primary);
-  if (hasLegacyPrimary) await recordForLegacy(ctx, primary, own, 0);
 
   const { marker, copiedBytes } = reading;
   const notice = { condition: await conditionOf(ctx, redis, reading) };
   if (own !== undefined) {
     await recordMembership(ctx, marker !== undefined);
+    await setProvenance(ctx, undefined);
     const durable = marker?.history === own.history ? marker : own;
     // A history that is not recorded anywhere, as that of a manually restarted primary, is not recognized later.
-    const isNamed = durable === marker || hasLegacyPrimary || own.history === record?.history;
+    const isNamed = durable === marker || own.history === record?.history;
     if (isNamed && !(await hasRegressed(ctx, durable))) await recordHighWater(ctx, durable);
     return await reportFollower(ctx, primary, silenceProblem(ctx, reading, primary), notice);
   }
@@ -124,6 +149,7 @@ export async function monitorFollower(
     return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`, notice);
   }
 
+  if ((await provenanceOf(ctx)) === "written") await noteSuperseded(ctx);
   const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`, notice);
   return { ...report, detail: "copying", figures: { ...report.figures, copiedBytes } };
 }
@@ -134,7 +160,7 @@ async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
   if (record !== undefined)
     return { code: "old-history", reason: `it is empty, and lacks everything that ${record.primary} served` };
   const peers = await readPeers(ctx);
-  const holders = peers.filter(({ notice, legacy }) => (notice ? notice.role !== "empty" : legacy !== undefined));
+  const holders = peers.filter(({ notice }) => notice !== undefined && notice.role !== "empty");
   const offline = (await ctx.cluster.nodes()).filter(({ online }) => !online);
   const nodes = new Set([...holders.map(({ node }) => node), ...offline.map(({ name }) => name)]);
   if (nodes.size === 0) return undefined;
@@ -149,11 +175,10 @@ async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; 
   const own = await ownPosition(ctx, reading);
   if (await isAccepted(ctx, await readRecord(ctx.record))) return { own: own ?? unknownPosition(reading) };
   if (own === undefined) return { refusal: await refusalOfEmpty(ctx) };
-  if (!(await hasRegressed(ctx, own))) return { own };
-  return {
-    own,
-    refusal: { code: "behind", reason: "its data is older than it has been, as after a restart from a snapshot" },
-  };
+  if (await mayStand(ctx, own)) return { own };
+  const reason =
+    "its data is older than it has been, as after a restart from a snapshot, or has changed outside the cluster";
+  return { own, refusal: { code: "behind", reason } };
 }
 
 /** Disconnects the server, which makes its position final. */

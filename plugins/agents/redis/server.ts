@@ -10,7 +10,7 @@ import { type Command, type Connection, errorCode, expectSuccess, withConnection
 import { createRuntimeDirectories } from "./files.ts";
 import { recordInstallation } from "./installation.ts";
 import type { Ctx } from "./parameters.ts";
-import { recordPhase } from "./phase.ts";
+import { isInPhase, recordPhase } from "./phase.ts";
 import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./position.ts";
 
 /**
@@ -40,10 +40,16 @@ export interface Reading extends Data {
   readonly hasBacklog: boolean;
   /** For a primary: it has written nothing since it was a replica. */
   readonly isUnwritten: boolean;
+  /** For a primary that was a replica: the replication id and the offset that it had then. */
+  readonly former: { readonly replicationId: string; readonly offset: number };
   readonly appendOnlyFile: AppendOnlyFile | undefined;
   /** A rewrite of that file runs, is scheduled, or has failed. */
   readonly isRewritePending: boolean;
   readonly canPersist: boolean;
+  readonly isRewriting: boolean;
+  /** It writes a snapshot in the background. */
+  readonly isSaving: boolean;
+  readonly hasSaveFailed: boolean;
   /** The number of writes since the snapshot that ended at this time. */
   readonly unsaved: { readonly writes: number; readonly sinceSeconds: number };
   readonly isAboveMaxMemory: boolean;
@@ -60,11 +66,13 @@ export function serverArguments({ params, node }: Ctx): string[] {
   return [configuration, "--port", ...ports, ...foreground, ...replica];
 }
 
-export async function isAlive({ daemon }: Ctx): Promise<boolean> {
-  return (await daemon.adopt()).identity !== undefined;
+/** Whether the instance's own server runs. */
+export async function isAlive(ctx: Ctx): Promise<boolean> {
+  return (await ctx.daemon.adopt()).identity !== undefined && !(await isInPhase(ctx, "waiting"));
 }
 
 export async function launch(ctx: Ctx, overrides: readonly string[] = []): Promise<void> {
+  if (await isInPhase(ctx, "waiting")) await ctx.daemon.stop();
   await createRuntimeDirectories(ctx);
   await recordInstallation(ctx);
   await recordRestart(ctx);
@@ -136,9 +144,13 @@ export async function read(redis: Connection): Promise<Reading> {
     copiedBytes: value("master_sync_in_progress") === "1" ? Number(value("master_sync_read_bytes")) : undefined,
     hasBacklog: value("repl_backlog_active") === "1",
     isUnwritten: offset === Number(value("second_repl_offset")) - 1,
+    former: { replicationId: value("master_replid2"), offset: Number(value("second_repl_offset")) - 1 },
     appendOnlyFile: value("aof_enabled") === "1" ? { bytes, readAtMs } : undefined,
     isRewritePending: /^aof_(rewrite_(in_progress|scheduled):1|last_bgrewrite_status:err)/m.test(info),
     canPersist: value("rdb_last_bgsave_status") !== "err" && value("aof_last_write_status") !== "err",
+    isRewriting: value("aof_rewrite_in_progress") === "1",
+    hasSaveFailed: value("rdb_last_bgsave_status") === "err",
+    isSaving: value("rdb_bgsave_in_progress") === "1",
     unsaved: {
       writes: Number(value("rdb_changes_since_last_save")),
       sinceSeconds: Number(value("rdb_last_save_time")),
@@ -178,11 +190,6 @@ export async function recordMembership({ state }: Ctx, isMarked: boolean): Promi
 /** Whether a server on this node has ever been the primary or streamed from it. */
 export async function hasBeenMember({ state }: Ctx): Promise<boolean> {
   return ((await state.get(MARKED)) ?? (await state.get("generation"))) !== undefined;
-}
-
-/** Whether the data has a marker, as it had when this node last replicated. */
-export async function isMarkedMember({ state }: Ctx, { marker }: Reading): Promise<boolean> {
-  return marker !== undefined && (await state.get(MARKED)) === "true";
 }
 
 /** The position of a detached server; undefined if it is empty. */

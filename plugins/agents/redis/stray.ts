@@ -12,7 +12,8 @@ import {
   stopCopy,
   terminateProcess,
 } from "systole/sdk";
-import { isNotListening, Unavailable } from "./client.ts";
+import { type Connection, isNotListening, Unavailable } from "./client.ts";
+import { examineStrayServer, recordStop } from "./examination.ts";
 import type { Ctx } from "./parameters.ts";
 import { recordPersistence } from "./persistence.ts";
 import { hasBeenMember, infoValue, read, serverArguments, withServer, withServerBriefly } from "./server.ts";
@@ -65,18 +66,19 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
   const { killAfter } = ctx.params;
   ctx.log.warn(`Stopping a Redis server (pid ${identity.pid}) that the cluster has not started.`);
 
-  // Its memory may hold the only copy of its data.
-  if (!(await hasBeenMember(ctx))) {
-    const reserveMs = ctx.remainingMs() / 2;
-    await withServer(
-      ctx,
-      async (redis) => {
-        await redis.call("SAVE");
-        await recordPersistence(ctx, redis, await read(redis));
-      },
-      () => ctx.remainingMs() - reserveMs,
-    ).catch((error: unknown) => ctx.log.warn(String(error)));
-  }
+  const reserveMs = ctx.remainingMs() / 2;
+  const save = async (redis: Connection): Promise<void> => {
+    // Its memory may hold the only copy of its writes.
+    if (!(await examineStrayServer(ctx, redis)) && (await hasBeenMember(ctx))) return;
+    await redis.call("SAVE");
+    await recordPersistence(ctx, redis, await read(redis));
+  };
+  const answers = await withServerBriefly(ctx, (redis) => redis.call("PING")).catch(() => undefined);
+  if (answers !== undefined || !(await hasBeenMember(ctx)))
+    await withServer(ctx, save, () => ctx.remainingMs() - reserveMs).catch((error: unknown) =>
+      ctx.log.warn(String(error)),
+    );
+
   // Otherwise systemd restarts it.
   if (/^(redis|valkey)/.test(unit)) await ctx.run("systemctl", ["stop", "--no-block", unit], { allowFailure: true });
 
@@ -90,4 +92,6 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
 
   if ((await strayServer(ctx)) !== undefined)
     throw new AgentError("generic", `Something outside the cluster restarts Redis. ${REMEDY}`);
+  // The files of a server that has not answered may hold anything.
+  if (answers !== undefined) await recordStop(ctx).catch(() => undefined);
 }

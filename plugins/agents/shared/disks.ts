@@ -1,4 +1,4 @@
-// Detects a hung or failed disk below a database, which still answers from its memory. The probe sets the access time
+// Detects a hung, failed or full disk below a database, which still answers from its memory. The probe sets the access time
 // of each directory and flushes that, so it creates no file and works on a full disk.
 
 import {
@@ -9,14 +9,20 @@ import {
   parseJson,
   pollUntil,
   type ReadFiles,
+  type Run,
   type Spawn,
   type Static,
   type Subprocess,
   Type,
 } from "systole/sdk";
 
-export const DISK_PERMISSIONS = { run: ["touch -c -a -- ...", "sync -- ..."], read: "/proc/*/stat" } as const;
+export const DISK_PERMISSIONS = {
+  run: ["touch -c -a -- ...", "sync -- ...", "df --output=avail -B1 * ..."],
+  read: "/proc/*/stat",
+} as const;
 
+/** With less free space, a disk counts as full. */
+export const FULL_BELOW_BYTES = 1024 * 1024;
 /** State key for the last probe. */
 const DISK_PROBE = "disk-probe";
 /** Monitors that follow each other closely share one successful probe. */
@@ -40,11 +46,17 @@ const Probe = Type.Object({
   blockedPid: Type.Optional(Type.Integer()),
   /** The message of a probe that has failed because of the disk. */
   error: Type.Optional(Type.String()),
+  /** A directory whose disk is full. */
+  fullPath: Type.Optional(Type.String()),
 });
 type Probe = Static<typeof Probe>;
 type Fault = Pick<Probe, "blockedPid" | "error">;
 
-type Ctx = BaseContext<{ readonly user?: string }> & { readonly spawn: Spawn; readonly fs: ReadFiles };
+type Ctx = BaseContext<{ readonly user?: string }> & {
+  readonly run: Run;
+  readonly spawn: Spawn;
+  readonly fs: ReadFiles;
+};
 
 export interface HungDisk {
   readonly detail: "disk hangs" | "disk fails";
@@ -61,6 +73,25 @@ async function lastProbe({ state }: Ctx): Promise<Probe> {
 /** The result of the last probe, for a call that has no time for another. */
 export async function wasDiskHung(ctx: Ctx): Promise<boolean> {
   return (await lastProbe(ctx)).hungMs !== undefined;
+}
+
+/** By the last probe. A full disk fails no monitor: a restart frees nothing, and the other nodes hold the same data. */
+export async function fullDiskProblem(ctx: Ctx): Promise<string | undefined> {
+  const { fullPath } = await lastProbe(ctx);
+  return fullPath && `The disk of ${fullPath} is full. Free disk space.`;
+}
+
+/** The space that the service's user may still use, for each of these directories. */
+export async function freeBytesOf({ params: { user }, run }: Ctx, paths: readonly string[]): Promise<number[]> {
+  const { stdout } = await run("df", ["--output=avail", "-B1", ...paths], user === undefined ? {} : { user });
+  return (stdout.match(/^ *\d+$/gm) ?? []).map(Number);
+}
+
+async function findFullDisk(ctx: Ctx, paths: readonly string[]): Promise<Pick<Probe, "fullPath">> {
+  // A directory may be missing.
+  const free = await freeBytesOf(ctx, paths).catch(() => []);
+  const fullPath = paths[free.findIndex((bytes) => bytes < FULL_BELOW_BYTES)];
+  return fullPath === undefined ? {} : { fullPath };
 }
 
 async function diskErrorOf(child: Subprocess): Promise<Fault | undefined> {
@@ -123,7 +154,7 @@ export async function findHungDisk(
   });
   // A longer gap is a pause of the monitors or a step of the clock.
   const hungMs = last.hungMs === undefined || ageMs() > MAX_HANG_MS ? 0 : last.hungMs + ageMs();
-  const next: Probe = { checkedMs: Date.now(), ...(fault && { ...fault, hungMs }) };
+  const next: Probe = { checkedMs: Date.now(), ...(fault ? { ...fault, hungMs } : await findFullDisk(ctx, paths)) };
   await ctx.state.set(DISK_PROBE, JSON.stringify(next), { lazy: true });
   if (fault === undefined) return undefined;
 

@@ -6,20 +6,6 @@ import type { DaemonStop } from "systole/sdk";
 import { exampleNotification } from "systole/sdk/testing";
 import { deferred, instance, spec } from "./instance.ts";
 
-/** A primary whose timeline began at offset 400, in its second segment. */
-const UPSTREAM = { database: "7", history: "00000002", forks: "1\t0/190", oldest: "0".repeat(16), segmentBytes: 256 };
-
-test("a standby does not start until the record has it as a follower", async () => {
-  const { world, context, addPeer, stored } = instance();
-  addPeer("node2", "promoted");
-  world.record.fault = "no-quorum";
-  await spec.start(context());
-  assert.equal(world.daemon()?.program, "sleep");
-  world.record.fault = undefined;
-  await spec.monitor(context());
-  assert.deepEqual([world.daemon()?.program, stored().followers], ["/bin/postgres", ["node1"]]);
-});
-
 test("nothing is copied from a primary that the record does not name", async () => {
   const { world, context, addPeer, ran } = instance();
   world.files.delete("/data/PG_VERSION");
@@ -50,36 +36,6 @@ test("an absent standby's slot is limited to 4 GB, unless max_slot_wal_keep_size
     assert.equal(ran(`restart_lsn > ${2 ** 32}`).length, hasSlotLimit ? 0 : 1);
   }
   assert.doesNotMatch(world.files.get("/data/postgresql.auto.conf") ?? "", /max_slot_wal_keep_size/);
-});
-
-test("nothing is rewound to a primary whose promotion is not verified", async () => {
-  const { world, answers, context, addPeer } = instance({ inSync: [], isUnverified: true });
-  answers.set("'forks'", { stdout: JSON.stringify(UPSTREAM) });
-  addPeer("node2", "promoted");
-  await spec.start(context());
-  await spec.monitor(context());
-  assert.equal(world.daemon()?.program, "/bin/postgres");
-});
-
-test("a standby is rewound only if the primary still has the WAL from the fork on", async () => {
-  const jobWith = async (oldest: string) => {
-    const { world, answers, context, addPeer } = instance({ inSync: [] });
-    answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, oldest }) }).set("rm -f", {});
-    addPeer("node2", "promoted");
-    await spec.start(context());
-    await spec.monitor(context());
-    return world.daemon()?.program;
-  };
-  assert.deepEqual([await jobWith("0000000000000001"), await jobWith("0000000000000002")], ["/bin/pg_rewind", "sleep"]);
-});
-
-test("a standby is not rewound to a damaged primary, so that its files are kept", async () => {
-  const { world, answers, context, addPeer } = instance({ inSync: [] });
-  answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, oldest: "0000000000000001" }) }).set("rm -f", {});
-  addPeer("node2", "promoted", { condition: "damaged" });
-  await spec.start(context());
-  await spec.monitor(context());
-  assert.equal(world.daemon()?.program, "sleep");
 });
 
 test("a standby starts with its primary's limits, says so, and restarts once the primary has lowered them", async () => {
@@ -182,17 +138,7 @@ test("queries that keep a standby from following a new primary are terminated, i
   }
 });
 
-test("a standby with half a record of the old timeline makes the primary switch its WAL segment", async () => {
-  const { answers, context, addPeer, ran, changeReading } = instance({ history: "00000002", inSync: [] });
-  answers.set("'forks'", { stdout: JSON.stringify(UPSTREAM) });
-  addPeer("node2", "promoted");
-  await spec.start(context());
-  changeReading({ applied: 400, offset: 512 });
-  await spec.monitor(context());
-  assert.match(ran("pg_switch_wal").join(), /host=node2 .* < 512$/);
-});
-
-test("a primary whose node is offline is not mistaken for one of 5ee2072", async () => {
+test("a standby keeps following a primary whose node has left with its services running", async () => {
   const { world, context, addPeer, stored, changeReading } = instance({ inSync: [] });
   addPeer("node2", "promoted");
   await spec.start(context());

@@ -28,15 +28,15 @@ async function scannedStandby(damagedFiles: string) {
   return { ...standby, isEligible, losePrimary };
 }
 
-test("a damaged replica does not wait if it is alone, or if an agent of 0.2.0 would win with older data", async () => {
+test("a damaged replica waits only for a sound one", async () => {
   const { addPeer, isEligible, losePrimary } = await scannedStandby(DAMAGE);
   losePrimary();
   assert.equal(await isEligible(), true);
 
   for (const [notice, expected] of [
-    [at(400), true],
-    [at(500), false],
     [{ ...at(400), condition: "sound" }, false],
+    [{ ...at(500), condition: "sound" }, false],
+    [{ ...at(400), condition: "unreachable" }, true],
     [{ ...at(500), condition: "damaged" }, true],
   ] as const) {
     addPeer("node3", "running", notice);
@@ -75,13 +75,10 @@ test("an asynchronous replica does not take over before it has the writes of a d
   const advanceClock = useClock(t);
   const { addPeer, changeReading, isEligible, losePrimary, world } = await scannedStandby("");
   losePrimary();
-  addPeer("node3", "running", { condition: "damaged" });
-  assert.equal(await isEligible(), false);
-
   addPeer("node3", "running", { ...at(900), condition: "damaged" });
   assert.equal(await isEligible(), false);
   assert.match(world.files.get("/data/postgresql.auto.conf") ?? "", /host=node3/);
-  advanceClock(15);
+  advanceClock(12);
   assert.equal(await isEligible(), false);
 
   changeReading({ offset: 900, applied: 900 });
@@ -95,21 +92,6 @@ test("the primary counts only on the sound replica", async () => {
   addPeer("node3", "running", { condition: "sound" });
   changeReading({ links: ["node2", "node3"].map((node) => ({ node, offset: 500, isAcknowledging: true })) });
   assert.deepEqual((await monitor()).failover?.candidates, ["node3"]);
-});
-
-test("a damaged replica waits for the crash recovery of the primary, but not while older data could win", async (t) => {
-  const advanceClock = useClock(t);
-  const { addPeer, isEligible, losePrimary } = await scannedStandby(DAMAGE);
-  losePrimary();
-  addPeer("node2", "running", { term: 1 });
-  assert.equal(await isEligible(), false);
-  advanceClock(300);
-  assert.equal(await isEligible(), false);
-
-  addPeer("node3", "running", { ...at(400), condition: "sound" });
-  assert.equal(await isEligible(), false);
-  advanceClock(10);
-  assert.equal(await isEligible(), true);
 });
 
 test("a damaged replica stays degraded after its promotion, until a scan finds it repaired", async (t) => {

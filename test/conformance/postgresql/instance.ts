@@ -1,9 +1,9 @@
 // One instance of the PostgreSQL agent, on node1, around a scripted server.
 
-import type { DaemonStop, ResourceReport, RunOptions, RunResult } from "systole/sdk";
-import agent from "../../../plugins/agents/postgresql/mod.ts";
+import type { DaemonStop, Placement, ResourceReport, RunOptions, RunResult } from "systole/sdk";
 import type { Parameters } from "../../../plugins/agents/postgresql/parameters.ts";
 import type { Reading } from "../../../plugins/agents/postgresql/reading.ts";
+import agent from "../../../plugins/agents/postgresql.ts";
 import type { Notice } from "../../../plugins/agents/shared/replication/peers.ts";
 import type { ReplicationRecord } from "../../../plugins/agents/shared/replication/record.ts";
 import { postgresWorld } from "../postgresql-fake.ts";
@@ -40,8 +40,10 @@ export function instance(record: Partial<ReplicationRecord> = {}, params: Partia
   world.record.value = JSON.stringify({ ...RECORD, ...record });
   const answers = new Map<string, Partial<RunResult> | (() => Partial<RunResult>)>();
   const stops: DaemonStop[] = [];
-  const context = () => {
-    const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
+  const placement: Placement = { isExcluded: false, isUnmanaged: false, virtualIps: [] };
+  /** `changes`: to the placement. */
+  const context = (changes: Partial<Placement> = {}, intervalMs = 10_000) => {
+    const ctx = world.context({ ...PARAMS, ...params }, { intervalMs });
     const run = async (program: string, args: readonly string[] = [], options: RunOptions = {}) => {
       const line = [program, ...args].join(" ");
       const [, answer] = [...answers].find(([text]) => line.includes(text)) ?? [];
@@ -53,7 +55,7 @@ export function instance(record: Partial<ReplicationRecord> = {}, params: Partia
       if (world.daemon() !== undefined) stops.push(options);
       await ctx.daemon.stop(options);
     };
-    return { ...ctx, run, daemon: { ...ctx.daemon, stop } };
+    return { ...ctx, placement: { ...placement, ...changes }, run, daemon: { ...ctx.daemon, stop } };
   };
 
   const addPeer = (node: string, role: "promoted" | "running", more: Partial<Notice> = {}): void => {

@@ -127,7 +127,7 @@ test("a primary is down if no other machine can connect, but not if only its vir
 });
 
 test("a user's slot on a standby is reported with its WAL, and stays", async () => {
-  const { world, context, monitor, addPeer, changeReading, ran } = instance();
+  const { context, monitor, addPeer, changeReading, ran } = instance();
   addPeer("node2", "promoted");
   await spec.start(context());
   changeReading({
@@ -142,9 +142,25 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
   assert.equal(figures?.["unusedSlotBytes"], 2 ** 20);
 
   changeReading({ unusedSlots: [{ name: "feed", bytes: 2 ** 30 }] });
-  assert.match((await monitor()).degraded ?? "", /feed \(1024 MiB\)/);
+  const { warning = "", degraded } = await monitor();
+  assert.match(warning, /feed \(1024 MiB\)/);
+  assert.equal(degraded, undefined);
   assert.deepEqual(ran("pg_drop_replication_slot"), []);
-  assert.equal(world.rechecks.at(-1), 2_000);
+});
+
+test("a server whose disk is full is degraded, and keeps its role", async () => {
+  for (const role of ["promoted", "running"]) {
+    const { answers, context, monitor, promote, addPeer, changeReading } = instance();
+    await (role === "promoted" ? promote() : spec.start(context()));
+    addPeer("node2", role === "promoted" ? "running" : "promoted");
+    changeReading({ isStreaming: true, links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+    answers.set("df ", { stdout: "Avail\n1000000000\n0\n" });
+    await context().state.remove("disk-probe");
+
+    const { state, degraded = "" } = await monitor();
+    assert.equal(state, role);
+    assert.match(degraded, /\/data\/pg_wal is full/);
+  }
 });
 
 test("the primary's monitor waits for an outside consumer only if commits do", async () => {

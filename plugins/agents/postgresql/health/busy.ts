@@ -4,8 +4,8 @@
 import type { ResourceReport, ResourceState } from "systole/sdk";
 import { publishPosition, SCORES } from "../../shared/replication/election.ts";
 import { primaryOf, publish, readPeers } from "../../shared/replication/peers.ts";
-import { readRecord } from "../../shared/replication/record.ts";
-import { FULL_BELOW_BYTES, freeBytes, isStandby, postmasterStatus } from "../files.ts";
+import { provenanceOf } from "../../shared/replication/provenance.ts";
+import { isStandby, postmasterStatus } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
 import { serverNotice } from "../server.ts";
 import { HUNG, SILENT_SINCE, type Unavailable } from "../session.ts";
@@ -41,9 +41,6 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
   await ctx.run("sync", [`${dataDirectory}/global/pg_control`], { user });
 
   if (isPrimary) {
-    const hasSuccessor = ((await readRecord(ctx.record))?.inSync.length ?? 0) > 0;
-    if (hasSuccessor && (await freeBytes(ctx)) < FULL_BELOW_BYTES)
-      return { failed: `The disk of ${dataDirectory} is full` };
     await ctx.promotionScore(SCORES.primary);
     if ((await ctx.schedule.intervalMs()) > 0)
       await publish(ctx, { role: "primary", isUnmonitored: true, ...(await serverNotice(ctx)) });
@@ -51,7 +48,8 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     // The agent could not promote it.
     await ctx.promotionScore(SCORES.never);
     const primary = primaryOf(await readPeers(ctx));
-    await (primary === undefined ? publishPosition(ctx, undefined) : follow(ctx, primary));
+    if (primary === undefined) await publishPosition(ctx, undefined);
+    else if ((await provenanceOf(ctx)) === undefined) await follow(ctx, primary);
   }
 
   await ctx.schedule.recheck(RECHECK_MS);

@@ -1,6 +1,10 @@
 // Adds to the report of a server what needs attention apart from its replication.
 
 import type { ResourceReport } from "systole/sdk";
+import { fullDiskProblem, wasDiskHung } from "../../shared/disks.ts";
+import { withKeptCopies, withWarning } from "../../shared/kept-copies.ts";
+import { currentJob } from "../jobs.ts";
+import { findKeptCopies } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import type { Reading } from "../reading.ts";
 import { accessProblem, isCutOffPrimary } from "./access.ts";
@@ -11,14 +15,12 @@ const MIB = 1024 * 1024;
 const HARMLESS_BYTES = 16 * MIB;
 /** Limited by the length of a report. */
 const MAX_NAMED_SLOTS = 4;
-/** The warning about a slot holds up procedures, so it must end soon after the operator has dropped that. */
-const SLOT_RECHECK_MS = 2_000;
 
 function withProblem(report: ResourceReport, problem: string | undefined): ResourceReport {
   return problem === undefined ? report : { ...report, degraded: `${report.degraded ?? ""} ${problem}`.trim() };
 }
 
-async function withUnusedSlots(ctx: Ctx, report: ResourceReport, { unusedSlots }: Reading): Promise<ResourceReport> {
+function withUnusedSlots(report: ResourceReport, { unusedSlots }: Reading): ResourceReport {
   const [largest] = unusedSlots;
   if (largest === undefined) return report;
 
@@ -30,14 +32,21 @@ async function withUnusedSlots(ctx: Ctx, report: ResourceReport, { unusedSlots }
     return { ...report, figures, detail: `${report.detail ?? "standby"}, retains WAL for ${names}${more}` };
   }
 
-  await ctx.schedule.recheck(SLOT_RECHECK_MS);
   const list = named.map(({ name, bytes }) => `${name} (${Number((bytes / MIB).toFixed(1))} MiB)`).join(", ") + more;
   const advice = `If no consumer needs it, run here: SELECT pg_drop_replication_slot('${largest.name}')`;
-  return withProblem({ ...report, figures }, `Unused replication slots retain WAL on this standby: ${list}. ${advice}`);
+  return withWarning({ ...report, figures }, `Unused replication slots retain WAL on this standby: ${list}. ${advice}`);
 }
 
 export async function withFindings(ctx: Ctx, report: ResourceReport, reading: Reading): Promise<ResourceReport> {
   const problem = (await accessProblem(ctx, reading)) ?? (await damageProblem(ctx, reading));
   const outage = problem !== undefined && (await isCutOffPrimary(ctx, reading)) ? { unavailable: problem } : {};
-  return await withUnusedSlots(ctx, { ...withProblem(report, problem), ...outage }, reading);
+  return withUnusedSlots({ ...withProblem(report, problem), ...outage }, reading);
+}
+
+/** What the disk shows, whatever the instance does. A hung disk must not be searched. */
+export async function withDiskFindings(ctx: Ctx, report: ResourceReport): Promise<ResourceReport> {
+  if (await wasDiskHung(ctx)) return report;
+
+  const full = (await currentJob(ctx)) === undefined ? await fullDiskProblem(ctx) : undefined;
+  return await withKeptCopies(ctx, withProblem(report, full), () => findKeptCopies(ctx));
 }

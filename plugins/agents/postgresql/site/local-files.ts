@@ -2,10 +2,11 @@
 // They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { keptSuffix } from "../../shared/kept-copies.ts";
 import { parentOf, resolvePath } from "../../shared/path-names.ts";
 import { readRecord } from "../../shared/replication/record.ts";
 import { hasData, readControl } from "../files.ts";
-import { canWrite, entriesOf, keptSuffix, lines, realPath, renameProblem, succeeds } from "../layout.ts";
+import { canWrite, entriesOf, lines, realPath, renameProblem, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { readSettings } from "./configuration.ts";
 import { below, find, type LocalEntries, linkedEntries, localEntries } from "./entries.ts";

@@ -1,10 +1,11 @@
 // Checks and prepares a planned switchover, on the primary.
 
 import { matchesSchema, parseJson, pollUntil, type Switchover, Type } from "systole/sdk";
+import { FULL_BELOW_BYTES } from "../../shared/disks.ts";
+import { type Measurement, switchoverProblem } from "../../shared/replication/measurement.ts";
 import { readPeers } from "../../shared/replication/peers.ts";
-import { type Measurement, switchoverProblem } from "../../shared/replication/primary.ts";
 import { currentBacklog } from "../archive/backlog.ts";
-import { FULL_BELOW_BYTES, freeBytes } from "../files.ts";
+import { freeBytes } from "../files.ts";
 import { diskVeto } from "../health/disks.ts";
 import type { Ctx } from "../parameters.ts";
 import { measurePrimary } from "../primary.ts";

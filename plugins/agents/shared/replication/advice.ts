@@ -15,7 +15,7 @@ const STUCK = "stuck";
 async function hasSettled(ctx: Instance): Promise<boolean> {
   const online = (await ctx.cluster.nodes()).filter((node) => node.online).map(({ name }) => name);
   const peers = (await readPeers(ctx)).map(({ node }) => node);
-  const situation = `${await termOf(ctx, await readRecord(ctx.record))}/${online}/${peers}`;
+  const situation = `${termOf(await readRecord(ctx.record))}/${online}/${peers}`;
   const [sinceMs, noted] = (await ctx.state.get(STUCK))?.split(" ") ?? [];
   if (noted === situation) return Math.abs(Date.now() - Number(sinceMs)) >= SETTLE_MS;
   await ctx.state.set(STUCK, `${Date.now()} ${situation}`);

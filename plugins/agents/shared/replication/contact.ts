@@ -4,7 +4,7 @@
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Instance, Peer } from "./peers.ts";
-import { resetWaits } from "./precedence.ts";
+import { resetWait } from "./precedence.ts";
 import { readRecord, updateRecord } from "./record.ts";
 
 const Contact = Type.Object({
@@ -73,7 +73,7 @@ export async function recordContact(ctx: Instance, primary: Peer, silenceMs: num
 export async function recordRestart(ctx: Instance): Promise<void> {
   const { dueMs, ...contact } = (await readContact(ctx)) ?? {};
   if (dueMs !== undefined) await ctx.state.set(CONTACT, JSON.stringify(contact));
-  await resetWaits(ctx);
+  await resetWait(ctx);
 }
 
 /** Called when the primary is gone. It writes no more, so this is evaluated only once. */

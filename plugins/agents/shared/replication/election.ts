@@ -3,6 +3,7 @@
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
+import { isUnknownHistory } from "./histories.ts";
 import {
   type Condition,
   type Instance,
@@ -10,18 +11,44 @@ import {
   type Notice,
   type Peer,
   publish,
-  publishedGeneration,
-  publishGeneration,
   READ_BACKOFF,
   readNotice,
   readPeers,
 } from "./peers.ts";
 import { type Precedence, precedenceOf } from "./precedence.ts";
-import { nodeSet, type Position, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
-import { competitorsOf, firstRefusalOf, newerThan, type Positions, type Refusal, reachOf, refusalOf } from "./rules.ts";
+import { hasRegressed, provenanceOf, recordRival } from "./provenance.ts";
+import {
+  forksOf,
+  type HistoryEnd,
+  nodeSet,
+  type Position,
+  type ReplicationRecord,
+  readRecord,
+  updateRecord,
+} from "./record.ts";
+import {
+  chosenNode,
+  competitorsOf,
+  firstRefusalOf,
+  newerThan,
+  type Refusal,
+  reachOf,
+  refusalOf,
+  rivalOf,
+} from "./rules.ts";
 
-/** `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`. */
-export const SCORES = { primary: 1_000, lastPrimary: 101, replica: 100, older: 10, never: -1_000_000 } as const;
+/**
+ * `stranger` is for a primary that the record does not name: it keeps its role only if it is the only one. `never` is
+ * -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`.
+ */
+export const SCORES = {
+  primary: 1_000,
+  stranger: 999,
+  lastPrimary: 101,
+  replica: 100,
+  older: 10,
+  never: -1_000_000,
+} as const;
 
 /** For a defective copy that a sound one matches. More than any penalty for replay, and it stays above `older`. */
 const DEFECT_PENALTY = 50;
@@ -29,71 +56,55 @@ const DEFECT_PENALTY = 50;
 const PEERS_TIMEOUT_MS = 1_000;
 /** How long a cut-off primary leaves the role to its replicas. */
 const YIELD_MS = 10_000;
-/** State key in which release 5ee2072 counted promotions. Read-only. */
-const LEGACY_GENERATION = "generation";
 /** State key for an operator's choice before the first promotion, when there is no record yet. */
 const ACCEPTED = "accepted";
 
 export interface Verdict {
   readonly refusal: Refusal | undefined;
-  /** A node with newer data. */
+  /** A node with newer data that continues this copy's. */
   readonly newer: string | undefined;
 }
 
-export async function termOf(ctx: Instance, record: ReplicationRecord | undefined): Promise<number> {
-  return record?.term ?? Number((await ctx.state.get(LEGACY_GENERATION)) ?? 0);
+export function termOf(record: ReplicationRecord | undefined): number {
+  return record?.term ?? 0;
 }
 
-/** For a running primary: whether neither this release nor 5ee2072, which counts generations, has promoted it. */
-export async function isManuallyPromoted(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
-  if (record === undefined || record.primary === ctx.node) return false;
-  return Math.max(await publishedGeneration(ctx), await termOf(ctx, undefined)) <= record.term;
-}
-
-/**
- * Called when such a server is demoted, or another is about to be promoted. A demotion must continue without quorum.
- */
-export async function recordManualPromotion(ctx: Instance): Promise<void> {
-  await updateRecord(ctx.record, (record) => record && { ...record, rival: ctx.node }).catch((error: unknown) =>
-    ctx.log.warn(`The promotion by hand was not recorded: ${String(error)}`),
-  );
-}
-
-function finalPosition(notice: Notice, term: number, hasRecord: boolean): Position | undefined {
-  return !hasRecord || notice.term === term ? notice.position : undefined;
+function finalPosition(notice: Notice | undefined, record: ReplicationRecord | undefined): Position | undefined {
+  return record === undefined || notice?.term === record.term ? notice?.position : undefined;
 }
 
 async function offlineNodes({ cluster }: Instance): Promise<readonly string[]> {
   return (await cluster.nodes()).filter(({ online }) => !online).map(({ name }) => name);
 }
 
-/** `base`: a position in the history that `term` stands for. */
-function positionOf({ notice, legacy }: Peer, term: number, base: Position, hasRecord: boolean): Position | undefined {
-  if (notice !== undefined) return finalPosition(notice, term, hasRecord);
-  if (legacy === undefined) return undefined;
-  return { database: base.database, history: legacy.generation === term ? base.history : "", offset: legacy.offset };
+function publishedPositions(record: ReplicationRecord | undefined, peers: readonly Omit<Peer, "isPromoted">[]) {
+  return peers.flatMap(({ node, notice }) => {
+    const position = finalPosition(notice, record);
+    return position === undefined ? [] : [[node, position] as const];
+  });
 }
 
-async function positionsOf(
-  ctx: Instance,
-  record: ReplicationRecord | undefined,
-  own: Position,
-  peers: readonly Peer[],
-): Promise<Positions> {
-  const term = await termOf(ctx, record);
-  const base = record === undefined ? own : { ...record, offset: 0 };
-  const all = new Map([[ctx.node, own]]);
-  for (const peer of peers) {
-    const position = positionOf(peer, term, base, record !== undefined);
-    if (position !== undefined) all.set(peer.node, position);
-  }
-  return all;
+function positionsOf(ctx: Instance, record: ReplicationRecord | undefined, own: Position, peers: readonly Peer[]) {
+  return new Map([[ctx.node, own], ...publishedPositions(record, peers)]);
 }
 
 /** Whether an operator has chosen the data of this node. */
 export async function isAccepted(ctx: Instance, record: ReplicationRecord | undefined): Promise<boolean> {
   if (ctx.params.takeDataOf === ctx.node && record?.taken !== ctx.node) return true;
-  return record === undefined ? (await ctx.state.get(ACCEPTED)) !== undefined : record.accepted === ctx.node;
+  return record === undefined ? (await ctx.state.get(ACCEPTED)) !== undefined : chosenNode(record) === ctx.node;
+}
+
+/**
+ * Whether this copy may stand for election: the record describes it, or that does not matter. One with unknown writes
+ * stands too, in order to stop the election.
+ */
+export async function mayStand(ctx: Instance, position: Position): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  const provenance = await provenanceOf(ctx);
+  if (record === undefined || provenance === "written" || (await isAccepted(ctx, record))) return true;
+
+  const isComplete = record.isClosed && reachOf(record, position) >= record.floor;
+  return (isComplete && !isUnknownHistory(record, position)) || (!provenance && !(await hasRegressed(ctx, position)));
 }
 
 async function verdictOf(
@@ -102,13 +113,11 @@ async function verdictOf(
   own: Position,
   peers: readonly Peer[],
 ): Promise<Verdict> {
-  const all = await positionsOf(ctx, record, own, peers);
-  const newer = newerThan(record, own, all);
+  const all = positionsOf(ctx, record, own, peers);
+  // Offsets of different histories say nothing about each other.
+  const isComparable = record === undefined || (rivalOf(record, all) ?? (await provenanceOf(ctx))) === undefined;
+  const newer = isComparable ? newerThan(record, own, all) : undefined;
   if (await isAccepted(ctx, record)) return { refusal: undefined, newer };
-  const term = await termOf(ctx, record);
-  const ahead = peers.find(({ legacy }) => (legacy?.generation ?? 0) > term);
-  if (ahead !== undefined)
-    return { refusal: { code: "old-history", reason: `the data on ${ahead.node} is newer` }, newer: undefined };
   if (record !== undefined) {
     const refusal = refusalOf(record, ctx.node, all);
     return { refusal, newer: refusal === undefined ? newerThan(record, own, competitorsOf(record, all)) : newer };
@@ -121,7 +130,6 @@ async function verdictOf(
 
 /** Waits briefly for the positions of the peers, which get the same notification. */
 async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
-  // An instance of 5ee2072 does not show whether its position is fresh, so it gets the full timeout.
   await pollUntil(ctx, { interval: READ_BACKOFF, timeoutMs: PEERS_TIMEOUT_MS }, async () =>
     (await readPeers(ctx)).every(({ notice }) => notice?.role === "empty" || notice?.term === term),
   );
@@ -129,16 +137,15 @@ async function untilPeersPublished(ctx: Instance, term: number): Promise<void> {
 
 /** Publishes the final position of this copy, undefined if it is not known yet. */
 export async function publishPosition(ctx: Instance, own: Position | undefined, condition?: Condition): Promise<void> {
-  const record = await readRecord(ctx.record);
-  const term = await termOf(ctx, record);
+  if ((await provenanceOf(ctx)) === "written") await recordRival(ctx);
+
+  const term = termOf(await readRecord(ctx.record));
   await publish(ctx, { role: "replica", term, ...(own && { position: own }), ...(condition && { condition }) });
-  if (own === undefined || (record !== undefined && reachOf(record, own) < 0)) return;
-  await publishGeneration(ctx, record === undefined || own.history === record.history ? term : term - 1, own.offset);
 }
 
 /** Publishes that this copy has no valid position, so that no peer waits for one. */
 export async function publishUnfit(ctx: Instance): Promise<void> {
-  await publish(ctx, { role: "replica", term: await termOf(ctx, await readRecord(ctx.record)), isUnfit: true });
+  await publish(ctx, { role: "replica", term: termOf(await readRecord(ctx.record)), isUnfit: true });
 }
 
 /**
@@ -179,13 +186,13 @@ export async function standForElection(
   await endContact(ctx);
   await publishPosition(ctx, own, condition);
   const record = await readRecord(ctx.record);
-  const term = await termOf(ctx, record);
+  const term = termOf(record);
   if (isImminent) await untilPeersPublished(ctx, term);
 
   const peers = await readPeers(ctx);
   const verdict = await verdictOf(ctx, record, own, peers);
   const isEligible = verdict.refusal === undefined && isAble && !(await isYielding(ctx, record));
-  const positions = await positionsOf(ctx, record, own, peers);
+  const positions = positionsOf(ctx, record, own, peers);
   const isContested = isEligible && record !== undefined && !(await isAccepted(ctx, record));
   const precedence = isContested ? await precedenceOf(ctx, { record, peers, positions }, own, condition) : "normal";
 
@@ -207,20 +214,14 @@ export interface Prospects {
 
 export async function prospects(ctx: Instance): Promise<Prospects> {
   const record = await readRecord(ctx.record);
-  const term = await termOf(ctx, record);
   const self = { node: ctx.node, notice: await readNotice(ctx, ctx.node) };
   const replicas = [self, ...(await readPeers(ctx))].filter(({ notice }) => notice?.role === "replica");
-  const all = new Map(
-    replicas.flatMap(({ node, notice }) => {
-      const position = notice && finalPosition(notice, term, record !== undefined);
-      return position === undefined ? [] : [[node, position] as const];
-    }),
-  );
+  const all = new Map(publishedPositions(record, replicas));
   const others = replicas.filter(({ node, notice }) => node !== ctx.node && !notice?.isUnfit).map(({ node }) => node);
   const offline = await offlineNodes(ctx);
   const qualifies = (node: string, position: Position): boolean =>
     (record === undefined ? firstRefusalOf(position, all, offline) : refusalOf(record, node, all)) === undefined;
-  const position = record?.rival === undefined ? all.get(ctx.node) : undefined;
+  const position = record && rivalOf(record, all) ? undefined : all.get(ctx.node);
   return {
     newer: position && newerThan(record, position, all),
     qualified: [...all].filter(([node, own]) => others.includes(node) && qualifies(node, own)).map(([node]) => node),
@@ -236,19 +237,29 @@ export interface PromotionTerms {
   /** The name of the new history, given the last one. */
   readonly nextHistory: (last: string | undefined) => string;
   readonly acks: number;
-  /** What the agent knows of the new history. Its `floor` may be before the position by an incomplete record. */
-  readonly details?: Partial<Pick<ReplicationRecord, "parent" | "floor" | "forks" | "isUnverified">>;
+  /** What the agent knows of the new history. Its `floor`, the fork, may be before the position by an incomplete record. */
+  readonly details?: Partial<Pick<ReplicationRecord, "floor" | "forks" | "isUnverified">>;
 }
 
 /**
  * The replicas that stay in sync. A primary that returns has outrun those that lack its last writes: they may have been
  * cut off for any time.
  */
-async function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, peers: readonly Peer[]) {
+function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, peers: readonly Peer[]) {
   if (record.primary !== ctx.node) return record.inSync;
 
-  const all = await positionsOf(ctx, record, own, peers);
+  const all = positionsOf(ctx, record, own, peers);
   return record.inSync.filter((node) => reachOf(record, all.get(node)) >= reachOf(record, own));
+}
+
+/** What this election proves about the writes that the new primary lacks. The operator's choice proves nothing. */
+async function proofOf(ctx: Instance, record: ReplicationRecord | undefined): Promise<Partial<HistoryEnd>> {
+  if (record === undefined || (await isAccepted(ctx, record))) return {};
+  if (record.isClosed) return { isLossless: true };
+
+  // A primary that ran at the end of a maintenance has not failed: the cluster has stopped it.
+  const hasFailed = record.primary === ctx.node || !record.primaries?.includes(record.primary);
+  return hasFailed ? { failedPrimary: record.primary } : {};
 }
 
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
@@ -260,27 +271,28 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
     if (refusal !== undefined) throw new AgentError("generic", formatRefusal(refusal));
 
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
-    const inSync = record === undefined ? [] : await inSyncAfter(ctx, record, own, peers);
-    const manualHistory = (await isAccepted(ctx, record)) ? undefined : record?.manualHistory;
+    const inSync = record === undefined ? [] : inSyncAfter(ctx, record, own, peers);
+    const { floor = own.offset } = terms.details ?? {};
     // A manual promotion has used a history that the record does not know.
     const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
       one?.database === own.database ? [one.history] : [],
     );
 
     return {
-      term: Math.max(await termOf(ctx, record), ...peers.map(({ legacy }) => legacy?.generation ?? 0)) + 1,
+      term: termOf(record) + 1,
       primary: ctx.node,
       database: own.database,
       history: terms.nextHistory(used.sort().at(-1)),
-      parent: { history: own.history, offset: own.offset },
-      floor: own.offset,
+      parent: { history: own.history, offset: floor, ...(await proofOf(ctx, record)) },
+      forks: forksOf(record, own.database),
+      floor,
       isClosed: false,
       inSync: followers.filter((node) => inSync.includes(node)),
       acks: terms.acks,
       followers,
       joins: 0,
       ...terms.details,
-      ...(manualHistory === undefined ? {} : { manualHistory }),
+      ...(record?.manualHistory === undefined ? {} : { manualHistory: record.manualHistory }),
       ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
     };
   });

@@ -1,7 +1,4 @@
 // Publishes and reads the replication state of each instance, in a transient node attribute.
-//
-// For instances of feature level 4, the term is also published as the generation in `data-of-RESOURCE`. While the
-// primary is one of them, the newer replicas keep the record for it.
 
 import { type Backoff, type Context, matchesSchema, parseJson, pollUntil, type Static, Type } from "systole/sdk";
 import { ArchiveBacklog, Position } from "./record.ts";
@@ -32,8 +29,8 @@ export function isDefective(condition: Condition = "sound"): boolean {
 
 const Notice = Type.Object({
   /**
-   * `empty`: no usable data and no upstream. `replica` without a position: it follows a primary, or is still reading
-   * its log.
+   * `empty`: it has no upstream and is no candidate, because it has no usable data or is still replaying its log.
+   * `replica` without a position: it follows a primary, or is about to become a candidate.
    */
   role: Type.Union([Type.Literal("primary"), Type.Literal("replica"), Type.Literal("empty")]),
   /** Read after the primary of `term` was gone, so it is final. */
@@ -51,19 +48,18 @@ const Notice = Type.Object({
   backlog: Type.Optional(ArchiveBacklog),
   /** For a replica: the nodes that would not let it replicate. */
   refusedBy: Type.Optional(Type.Array(Type.String())),
-  /** Whether it serves, or would serve, as the primary. Beside a position, only release 0.2.0 omits it. */
+  /** Whether it serves, or would serve, as the primary. */
   condition: Type.Optional(Condition),
   /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
   score: Type.Optional(Type.Integer()),
 });
 export type Notice = Static<typeof Notice>;
 
-/** Another instance. One that runs release 5ee2072 has no notice, only a generation and an offset. */
+/** Another instance. It has no notice while it starts, or after a restart of Systole. */
 export interface Peer {
   readonly node: string;
   readonly isPromoted: boolean;
   readonly notice: Notice | undefined;
-  readonly legacy: { readonly generation: number; readonly offset: number } | undefined;
 }
 
 /** Slow backoff between attribute reads: under Pacemaker, each read starts a program. */
@@ -85,19 +81,10 @@ export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
   return await pollUntil(ctx, options, async () => (await ctx.attributes.get(name)) === value);
 }
 
-/** Instances of release 5ee2072 compare these generations. The term continues their count. */
-export async function publishGeneration(ctx: Instance, generation: number, offset: number): Promise<void> {
-  await ctx.attributes.set(`data-of-${resourceId(ctx)}`, `${generation}:${offset}`);
-}
-
-/** 0 if this instance has published none. */
-export async function publishedGeneration(ctx: Instance): Promise<number> {
-  return Number.parseInt((await ctx.attributes.get(`data-of-${resourceId(ctx)}`)) ?? "", 10) || 0;
-}
-
 /** Called after the server has stopped. Does not wait for a commit, because a stop must work without quorum. */
 export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`replication-${resourceId(ctx)}`);
+  // An agent of 0.3.0 may have left it, and others of that release would take it for a position.
   await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
 }
 
@@ -113,10 +100,7 @@ export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   const peers = others.map(async ({ name: node, online }): Promise<Peer[]> => {
     const notice = await readNotice(ctx, node);
     if (!roles.has(node) && (notice === undefined || !online)) return [];
-    const text = notice === undefined ? await ctx.attributes.get(`data-of-${resourceId(ctx)}`, node) : undefined;
-    const [, generation, offset] = /^(\d+):(\d+)$/.exec(text ?? "") ?? [];
-    const legacy = generation === undefined ? undefined : { generation: Number(generation), offset: Number(offset) };
-    return [{ node, isPromoted: roles.get(node) === "promoted", notice, legacy }];
+    return [{ node, isPromoted: roles.get(node) === "promoted", notice }];
   });
   return (await Promise.all(peers)).flat();
 }

@@ -1,24 +1,16 @@
-// Lets a sound copy go before a defective one in an election, unless that would lose a write. It only delays scores;
-// rules.ts decides who may be promoted. See docs/internals/replication.md.
+// Lets a sound copy go before a defective one in an election. It only delays scores; rules.ts decides who may be
+// promoted. See docs/internals/replication.md.
 
 import { type Condition, type Instance, isDefective, type Peer } from "./peers.ts";
 import type { Position, ReplicationRecord } from "./record.ts";
 import { competitorsOf, type Positions, reachOf, refusalOf } from "./rules.ts";
 
-/** For how long a candidate withholds its score, once in each term. The names are also state keys. */
-const WAITS_MS = {
-  /** A server that works publishes its position at once. */
-  "awaits-position": 5_000,
-  /** A replica that was in sync fetches the rest in a second or two. */
-  "awaits-sound-copy": 10_000,
-  /** It outlasts the wait of the newer copy, which would otherwise lose to older data. */
-  "awaits-newer-copy": 20_000,
-  /** For the restart of the last primary, whose node is online. */
-  "awaits-primary": 60_000,
-  /** For its crash recovery, which can take as long as the time between two checkpoints. */
-  "awaits-recovery": 600_000,
-} as const;
-type Wait = keyof typeof WAITS_MS;
+/** State key: the term, and since when this candidate has waited for a sound copy to fetch the last writes. */
+const WAITING_SINCE = "awaits-sound-copy";
+/** A replica that was in sync fetches the rest in a second or two. */
+const FETCH_MS = 10_000;
+/** The copy that fetches waits longer than its source, which would otherwise lose to older data. */
+const MARGIN_MS = 5_000;
 
 interface Election {
   readonly record: ReplicationRecord;
@@ -29,68 +21,43 @@ interface Election {
 /** `withheld`: no score for now. `second`: a sound copy has the same data. */
 export type Precedence = "withheld" | "second" | "normal";
 
-async function isWaiting({ state }: Instance, { term }: ReplicationRecord, wait: Wait): Promise<boolean> {
-  const [waitedTerm, sinceMs] = (await state.get(wait))?.split(" ").map(Number) ?? [];
-  if (waitedTerm === term) return Math.abs(Date.now() - Number(sinceMs)) < WAITS_MS[wait];
+/** A candidate waits once in each term. */
+async function isWaiting({ state }: Instance, { term }: ReplicationRecord, limitMs: number): Promise<boolean> {
+  const [waitedTerm, sinceMs] = (await state.get(WAITING_SINCE))?.split(" ").map(Number) ?? [];
+  if (waitedTerm === term) return Math.abs(Date.now() - Number(sinceMs)) < limitMs;
 
-  await state.set(wait, `${term} ${Date.now()}`, { lazy: true });
+  await state.set(WAITING_SINCE, `${term} ${Date.now()}`, { lazy: true });
   return true;
 }
 
 /** A restart of all nodes holds a new election in the same term. */
-export async function resetWaits({ state }: Instance): Promise<void> {
-  for (const wait of Object.keys(WAITS_MS)) if ((await state.get(wait)) !== undefined) await state.remove(wait);
-}
-
-/** Whether the last primary may be about to start again, as after a crash of its server. */
-async function mayReturn(ctx: Instance, { record: { primary }, peers }: Election): Promise<boolean> {
-  if (primary === ctx.node || peers.some(({ node, notice }) => node === primary && notice !== undefined)) return false;
-  return (await ctx.cluster.nodes()).some(({ name, online }) => name === primary && online);
-}
-
-/** Whether a damaged copy leaves the role to the last primary, which is on its way back. */
-async function awaitsPrimary(ctx: Instance, election: Election): Promise<boolean> {
-  const { record, peers, positions } = election;
-  if (positions.has(record.primary)) return false;
-
-  const notice = peers.find(({ node }) => node === record.primary)?.notice;
-  if (notice?.role === "replica" && !notice.isUnfit) return await isWaiting(ctx, record, "awaits-recovery");
-  return (await mayReturn(ctx, election)) && (await isWaiting(ctx, record, "awaits-primary"));
+export async function resetWait({ state }: Instance): Promise<void> {
+  if ((await state.get(WAITING_SINCE)) !== undefined) await state.remove(WAITING_SINCE);
 }
 
 /** For a copy that may be promoted. */
 export async function precedenceOf(
   ctx: Instance,
-  election: Election,
+  { record, peers, positions }: Election,
   position: Position,
   condition: Condition,
 ): Promise<Precedence> {
-  const { record, peers, positions } = election;
   const replicas = peers.filter(({ notice }) => notice?.role === "replica" && !notice.isUnfit);
   const competitors = competitorsOf(record, positions);
   const leadOf = ({ node }: Peer) => reachOf(record, competitors.get(node)) - reachOf(record, position);
   const qualifies = ({ node }: Peer, all = positions) => refusalOf(record, node, all) === undefined;
 
-  const defective = replicas.filter(({ notice }) => isDefective(notice?.condition));
-  const isUndecided = !record.isClosed && defective.some(({ node }) => !positions.has(node));
-  if (isUndecided && (await isWaiting(ctx, record, "awaits-position"))) return "withheld";
-  const isBehind = defective.some((peer) => leadOf(peer) > 0);
-  if (isBehind && (await isWaiting(ctx, record, "awaits-newer-copy"))) return "withheld";
-  if (!isDefective(condition)) return "normal";
+  if (!isDefective(condition)) {
+    const isFetching = replicas.some((peer) => peer.notice?.condition === "damaged" && leadOf(peer) > 0);
+    return isFetching && (await isWaiting(ctx, record, FETCH_MS + MARGIN_MS)) ? "withheld" : "normal";
+  }
 
-  // An older copy would not wait that long.
-  const older = peers.filter((peer) => leadOf(peer) < 0 && qualifies(peer));
-  if (condition === "damaged" && older.length === 0 && (await awaitsPrimary(ctx, election))) return "withheld";
-
-  const sound = replicas.filter((peer) => !defective.includes(peer));
+  const sound = replicas.filter(({ notice }) => !isDefective(notice?.condition));
   const isMatched = sound.some((peer) => leadOf(peer) >= 0 && qualifies(peer));
   const mayMatch = (peer: Peer) =>
     !positions.has(peer.node) ||
-    (condition !== "unreachable" && qualifies(peer, new Map(positions).set(peer.node, position)));
-  const hasProspect = isMatched || sound.some(mayMatch) || (await mayReturn(ctx, election));
+    (condition === "damaged" && qualifies(peer, new Map(positions).set(peer.node, position)));
 
-  // An agent of 0.2.0 would not wait for this copy's newer data.
-  const risksWrites = older.some(({ notice }) => notice?.condition === undefined);
-  if (hasProspect && !risksWrites && (await isWaiting(ctx, record, "awaits-sound-copy"))) return "withheld";
+  if ((isMatched || sound.some(mayMatch)) && (await isWaiting(ctx, record, FETCH_MS))) return "withheld";
   return isMatched ? "second" : "normal";
 }

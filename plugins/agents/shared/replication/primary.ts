@@ -1,93 +1,28 @@
-// Primary side of replication: measures the replicas, and keeps the in-sync set of the record within the lag limits.
+// Primary side of replication: keeps the followers and the in-sync set of the record current, and reports on them.
 
-import { backoff, pollUntil, type ResourceReport } from "systole/sdk";
-import { isManuallyPromoted, SCORES, termOf } from "./election.ts";
+import type { ResourceReport } from "systole/sdk";
+import { SCORES, termOf } from "./election.ts";
 import { forecastElection } from "./forecast.ts";
-import {
-  type Instance,
-  mayFollow,
-  type Notice,
-  type Peer,
-  publish,
-  publishedGeneration,
-  publishGeneration,
-  readPeers,
-} from "./peers.ts";
+import { MEASURE_TIMEOUT_MS, type Measurement, receivingNodes, recordCaughtUp } from "./measurement.ts";
+import { type Instance, mayFollow, type Notice, type Peer, publish, readPeers } from "./peers.ts";
+import { noteRunningPrimary, setProvenance, wasUnmanaged } from "./provenance.ts";
 import {
   type ArchiveBacklog,
+  forksOf,
+  type HistoryEnd,
+  MAX_FORKS,
   nodeSet,
   type Position,
   type ReplicationRecord,
   readRecord,
   updateRecord,
 } from "./record.ts";
+import { chosenNode } from "./rules.ts";
 
-export interface Link {
-  readonly node: string;
-  /** The offset that it has flushed to disk. */
-  readonly offset: number;
-  /** Commits may wait for it. */
-  readonly isAcknowledging: boolean;
-}
-
-export interface Sample {
-  readonly position: Position;
-  readonly links: readonly Link[];
-  /** Number of replicas that a commit waits for. */
-  readonly acks: number;
-}
-
-export interface Measurement {
-  readonly first: Sample;
-  readonly last: Sample;
-  /** The replicas that have confirmed everything of the first sample. */
-  readonly caughtUp: readonly string[];
-}
-
-/** Bounds the time that a slow replica adds to the primary's monitor. The next monitor measures again. */
-const MEASURE_TIMEOUT_MS = 2_000;
-/** The last delay begins before the timeout and runs in full: 10 + 20 + ... + 1,280 ms. */
-const MEASURE_POLLING = { interval: backoff(10), timeoutMs: 2_550 };
 const RECHECK_MS = 1_000;
 /** Limited by the size of an attribute. */
 const MAX_LAGS = 32;
-/** State key: when each replica last caught up, as `NODE=MILLISECONDS`. */
-const CAUGHT_UP = "caught-up";
-/** State key: the history of a manually promoted primary that a probe has found. */
-const PROBED = "probed-primary";
-
-/**
- * Waits for the connected replicas to confirm the primary's current offset. A connection alone proves nothing: it
- * outlives a cut cable.
- */
-export async function measure(ctx: Instance, first: Sample, sample: () => Promise<Sample>): Promise<Measurement> {
-  const hasAll = ({ offset }: Link): boolean => offset >= first.position.offset;
-  let last = first;
-  await pollUntil(ctx, MEASURE_POLLING, async (waitedMs) => {
-    if (waitedMs > 0) last = await sample();
-    return last.links.every(hasAll);
-  });
-  return { first, last, caughtUp: last.links.filter(hasAll).map(({ node }) => node) };
-}
-
-/** Records these replicas as caught up, and returns the time since each replica last was. */
-async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
-  const nowMs = Date.now();
-  const args = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
-  const times = new Map(args.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
-  for (const node of nodes) times.set(node, nowMs);
-  // Earlier times, as after a crash, only take a replica that is behind out of sync sooner.
-  const text = [...times].map((pair) => pair.join("=")).join(" ");
-  if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, text, { lazy: true });
-  // A clock that was set back must not keep a replica in sync.
-  return new Map([...times].filter(([, timeMs]) => timeMs <= nowMs).map(([node, timeMs]) => [node, nowMs - timeMs]));
-}
-
-/** Called at a promotion. The times of this node's earlier terms say nothing about the replicas now. */
-export async function resetCaughtUp(ctx: Instance, inSync: readonly string[]): Promise<void> {
-  await ctx.state.remove(CAUGHT_UP);
-  await recordCaughtUp(ctx, inSync);
-}
+const STRANGER = { failed: "It was promoted outside the cluster" } as const;
 
 /** Updates the followers and the floor after a measurement, with the server's current `acks`. */
 export function withFollowers(
@@ -110,29 +45,47 @@ export function withFollowers(
   return { ...record, acks: Math.min(acks, record.acks), followers: all };
 }
 
-/** During a probe it is unknown whether the cluster regards this server as the primary. */
-export async function recordProbedPrimary(ctx: Instance, history: string): Promise<void> {
-  await ctx.promotionScore(SCORES.primary);
-  if (await isManuallyPromoted(ctx, await readRecord(ctx.record))) await ctx.state.set(PROBED, history);
+/** Called by each monitor that finds the instance's own server as a primary. */
+export async function notePrimary(ctx: Instance): Promise<void> {
+  const isProbe = (await ctx.schedule.intervalMs()) === 0;
+  const record = await readRecord(ctx.record);
+  const isNamed = record === undefined || record.primary === ctx.node;
+  if (isProbe) await ctx.promotionScore(isNamed ? SCORES.primary : SCORES.stranger);
+
+  // Under Pacemaker, only the probe after a cleanup shows that an administrator has been at work.
+  const isHandedBack = ctx.placement === undefined ? isProbe && !isNamed : wasUnmanaged(ctx);
+  if (isHandedBack && (isProbe || !isNamed)) await noteRunningPrimary(ctx, true);
+}
+
+async function promotedNodes({ cluster }: Instance): Promise<readonly string[]> {
+  return (await cluster.instances()).filter(({ role }) => role === "promoted").map(({ node }) => node);
 }
 
 /**
- * Builds the record for a primary that it does not name: one promoted by release 5ee2072, or manually during
- * maintenance.
+ * Builds the record for the only primary, if it has a history that the record does not name. One whose history has a
+ * name that was used before must be promoted again, to get a new one.
  */
-async function adopted(ctx: Instance, record: ReplicationRecord | undefined, { database, history, offset }: Position) {
-  const promoted = (await ctx.cluster.instances()).filter(({ role }) => role === "promoted");
-  if (promoted.length !== 1 || promoted[0]?.node !== ctx.node) return undefined;
-  const isManual = await isManuallyPromoted(ctx, record);
-  // Otherwise it counts as promoted only because its monitor has failed, and is about to be demoted.
-  if (isManual && (await ctx.state.get(PROBED)) !== history) return undefined;
-  // A coordinator of 5ee2072 can drop the record or roll it back, and the term must never decrease.
-  const term = Math.max(await publishedGeneration(ctx), (await termOf(ctx, record)) + (record === undefined ? 0 : 1));
-  const manualHistory = isManual ? history : record?.manualHistory;
-  await publishGeneration(ctx, term, offset);
-  const terms = { term, primary: ctx.node, database, history, floor: offset, isClosed: false };
+async function adopted(
+  ctx: Instance,
+  record: ReplicationRecord | undefined,
+  { database, history, offset }: Position,
+  parentIn: Supervision["parentIn"],
+): Promise<ReplicationRecord | undefined> {
+  if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
+  const isSuccessor = record !== undefined && record.primary !== ctx.node;
+  if (isSuccessor && (chosenNode(record) !== ctx.node || history <= record.history)) return undefined;
+
+  const parent = record && parentIn?.(record);
+  const forks = [...forksOf(record, database), ...(parent ? [{ history, parent }] : [])].slice(-MAX_FORKS);
+  const manualHistory = isSuccessor ? history : record?.manualHistory;
   return {
-    ...terms,
+    term: termOf(record) + 1,
+    primary: ctx.node,
+    database,
+    history,
+    forks,
+    floor: offset,
+    isClosed: false,
     inSync: [],
     acks: 0,
     followers: [],
@@ -163,17 +116,36 @@ function failoverOf(
   return candidates.length === 0 && election.candidates.length > 0 ? {} : { failover: { ...election, candidates } };
 }
 
-/**
- * Updates the record and builds the report. `mayWait`: false if commits are about to stop waiting once no replica is in
- * sync. `notice` is published.
- */
+export interface Supervision {
+  /** Whether commits keep waiting, given whether a replica still receives. */
+  readonly mayWait: (hasReceiver: boolean) => boolean;
+  readonly notice: Pick<Notice, "backlog" | "server" | "condition">;
+  /** Where the primary's history has left that of a record which does not name it. */
+  readonly parentIn?: (record: ReplicationRecord) => HistoryEnd | undefined;
+}
+
+interface Supervised {
+  readonly report: ResourceReport | typeof STRANGER;
+  readonly record: ReplicationRecord | undefined;
+  /** Commits that wait would be confirmed. */
+  readonly hasReceiver: boolean;
+}
+
+/** A primary that runs settles every question of an election. */
+function withoutElection(record: ReplicationRecord, takeDataOf: string | undefined): ReplicationRecord {
+  const { accepted: _accepted, rival: _rival, primaries: _primaries, backlog: _backlog, taken, ...rest } = record;
+  return { ...rest, isClosed: false, ...(taken !== undefined && taken === takeDataOf && { taken }) };
+}
+
+/** Updates the record and builds the report. */
 export async function supervise(
   ctx: Instance,
   measurement: Measurement,
-  mayWait: (inSync: readonly string[]) => boolean,
-  notice: Pick<Notice, "backlog" | "server" | "condition"> = {},
-): Promise<{ readonly report: ResourceReport; readonly record: ReplicationRecord | undefined }> {
+  { mayWait, notice, parentIn }: Supervision,
+): Promise<Supervised> {
   const { first, last, caughtUp } = measurement;
+  // Commits begin to wait for a replica that has caught up, and go on waiting for as long as it receives.
+  const receivers = last.acks > 0 ? await receivingNodes(ctx, measurement) : caughtUp;
   const agesMs = await recordCaughtUp(ctx, caughtUp);
   const horizonMs = (await ctx.schedule.intervalMs()) + MEASURE_TIMEOUT_MS;
   const lagBytes = (node: string) =>
@@ -182,11 +154,12 @@ export async function supervise(
   const isRecent = (node: string) => (agesMs.get(node) ?? Number.POSITIVE_INFINITY) + horizonMs <= ctx.params.maxLag;
 
   let peers: readonly Peer[] = [];
+  const hasReceiver = () => peers.some((peer) => mayFollow(peer) && receivers.includes(peer.node));
   const record = await updateRecord(ctx.record, async (stored) => {
     // Read after the record: a follower publishes first and registers second.
     peers = await readPeers(ctx);
     const isOwn = stored?.primary === ctx.node && stored.history === first.position.history;
-    const current: ReplicationRecord | undefined = isOwn ? stored : await adopted(ctx, stored, first.position);
+    const current = isOwn ? stored : await adopted(ctx, stored, first.position, parentIn);
     if (current === undefined) return undefined;
 
     const running = peers.filter(mayFollow).map(({ node }) => node);
@@ -199,16 +172,16 @@ export async function supervise(
     });
     const outOfSync = [...(current.outOfSync ?? []), ...leaving].filter(({ node }) => !inSync.includes(node));
 
-    const {
-      accepted: _,
-      rival: __,
-      backlog: ___,
-      taken,
-      ...next
-    } = withFollowers({ ...current, outOfSync }, measurement, running);
-    const isTaken = taken !== undefined && taken === ctx.params.takeDataOf;
-    return { ...next, isClosed: false, inSync, ...(mayWait(inSync) ? {} : { acks: 0 }), ...(isTaken ? { taken } : {}) };
+    const next = withoutElection(withFollowers({ ...current, outOfSync }, measurement, running), ctx.params.takeDataOf);
+    return { ...next, inSync, ...(mayWait(hasReceiver()) ? {} : { acks: 0 }) };
   });
+
+  if (record !== undefined && record.primary !== ctx.node) {
+    // The cluster demotes an instance that it finds promoted against its plan, but not one that a probe has found so.
+    const report = (await promotedNodes(ctx)).includes(ctx.node) ? STRANGER : ({ state: "promoted" } as const);
+    return { record, report, hasReceiver: false };
+  }
+  if (record !== undefined) await setProvenance(ctx, undefined);
 
   const behind = peers
     .map(({ node }) => node)
@@ -219,7 +192,7 @@ export async function supervise(
   await ctx.promotionScore(SCORES.primary);
 
   const isBlocked = confirmingNodes(measurement).length < last.acks;
-  if (behind.length > 0 || isBlocked || record?.primary !== ctx.node) await ctx.schedule.recheck(RECHECK_MS);
+  if (behind.length > 0 || isBlocked || record === undefined) await ctx.schedule.recheck(RECHECK_MS);
 
   const degraded = isBlocked
     ? "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back."
@@ -229,8 +202,9 @@ export async function supervise(
   const detail = last.acks > 0 ? "synchronous" : "asynchronous";
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
-  const failover = record?.primary === ctx.node ? failoverOf(record, peers, measurement, mayWait([])) : {};
-  return { record, report: { state: "promoted", detail, figures, ...problem, ...failover } };
+  const failover = record && failoverOf(record, peers, measurement, mayWait(false));
+  const report = { state: "promoted", detail, figures, ...problem, ...failover } as const;
+  return { record, report, hasReceiver: hasReceiver() };
 }
 
 /**
@@ -248,13 +222,4 @@ export async function closeRecord(
       ? { ...record, floor: offset, isClosed: true, ...(backlog === undefined ? {} : { backlog }) }
       : undefined,
   ).catch((error: unknown) => ctx.log.warn(`The end of the primary's log was not recorded: ${String(error)}`));
-}
-
-/** Why a planned switchover would lose data or leave no primary. */
-export function switchoverProblem({ last, caughtUp }: Measurement, target: string | undefined): string | undefined {
-  if (target === undefined) return "No replica can take over. `systole status` shows the state of each.";
-  if (caughtUp.includes(target)) return undefined;
-  const link = last.links.find(({ node }) => node === target);
-  if (link === undefined) return `${target} is not replicating, so it lacks the latest writes.`;
-  return `${target} is ${last.position.offset - link.offset} bytes behind, and has not caught up within 2 s.`;
 }

@@ -3,6 +3,9 @@
 
 import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 
+const Nodes = Type.Array(Type.String());
+const Point = Type.Object({ history: Type.String(), offset: Type.Number() });
+
 /** The replication position of a copy, read from its data. */
 export const Position = Type.Object({
   /** The same in all copies of one database. */
@@ -11,13 +14,23 @@ export const Position = Type.Object({
   history: Type.String(),
   /** Byte offset in the replication log. */
   offset: Type.Number(),
+  /** Where the last histories before this one end, oldest first, if the data tells. */
+  ancestors: Type.Optional(Type.Array(Point)),
 });
 export type Position = Static<typeof Position>;
 
-const Nodes = Type.Array(Type.String());
-const Point = Type.Object({ history: Type.String(), offset: Type.Number() });
+/** Where a history ends in its successor. Only the cluster's own election vouches for what lies beyond. */
+const HistoryEnd = Type.Object({
+  history: Type.String(),
+  offset: Type.Number(),
+  /** No write was taken after this point. */
+  isLossless: Type.Optional(Type.Boolean()),
+  /** The primary whose last writes an automatic failover has given up. */
+  failedPrimary: Type.Optional(Type.String()),
+});
+export type HistoryEnd = Static<typeof HistoryEnd>;
 
-const Fork = Type.Object({ history: Type.String(), parent: Point });
+const Fork = Type.Object({ history: Type.String(), parent: HistoryEnd });
 export type Fork = Static<typeof Fork>;
 
 /** What a primary has yet to archive: its log from `offset` on, and the files that describe these histories. */
@@ -31,7 +44,7 @@ const ReplicationRecord = Type.Object({
   database: Type.String(),
   history: Type.String(),
   /** Where this history forked from the previous one. */
-  parent: Type.Optional(Point),
+  parent: Type.Optional(HistoryEnd),
   /** Where earlier histories forked, oldest first. */
   forks: Type.Optional(Type.Array(Fork)),
   /** The primary has claimed its role, and has yet to confirm that its history begins at `floor` or later. */
@@ -59,15 +72,11 @@ const ReplicationRecord = Type.Object({
   followers: Nodes,
   /** Counts registrations of followers, so that a registration defeats a concurrent removal. */
   joins: Type.Integer(),
-  /**
-   * A node whose server was promoted manually and has since been demoted. It may have accepted writes, unless the
-   * primary still runs.
-   */
+  /** A node whose copy may have writes that this record does not know. It stops elections. */
   rival: Type.Optional(Type.String()),
-  /**
-   * The last history that began with a manual promotion. No rule has checked it, so older copies may hold writes that
-   * it lacks.
-   */
+  /** The nodes on which a primary ran when the maintenance ended. */
+  primaries: Type.Optional(Nodes),
+  /** The last history that was adopted. Only agents of 0.3.0 read it, and then keep older copies. */
   manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
@@ -84,6 +93,8 @@ export class NotCommitted extends AgentError {
 }
 
 const MAX_ATTEMPTS = 64;
+/** Limited by the size of the record. */
+export const MAX_FORKS = 32;
 
 function parse(text: string | undefined): ReplicationRecord | undefined {
   if (text === undefined) return undefined;
@@ -117,6 +128,15 @@ export async function updateRecord(
     if (isReplaced) return next;
   }
   throw new NotCommitted("other nodes kept changing it.");
+}
+
+/** The forks that a record knows, including that of its own history. */
+export function forksOf(record: ReplicationRecord | undefined, database: string): Fork[] {
+  if (record?.database !== database) return [];
+  const { history, parent, forks = [] } = record;
+  // A primary that has resumed is its own parent.
+  if (parent === undefined || parent.history === history) return forks;
+  return [...forks.filter((fork) => fork.history !== history), { history, parent }].slice(-MAX_FORKS);
 }
 
 /** Sorted and without duplicates, so that equal sets make equal records. */

@@ -1,5 +1,6 @@
 // Promotion eligibility rules: pure functions of the record and of the positions that the instances publish.
 
+import { contains, isNamesake, isUnknownHistory } from "./histories.ts";
 import type { Position, ReplicationRecord } from "./record.ts";
 
 /** The final positions of the instances while there is no primary, by node. */
@@ -13,21 +14,20 @@ export interface Refusal {
 
 /** How much of the last primary's data a copy has; -1 if it is of another database or history. */
 export function reachOf(record: ReplicationRecord, position: Position | undefined): number {
-  if (position?.database !== record.database) return -1;
+  if (position?.database !== record.database || isNamesake(record, position)) return -1;
   if (position.history === record.history) return position.offset;
   return position.history === record.parent?.history ? Math.min(position.offset, record.parent.offset) : -1;
 }
 
-function compare(record: ReplicationRecord | undefined, one: Position, other: Position): number {
-  if (record !== undefined) return reachOf(record, one) - reachOf(record, other);
-  if (one.database !== other.database) return 0;
-  return one.history === other.history ? one.offset - other.offset : one.history < other.history ? -1 : 1;
-}
+/** The node with the newest data, if that has all of this copy's and more. */
+export function newerThan(record: ReplicationRecord | undefined, copy: Position, all: Positions): string | undefined {
+  const isNewer = (left: Position, right: Position): boolean =>
+    record === undefined
+      ? left.database === right.database && contains(left, right) && !contains(right, left)
+      : reachOf(record, left) > reachOf(record, right);
 
-/** The node with the newest data, if that is newer than `own`. */
-export function newerThan(record: ReplicationRecord | undefined, own: Position, all: Positions): string | undefined {
-  const [newest] = [...all].sort(([, one], [, other]) => compare(record, other, one));
-  return newest !== undefined && compare(record, newest[1], own) > 0 ? newest[0] : undefined;
+  const newer = [...all].filter(([, position]) => isNewer(position, copy));
+  return newer.find(([, position]) => !newer.some(([, other]) => isNewer(other, position)))?.[0];
 }
 
 /**
@@ -48,12 +48,30 @@ function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions
   return `it ${atLeast}may lack all that ${record.primary} wrote after ${since}`;
 }
 
-/** Only an operator can choose between two histories. */
-function manualPromotionRefusal(primary: string, manuallyPromoted: string, node: string): Refusal {
+/** The only primary that ran at the end of a maintenance, unless it merely continues the record's history. */
+function adopteeOf({ primaries = [], primary, rival }: ReplicationRecord): string | undefined {
+  const [only] = primaries;
+  return primaries.length === 1 && (only !== primary || rival !== undefined) ? only : undefined;
+}
+
+/** The node whose data the operator has chosen, by accepting a loss or by running it as the primary. */
+export function chosenNode(record: ReplicationRecord): string | undefined {
+  return record.accepted ?? adopteeOf(record);
+}
+
+/** A node whose copy may have writes that the record does not know. */
+export function rivalOf(record: ReplicationRecord, all: Positions): string | undefined {
+  // A promotion that was interrupted may have taken another name than it had claimed.
+  const isClaimant = (node: string): boolean => record.isUnverified === true && node === record.primary;
+  const [stranger] = [...all].find(([node, position]) => !isClaimant(node) && isUnknownHistory(record, position)) ?? [];
+  return adopteeOf(record) ?? record.rival ?? stranger;
+}
+
+function rivalRefusal(rival: string, node: string): Refusal {
   const reason =
-    node === manuallyPromoted
-      ? `it was promoted by hand, and may lack writes that ${primary} took`
-      : `${manuallyPromoted} was promoted by hand, and may have taken writes that this copy lacks`;
+    node === rival
+      ? "it has run as a primary outside the cluster, so it and the other copies may each have writes of their own"
+      : `the copy on ${rival} may have writes that this one lacks, because it has run as a primary outside the cluster`;
   return { code: "rival", reason };
 }
 
@@ -67,10 +85,11 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
     reason: `it lacks ${record.isClosed ? "" : "at least "}${offset - reach} bytes that ${primary} wrote`,
   });
 
-  if (record.accepted === node) return undefined;
+  if (chosenNode(record) === node) return undefined;
   if (all.get(node)?.database !== record.database)
     return { code: "foreign", reason: `it is not the database that ${primary} served` };
-  if (record.rival !== undefined) return manualPromotionRefusal(primary, record.rival, node);
+  const rival = rivalOf(record, all);
+  if (rival !== undefined) return rivalRefusal(rival, node);
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
 
@@ -90,11 +109,20 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   return newest > reach ? lacks(newest) : undefined;
 }
 
-/** The same before the first promotion. `unknown`: the nodes that may have data, and have not published a position. */
-export function firstRefusalOf(own: Position, all: Positions, unknown: readonly string[]): Refusal | undefined {
-  const others = [...all].filter(([, { database }]) => database !== own.database).map(([name]) => name);
-  if (others.length > 0) return { code: "foreign", reason: `there is another database on ${others.join(", ")}` };
+/**
+ * The same without a record: a copy must have the writes of all others. `unknown`: the nodes that may have data, and
+ * have not published a position.
+ */
+export function firstRefusalOf(copy: Position, all: Positions, unknown: readonly string[]): Refusal | undefined {
+  const nodesWhere = (test: (position: Position) => boolean) =>
+    [...all].flatMap(([node, position]) => (test(position) ? node : [])).join(", ");
+
+  const foreign = nodesWhere(({ database }) => database !== copy.database);
+  if (foreign !== "") return { code: "foreign", reason: `there is another database on ${foreign}` };
   if (unknown.length > 0) return { code: "undecided", reason: `newer data may be on ${unknown.join(", ")}` };
-  const newer = newerThan(undefined, own, all);
-  return newer === undefined ? undefined : { code: "behind", reason: `the data on ${newer} is newer` };
+
+  const newer = newerThan(undefined, copy, all);
+  if (newer !== undefined) return { code: "behind", reason: `the data on ${newer} is newer` };
+  const diverged = nodesWhere((position) => !contains(copy, position));
+  return diverged === "" ? undefined : { code: "rival", reason: `it and ${diverged} each have writes of their own` };
 }

@@ -1,6 +1,6 @@
 // The veto of a planned stop, after which the primary would have too few replicas to accept writes.
 
-import type { Measurement } from "./primary.ts";
+import type { Measurement } from "./measurement.ts";
 
 /** What a write needs. */
 export interface WriteQuorum {

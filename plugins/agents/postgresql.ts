@@ -12,39 +12,41 @@ import {
   type ResourceReport,
   type ResourceState,
 } from "systole/sdk";
-import { wasDiskHung } from "../shared/disks.ts";
-import { monitorCandidate } from "./candidate.ts";
-import { advanceTransfer, reinit, reportTransfer } from "./copy.ts";
-import { RESTARTED, repairFailedReplay } from "./failed-replay.ts";
-import { hasData, isReady, isStandby, postmasterStatus, readControl } from "./files.ts";
-import { monitorBusy } from "./health/busy.ts";
-import { isDamaged, scanIfDue } from "./health/condition.ts";
-import { isKnownAsPrimary, monitorDisks } from "./health/disks.ts";
-import { withFindings } from "./health/findings.ts";
-import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./jobs.ts";
-import { checkManualPromotion } from "./manual-promotion.ts";
-import { type Ctx, parameters, permissions } from "./parameters.ts";
-import { preflight, restartCheck } from "./preflight.ts";
-import { monitorPrimary, shutDown } from "./primary.ts";
-import { promote, resume } from "./promotion.ts";
-import { type Reading, read, readIfReady } from "./reading.ts";
-import { forgetResumption, RESTING, rest } from "./resting.ts";
-import { hasWrittenControl } from "./server.ts";
-import { HUNG, Unavailable } from "./session.ts";
-import { stopWithoutCheckpoint } from "./shutdown.ts";
-import { withDefaults } from "./site/defaults.ts";
-import { paths } from "./site/paths.ts";
-import { monitorFollower } from "./standby.ts";
-import { bringUp } from "./startup.ts";
-import { hasStrayServer, stopStrayServer } from "./stray.ts";
-import { follow } from "./upstream.ts";
-import { vetoStop } from "./vetoes/stop.ts";
-import { releaseSenders, vetoSwitchover } from "./vetoes/switchover.ts";
-import { acceptLoss } from "../shared/replication/election.ts";
-import { checkCutOff, recordCutOff, takeCutOff } from "../shared/replication/link-loss.ts";
-import { primaryOf, readPeers, withdraw } from "../shared/replication/peers.ts";
-import { recordProbedPrimary } from "../shared/replication/primary.ts";
-import { NotCommitted, readRecord } from "../shared/replication/record.ts";
+import { monitorCandidate } from "./postgresql/candidate.ts";
+import { connect } from "./postgresql/connection.ts";
+import { advanceTransfer, reinit, reportTransfer } from "./postgresql/copy.ts";
+import { examineData, examineStrayServer } from "./postgresql/examination.ts";
+import { RESTARTED, repairFailedReplay } from "./postgresql/failed-replay.ts";
+import { isReady, isStandby, postmasterStatus, readControl } from "./postgresql/files.ts";
+import { monitorBusy } from "./postgresql/health/busy.ts";
+import { isDamaged, scanIfDue } from "./postgresql/health/condition.ts";
+import { isKnownAsPrimary, monitorDisks } from "./postgresql/health/disks.ts";
+import { withDiskFindings, withFindings } from "./postgresql/health/findings.ts";
+import { clearJob, currentJob, isServing, type Job, reportWaiting } from "./postgresql/jobs.ts";
+import { type Ctx, parameters, permissions } from "./postgresql/parameters.ts";
+import { preflight, restartCheck } from "./postgresql/preflight.ts";
+import { monitorPrimary, shutDown } from "./postgresql/primary.ts";
+import { promote, resume } from "./postgresql/promotion.ts";
+import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
+import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
+import { hasWrittenControl } from "./postgresql/server.ts";
+import { HUNG, Unavailable } from "./postgresql/session.ts";
+import { stopWithoutCheckpoint } from "./postgresql/shutdown.ts";
+import { withDefaults } from "./postgresql/site/defaults.ts";
+import { paths } from "./postgresql/site/paths.ts";
+import { monitorFollower } from "./postgresql/standby.ts";
+import { bringUp } from "./postgresql/startup.ts";
+import { hasStrayServer, stopStrayServer } from "./postgresql/stray.ts";
+import { isFollowing } from "./postgresql/upstream.ts";
+import { vetoStop } from "./postgresql/vetoes/stop.ts";
+import { releaseSenders, vetoSwitchover } from "./postgresql/vetoes/switchover.ts";
+import { wasDiskHung } from "./shared/disks.ts";
+import { acceptLoss } from "./shared/replication/election.ts";
+import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
+import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
+import { notePrimary } from "./shared/replication/primary.ts";
+import { noteNoPrimary } from "./shared/replication/provenance.ts";
+import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
 const POLL_MS = 50;
 /** How long a start waits for recovery. A longer one continues under the monitor. */
@@ -63,8 +65,9 @@ type Answer = ResourceState | ResourceReport;
 
 /** Rejects if the server exits, as it does with an invalid configuration. */
 async function untilSettled(ctx: Ctx): Promise<void> {
-  const hasPrimary = primaryOf(await readPeers(ctx)) !== undefined;
+  const primary = primaryOf(await readPeers(ctx));
   const budgetMs = ctx.remainingMs();
+  let connectedMs = 0;
   await pollUntil(ctx, { interval: POLL_MS, timeoutMs: SHORT_RECOVERY_MS }, async () => {
     const { identity, ended = "PostgreSQL exited" } = await ctx.daemon.adopt();
     if (identity === undefined) {
@@ -76,9 +79,13 @@ async function untilSettled(ctx: Ctx): Promise<void> {
     // If it does not answer because it is exiting, the next round sees that.
     const reading = (await isReady(ctx)) ? await read(ctx).catch(ignoreUnavailable) : undefined;
     const waitedMs = budgetMs - ctx.remainingMs();
+    if (primary === undefined || reading?.isSettled !== true)
+      return reading?.isSettled === true || waitedMs >= SHORT_RECOVERY_MS;
+
     // The first WAL from the primary can still crash it.
-    const isDone = reading?.isSettled === true && (!hasPrimary || reading.isStreaming || waitedMs >= CONNECT_MS);
-    return isDone || waitedMs >= SHORT_RECOVERY_MS;
+    if (await isFollowing(ctx, primary)) return reading.isStreaming || waitedMs >= connectedMs + CONNECT_MS;
+    connectedMs = waitedMs;
+    return (await connect(ctx, primary, reading).catch(ignoreNotCommitted)) !== "connected";
   });
 }
 
@@ -86,14 +93,29 @@ function ignoreUnavailable(error: unknown): undefined {
   if (!(error instanceof Unavailable)) throw error;
 }
 
+function ignoreNotCommitted(error: unknown): undefined {
+  if (!(error instanceof NotCommitted)) throw error;
+}
+
+/** For the instance's own server as a primary. Resolves with whether someone else has promoted it. */
+async function checkPromotion(ctx: Ctx): Promise<boolean> {
+  const record = await readRecord(ctx.record);
+  if (record === undefined || record.primary === ctx.node) return false;
+
+  await examineData(ctx, await readControl(ctx), true);
+  return true;
+}
+
 async function monitorRole(ctx: Ctx, reading: Reading | undefined, isRecurring: boolean): Promise<Answer> {
   if (reading?.isPrimary === true) {
+    await checkPromotion(ctx);
+    await notePrimary(ctx);
     if (isRecurring) return await monitorPrimary(ctx, reading);
-    await recordProbedPrimary(ctx, reading.history);
     // Neither a promotion nor a cleanup repairs damage.
     return (await isDamaged(ctx)) ? { state: "promoted" } : "promoted";
   }
 
+  await noteNoPrimary(ctx);
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined) return await monitorCandidate(ctx, reading, false);
   return await monitorFollower(ctx, reading, primary, isRecurring);
@@ -130,16 +152,17 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
   // A probe is read-only.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
-  const recordedJob = await currentJob(ctx);
-  const hung = identity !== undefined && recordedJob === undefined ? await monitorDisks(ctx, false) : undefined;
+  const job = await currentJob(ctx);
+  const hung = identity !== undefined && job === undefined ? await monitorDisks(ctx, false) : undefined;
   if (hung !== undefined) return hung;
 
-  // Release 5ee2072 waited for data without recording a job.
-  const job = recordedJob ?? (identity === undefined || (await hasData(ctx)) ? undefined : "waiting");
   // pg_rewind runs a server of its own.
   const isIdle = job === undefined ? identity === undefined : job === "waiting" || job === "resting";
-  if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx)))
+  if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx))) {
+    await examineStrayServer(ctx, true);
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
+  }
+  if (isIdle) await noteNoPrimary(ctx);
 
   if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
   if (identity !== undefined) return await monitorServer(ctx, isRecurring);
@@ -162,10 +185,11 @@ async function monitorUnavailable(ctx: Ctx, error: Unavailable): Promise<Answer>
 
 async function monitor(ctx: Ctx): Promise<Answer> {
   try {
-    return await monitorInstance(ctx).catch((error: unknown) => {
+    const answer = await monitorInstance(ctx).catch((error: unknown) => {
       if (error instanceof Unavailable) return monitorUnavailable(ctx, error);
       throw error;
     });
+    return typeof answer === "string" || "failed" in answer ? answer : await withDiskFindings(ctx, answer);
   } catch (error) {
     if (!(error instanceof NotCommitted)) throw error;
     await ctx.schedule.recheck(CONNECT_MS);
@@ -180,7 +204,7 @@ async function hasDiskFailed(ctx: Ctx): Promise<boolean> {
 
 async function notifyPrimary(ctx: Ctx, notification: Notification): Promise<void> {
   const { type, operation, promoting, demoting } = notification;
-  if (type === "pre" && operation === "promote") await checkManualPromotion(ctx);
+  if (type === "pre" && operation === "promote") await checkPromotion(ctx);
   if (type !== "pre" || operation !== "demote" || !demoting.some(({ node }) => node === ctx.node)) return;
 
   await ctx.state.set(SUCCESSOR, promoting[0]?.node ?? "");
@@ -193,7 +217,7 @@ async function demote(ctx: Ctx): Promise<void> {
     throw new AgentError("generic", "Not demoted: PostgreSQL cannot restart on a hung disk.");
   if (!(await isServing(ctx))) return await stopStrayServer(ctx, ctx.params.killAfter);
   if (await isStandby(ctx)) return;
-  await checkManualPromotion(ctx);
+  await checkPromotion(ctx);
 
   const successor = await ctx.state.get(SUCCESSOR);
   // A primary becomes a standby only by a restart.
@@ -225,11 +249,13 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
   if (operation !== "promote") return;
 
   const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
-  if (chosen?.isPromoted === true || chosen?.notice?.role === "primary") await follow(ctx, chosen);
+  if (chosen === undefined || !(chosen.isPromoted || chosen.notice?.role === "primary")) return;
+  if (!(await isFollowing(ctx, chosen))) await connect(ctx, chosen, await readIfReady(ctx).catch(ignoreUnavailable));
 }
 
 async function start(ctx: Ctx): Promise<void> {
   if ((await ctx.daemon.adopt()).identity !== undefined) return;
+  if (await hasStrayServer(ctx)) await stopStrayServer(ctx, ctx.params.killAfter);
   await clearJob(ctx);
   await ctx.state.remove(RESTARTED);
   if ((await bringUp(ctx)) === undefined) await untilSettled(ctx);
@@ -245,7 +271,7 @@ async function promoteInstance(ctx: Ctx): Promise<void> {
   if ((await currentJob(ctx)) === "resting") return await resume(ctx);
   if (!(await isServing(ctx))) throw new AgentError("generic", "Not promoted: PostgreSQL does not run here.");
   const reading = await read(ctx);
-  if (reading.isPrimary && (await checkManualPromotion(ctx)))
+  if (reading.isPrimary && (await checkPromotion(ctx)))
     throw new AgentError("generic", "Not promoted: PostgreSQL was promoted by hand, and may lack commits.");
   if (reading.isPrimary) return;
   if (!reading.isSettled) throw new AgentError("generic", "Not promoted: PostgreSQL is still replaying its WAL.");
@@ -294,7 +320,8 @@ export default defineResourceAgent({
     },
     "accept-loss": {
       summary: "Allow the promotion of this copy although it lacks writes",
-      warning: "Writes that this copy lacks are lost: the other nodes discard them when they follow it.",
+      warning:
+        "The database continues without the writes that this copy lacks. Nodes that have them keep their old data beside the new.",
       run: acceptLoss,
     },
   },

@@ -12,9 +12,9 @@ import {
   requireReady,
   terminateProcess,
 } from "systole/sdk";
-import { type Ctx, parameters, permissions } from "./manifest.ts";
-import { observe } from "./monitor.ts";
-import { paths } from "./paths.ts";
+import { type Ctx, parameters, permissions } from "./container/manifest.ts";
+import { observe } from "./container/monitor.ts";
+import { paths } from "./container/paths.ts";
 import {
   findMain,
   inspect,
@@ -22,12 +22,12 @@ import {
   removeRuntimeFiles,
   runContainer,
   stopContainer,
-} from "./podman.ts";
-import { checkOwner, preflight } from "./preflight.ts";
-import { awaitExit } from "../shared/frozen.ts";
-import { checkTimeMs } from "../shared/http.ts";
-import { untilRunning } from "../shared/startup.ts";
-import { storeProcess } from "../shared/stored-process.ts";
+} from "./container/podman.ts";
+import { checkOwner, preflight } from "./container/preflight.ts";
+import { awaitExit } from "./shared/frozen.ts";
+import { checkTimeMs } from "./shared/http.ts";
+import { untilRunning } from "./shared/startup.ts";
+import { storeProcess } from "./shared/stored-process.ts";
 
 /** Podman waits for conmon to report the exit. */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {

@@ -2,10 +2,10 @@
 // event.
 
 import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
-import { serverHealth } from "./health.ts";
-import { type Ctx, parameters, permissions } from "./manifest.ts";
-import { paths } from "./paths.ts";
-import { checkStart, preflight, restartCheck } from "./preflight.ts";
+import { serverHealth } from "./mariadb/health.ts";
+import { type Ctx, parameters, permissions } from "./mariadb/manifest.ts";
+import { paths } from "./mariadb/paths.ts";
+import { checkStart, preflight, restartCheck } from "./mariadb/preflight.ts";
 import {
   createRuntimeDirectories,
   describeExit,
@@ -13,9 +13,9 @@ import {
   ping,
   serverArguments,
   strayServer,
-} from "./server.ts";
-import { LAYOUT, readSettings, runningLayout } from "./settings.ts";
-import { untilRunning } from "../shared/startup.ts";
+} from "./mariadb/server.ts";
+import { LAYOUT, readSettings, runningLayout } from "./mariadb/settings.ts";
+import { untilRunning } from "./shared/startup.ts";
 
 /** A server that is merely slower is still not killed while it saves. */
 const STOP_PING_TIMEOUT_MS = 3_000;

@@ -4,23 +4,17 @@
 // running where a stop has found none.
 
 import { defineResourceAgent, requireReady } from "systole/sdk";
-import { frozenHealth } from "../shared/frozen.ts";
-import { checkTimeMs, urlHealth } from "../shared/http.ts";
-import { type Observation, untilRunning } from "../shared/startup.ts";
-import { acceptDefinition, updateDefinition } from "./actions.ts";
-import { bootDomain, followGuest, followStoppedGuest } from "./domain.ts";
-import { findQemu, withShare } from "./libvirt.ts";
-import { type Ctx, parameters, permissions } from "./manifest.ts";
-import {
-  abortMigration,
-  isInTransit,
-  migrateFrom,
-  migrateTo,
-  settledDomain,
-} from "./migration.ts";
-import { paths } from "./paths.ts";
-import { checkStart, preflight } from "./preflight.ts";
-import { stop } from "./stop.ts";
+import { frozenHealth } from "./shared/frozen.ts";
+import { checkTimeMs, urlHealth } from "./shared/http.ts";
+import { type Observation, untilRunning } from "./shared/startup.ts";
+import { acceptDefinition, updateDefinition } from "./virtual-machine/actions.ts";
+import { bootDomain, followGuest, followStoppedGuest } from "./virtual-machine/domain.ts";
+import { findQemu, withShare } from "./virtual-machine/libvirt.ts";
+import { type Ctx, parameters, permissions } from "./virtual-machine/manifest.ts";
+import { abortMigration, isInTransit, migrateFrom, migrateTo, settledDomain } from "./virtual-machine/migration.ts";
+import { paths } from "./virtual-machine/paths.ts";
+import { checkStart, preflight } from "./virtual-machine/preflight.ts";
+import { stop } from "./virtual-machine/stop.ts";
 
 /** Shares of a monitor's time. */
 const LIBVIRT_SHARE = 0.25;

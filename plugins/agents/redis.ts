@@ -2,42 +2,43 @@
 //
 // Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
 
+import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState, requireReady } from "systole/sdk";
+import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./redis/busy.ts";
+import { type Connection, errorCode, Unavailable } from "./redis/client.ts";
+import { accessProblem, isCutOffPrimary } from "./redis/clients.ts";
+import { examineAbsence, examineStrayServer, recordStop } from "./redis/examination.ts";
+import { findKeptCopies } from "./redis/files.ts";
+import { withDefaults } from "./redis/installation.ts";
+import { type Ctx, parameters, permissions } from "./redis/parameters.ts";
+import { checkDisks, dataDirectory, paths, recordDirectories } from "./redis/paths.ts";
+import { recordPersistence, withFinalPersistence } from "./redis/persistence.ts";
+import { isInPhase, recordPhase } from "./redis/phase.ts";
+import { checkFiles, preflight } from "./redis/preflight.ts";
 import {
-  AgentError,
-  defineResourceAgent,
-  pollUntil,
-  type ResourceReport,
-  type ResourceState,
-  requireReady,
-} from "systole/sdk";
-import { type HungDisk, wasDiskHung } from "../shared/disks.ts";
-import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./busy.ts";
-import { type Connection, errorCode, isNotListening, Unavailable } from "./client.ts";
-import { accessProblem, isCutOffPrimary } from "./clients.ts";
-import { lastWarnings, setDamagedDataAside } from "./files.ts";
-import { withDefaults } from "./installation.ts";
-import { type Ctx, parameters, permissions } from "./parameters.ts";
-import { checkDisks, paths, recordDirectories } from "./paths.ts";
-import { prepareData, recordPersistence, withFinalPersistence } from "./persistence.ts";
-import { isInPhase, recordPhase } from "./phase.ts";
-import { currentPosition } from "./position.ts";
-import { checkFiles, preflight } from "./preflight.ts";
-import { demote, measurePrimary, monitorPrimary, promote, undoManualPromotion } from "./primary.ts";
-import { reinit } from "./reinit.ts";
-import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./replica.ts";
-import { DAY_MS, isAlive, launch, type Reading, read, withServer, withServerBriefly } from "./server.ts";
-import { vetoStop } from "./stop-veto.ts";
-import { checkPort, stopStrayServer, strayServer } from "./stray.ts";
-import { acceptLoss } from "../shared/replication/election.ts";
-import { checkCutOff } from "../shared/replication/link-loss.ts";
-import { primaryOf, readPeers, withdraw } from "../shared/replication/peers.ts";
-import { recordProbedPrimary, switchoverProblem } from "../shared/replication/primary.ts";
-import { NotCommitted, readRecord } from "../shared/replication/record.ts";
+  checkPromotion,
+  demote,
+  measurePrimary,
+  monitorPrimary,
+  promote,
+  undoManualPromotion,
+} from "./redis/primary.ts";
+import { reinit } from "./redis/reinit.ts";
+import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoading } from "./redis/replica.ts";
+import { DAY_MS, isAlive, type Reading, read, withServer, withServerBriefly } from "./redis/server.ts";
+import { bringUp, reportWaiting, untilResponding } from "./redis/startup.ts";
+import { vetoStop } from "./redis/stop-veto.ts";
+import { checkPort, stopStrayServer, strayServer } from "./redis/stray.ts";
+import { fullDiskProblem, type HungDisk, wasDiskHung } from "./shared/disks.ts";
+import { withKeptCopies } from "./shared/kept-copies.ts";
+import { acceptLoss } from "./shared/replication/election.ts";
+import { checkCutOff } from "./shared/replication/link-loss.ts";
+import { switchoverProblem } from "./shared/replication/measurement.ts";
+import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
+import { notePrimary } from "./shared/replication/primary.ts";
+import { noteNoPrimary } from "./shared/replication/provenance.ts";
+import { NotCommitted } from "./shared/replication/record.ts";
 
-const POLL_MS = 20;
 const RETRY_MS = 500;
-/** How long a start waits for the data to load. A longer load continues under the monitor. */
-const SHORT_LOAD_MS = 5_000;
 /**
  * Time that a monitor reserves for reporting a server that has not answered: at most this long, and at most this share
  * of its timeout.
@@ -49,28 +50,14 @@ const SLOW_MS = 2_000;
 /** On a hung disk, silence is expected. This leaves time to measure the replicas. */
 const HUNG_DISK_WAIT_MS = 5_000;
 
-/** Rejects if the server exits, as it does with an invalid configuration, or if it refuses the agent. */
-async function untilResponding(ctx: Ctx): Promise<void> {
-  await pollUntil(ctx, { interval: POLL_MS }, async (waitedMs) => {
-    try {
-      const { loadedPercent } = await withServer(ctx, read);
-      return loadedPercent === undefined || waitedMs >= SHORT_LOAD_MS;
-    } catch (error) {
-      const { identity, ended } = await ctx.daemon.adopt();
-      if (identity === undefined)
-        throw new AgentError("generic", `${ended ?? "Redis exited"}. ${await lastWarnings(ctx)}`.trim());
-      if (waitedMs >= SHORT_LOAD_MS && !isNotListening(error)) throw error;
-      return false;
-    }
-  });
-}
-
-async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<"promoted" | ResourceReport> {
+async function monitorRole(ctx: Ctx, redis: Connection, reading: Reading): Promise<ResourceState | ResourceReport> {
   if (reading.isPrimary) {
-    if ((await ctx.schedule.intervalMs()) > 0) return await monitorPrimary(ctx, redis, reading);
-    await recordProbedPrimary(ctx, currentPosition(reading, await readRecord(ctx.record)).history);
-    return "promoted";
+    await checkPromotion(ctx, reading);
+    await notePrimary(ctx);
+    return (await ctx.schedule.intervalMs()) > 0 ? await monitorPrimary(ctx, redis, reading) : "promoted";
   }
+
+  await noteNoPrimary(ctx);
   if (reading.loadedPercent !== undefined) return await reportLoading(ctx, reading.loadedPercent);
   const primary = primaryOf(await readPeers(ctx));
   if (primary !== undefined) return await monitorFollower(ctx, redis, reading, primary);
@@ -101,6 +88,7 @@ async function monitorServer(
       await ctx.schedule.recheck(RETRY_MS);
       return { state, degraded: error.message };
     });
+    if (typeof report === "object" && "failed" in report) return report;
 
     const isLoaded = reading.loadedPercent === undefined;
     const problem = disk?.problem ?? (isLoaded ? await accessProblem(ctx, redis, reading) : undefined);
@@ -121,15 +109,19 @@ async function monitorServer(
   return await withServer(ctx, check, () => Math.min(ctx.remainingMs() - reserveMs, endMs - performance.now()));
 }
 
-async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
-  const { identity, leftBehind, ended } = await ctx.daemon.adopt();
-  if (identity === undefined) {
-    if (leftBehind.length > 0) return { failed: `${ended ?? "Redis exited"}, and left processes behind` };
-    const pid = (await strayServer(ctx))?.identity?.pid;
-    return pid === undefined ? "stopped" : { failed: `A server that the cluster has not started runs (pid ${pid})` };
+async function monitorAbsence(ctx: Ctx): Promise<ResourceState> {
+  const pid = (await strayServer(ctx))?.identity?.pid;
+  if (pid === undefined) {
+    await examineAbsence(ctx);
+    return "stopped";
   }
 
-  const { pid } = identity;
+  // The stop examines it again.
+  await withServerBriefly(ctx, (redis) => examineStrayServer(ctx, redis)).catch(() => false);
+  return { failed: `A server that the cluster has not started runs (pid ${pid})` };
+}
+
+async function monitorProcess(ctx: Ctx, pid: number): Promise<ResourceState | ResourceReport> {
   // Clients wait for the read-back of a demotion or a promotion, and a recurring monitor follows it.
   const isDiskDue = (await ctx.schedule.intervalMs()) > 0 || (await wasDiskHung(ctx));
   const disk = isDiskDue ? await checkDisks(ctx, pid) : undefined;
@@ -145,6 +137,34 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
     if (hungDisk !== undefined) return await monitorHungDisk(ctx, hungDisk, error.kind === "silent");
     return await monitorBusy(ctx, error, cpuTicks - before.cpuTicks);
   }
+}
+
+/** What the disk shows, whatever the server does. A hung disk must not be searched. */
+async function withDiskFindings(ctx: Ctx, report: ResourceReport, pid: number): Promise<ResourceReport> {
+  if (await wasDiskHung(ctx)) return report;
+
+  const full = await fullDiskProblem(ctx);
+  const known = full === undefined ? report : { ...report, degraded: `${full} ${report.degraded ?? ""}`.trim() };
+  return await withKeptCopies(ctx, known, async () => await findKeptCopies(ctx, await dataDirectory(ctx, pid)));
+}
+
+async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+  const isWaiting = async () => (await ctx.daemon.adopt()).identity !== undefined && (await isInPhase(ctx, "waiting"));
+  if (await isWaiting()) {
+    const absence = await monitorAbsence(ctx);
+    if (absence !== "stopped") return absence;
+    // A probe is read-only.
+    if ((await ctx.schedule.intervalMs()) > 0) await bringUp(ctx);
+    if (await isWaiting()) return await reportWaiting(ctx);
+  }
+
+  const { identity, leftBehind, ended } = await ctx.daemon.adopt();
+  if (identity === undefined && leftBehind.length > 0)
+    return { failed: `${ended ?? "Redis exited"}, and left processes behind` };
+  if (identity === undefined) return await monitorAbsence(ctx);
+
+  const answer = await monitorProcess(ctx, identity.pid);
+  return typeof answer === "string" || "failed" in answer ? answer : await withDiskFindings(ctx, answer, identity.pid);
 }
 
 /**
@@ -181,19 +201,13 @@ export default defineResourceAgent({
   restartCheck: withDefaults(checkFiles),
   paths: withDefaults(paths),
   start: withDefaults(async (ctx) => {
-    if (!(await isAlive(ctx))) {
+    if (await isAlive(ctx)) await untilResponding(ctx);
+    else {
+      await stopStrayServer(ctx);
       requireReady(await checkPort(ctx));
-      const overrides = await prepareData(ctx);
-      // A long load fails after the start has returned.
-      if (await isInPhase(ctx, "unloadable")) await setDamagedDataAside(ctx);
       await recordUnblocked(ctx);
-      await launch(ctx, overrides);
+      await bringUp(ctx);
     }
-    await untilResponding(ctx).catch(async (error: unknown) => {
-      if ((await isAlive(ctx)) || !(await setDamagedDataAside(ctx))) throw error;
-      await launch(ctx);
-      await untilResponding(ctx);
-    });
     await monitor(ctx);
   }),
   stop: withDefaults(async (ctx) => {
@@ -202,6 +216,8 @@ export default defineResourceAgent({
 
     const stop = async () => ctx.daemon.stop({ to: "leader", ...(isRunning ? await gracePeriod(ctx) : {}) });
     await (isRunning && !(await isHung(ctx).catch(() => true)) ? withFinalPersistence(ctx, stop) : stop());
+    // A full disk must not fail the stop.
+    if (isRunning) await recordStop(ctx).catch(() => undefined);
     await stopStrayServer(ctx);
     await withdraw(ctx);
   }),
@@ -262,7 +278,7 @@ export default defineResourceAgent({
     },
     "accept-loss": {
       summary: "Allow the promotion of this copy although it lacks writes",
-      warning: "Writes that this copy lacks are lost: the other nodes discard them when they follow it.",
+      warning: "The database continues without the writes that this copy lacks. Nodes that have them keep a snapshot.",
       run: acceptLoss,
     },
   },

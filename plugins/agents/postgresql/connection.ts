@@ -1,0 +1,59 @@
+// Decides when a standby connects to its primary. A connection makes it a follower, which a failover has to wait for, and
+// it overwrites the standby's last WAL. So a standby first replays its own WAL, which is then compared with the primary's.
+
+import { AgentError } from "systole/sdk";
+import { type Peer, publish } from "../shared/replication/peers.ts";
+import { provenanceOf } from "../shared/replication/provenance.ts";
+import type { Ctx } from "./parameters.ts";
+import { type Reading, replayedPosition } from "./reading.ts";
+import { reconfigure, upstreamSettings } from "./settings.ts";
+import { findChildren } from "./shutdown.ts";
+import { diagnose, follow } from "./upstream.ts";
+
+/** A process that replays sleeps only briefly, on a lock. While it reads its disk, its state is D. */
+const SLEEP_SAMPLES = 5;
+const SAMPLE_INTERVAL_MS = 20;
+
+/** Asks the kernel, because a server that is not consistent yet answers no query. */
+async function isReplayAsleep(ctx: Ctx): Promise<boolean> {
+  const [pid] = (await findChildren(ctx, "startup")) ?? [];
+  if (pid === undefined) return false;
+
+  for (let sample = 0; sample < SLEEP_SAMPLES; sample += 1) {
+    if (sample > 0) await ctx.sleep(SAMPLE_INTERVAL_MS);
+    if (!/^State:\s*S/m.test((await ctx.fs.readText(`/proc/${pid}/status`)) ?? "")) return false;
+  }
+  return true;
+}
+
+/** Whether the replay waits for WAL from elsewhere, as after a rewind, or in a slow `restore_command`. */
+async function awaitsWal(ctx: Ctx, reading: Reading | undefined): Promise<boolean> {
+  if (reading === undefined) return (await provenanceOf(ctx)) !== "written" && (await isReplayAsleep(ctx));
+  return (
+    reading.isSettled || reading.replay === "idle" || (reading.replay === "working" && (await isReplayAsleep(ctx)))
+  );
+}
+
+/** Data that only the cluster has had may connect also if the primary answers no query, as with too many clients. */
+async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<boolean> {
+  try {
+    const diagnosis = await diagnose(ctx, primary.node, replayedPosition(reading));
+    return diagnosis === "compatible" || (diagnosis === "wal-removed" && !reading.isSettled);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return (await provenanceOf(ctx)) === undefined;
+  }
+}
+
+/** For a standby that does not follow this primary yet. `reading`: undefined until it accepts connections. */
+export async function connect(ctx: Ctx, primary: Peer, reading: Reading | undefined) {
+  const isReplaying = !(await awaitsWal(ctx, reading));
+  if (!isReplaying && (reading === undefined || (await isCompatible(ctx, primary, reading)))) {
+    await follow(ctx, primary);
+    return "connected";
+  }
+
+  await reconfigure(ctx, await upstreamSettings(ctx, undefined));
+  await publish(ctx, { role: "empty" });
+  return isReplaying ? "replaying" : "incompatible";
+}

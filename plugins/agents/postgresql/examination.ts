@@ -1,0 +1,93 @@
+// Reads from a data directory what has happened to it outside the cluster's control: whether it was restored from a
+// backup, and whether it has run as a primary that the cluster did not make.
+
+import { closeRecord } from "../shared/replication/primary.ts";
+import {
+  hasRegressed,
+  noteNoPrimary,
+  noteRunningPrimary,
+  noteUnknownWrites,
+  provenanceOf,
+  setProvenance,
+  wasUnmanaged,
+} from "../shared/replication/provenance.ts";
+import { type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
+import { finalBacklog } from "./archive/backlog.ts";
+import { type Control, hasData, hasFile, readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+
+/** State key: inode and birth time of the control file. A restore replaces that file. */
+const CONTROL_FILE = "control-file";
+/** State key: the start of the last server that the cluster has made its primary. */
+const PRIMARY_START = "primary-start";
+
+/** Every start of a server rewrites this file, whoever causes it. */
+async function lastStart({ fs, params }: Ctx): Promise<string> {
+  return `${(await fs.stat(`${params.dataDirectory}/postmaster.opts`))?.modifiedAtMs}`;
+}
+
+/** Called when the running server is the cluster's primary, or is about to be. */
+export async function recordPrimaryStart(ctx: Ctx): Promise<void> {
+  await ctx.state.set(PRIMARY_START, await lastStart(ctx));
+}
+
+/** Notes a control file that has been replaced. Resolves with its birth time, or 0 if the file system does not tell. */
+async function checkControlFile(ctx: Ctx): Promise<number> {
+  const { dataDirectory, user } = ctx.params;
+  const { stdout } = await ctx.run("stat", ["-c", "%i:%W", `${dataDirectory}/global/pg_control`], { user });
+  const identity = stdout.trim();
+
+  const known = await ctx.state.get(CONTROL_FILE);
+  const isReplaced = known !== undefined && known !== identity;
+  if (isReplaced && (await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
+  await ctx.state.set(CONTROL_FILE, identity);
+  return 1_000 * Number(identity.split(":")[1]) || 0;
+}
+
+/** Called when the data is a new copy, has a catch-up target, or was promoted. */
+export async function trustData(ctx: Ctx): Promise<void> {
+  await checkControlFile(ctx);
+  await setProvenance(ctx, undefined);
+}
+
+/** A backup of a primary has a primary's control file too, but no server has written that since the restore. */
+async function hasRunAsOtherPrimary(ctx: Ctx, control: Control, restoredAtMs: number): Promise<boolean> {
+  if (!control.isPrimary || control.writtenAtMs <= restoredAtMs || (await hasFile(ctx, "backup_label"))) return false;
+  return (await ctx.state.get(PRIMARY_START)) !== (await lastStart(ctx));
+}
+
+/** Whether this is the data of the record's primary, as after a restart by hand. */
+async function continuesRecord(ctx: Ctx, record: ReplicationRecord, control: Control): Promise<boolean> {
+  const { database, checkpoint, isShutDown } = control;
+  if (record.primary !== ctx.node || (await provenanceOf(ctx)) !== undefined) return false;
+  if (record.isUnverified) return true;
+
+  // Only the checkpoint of a shutdown is the end of the data.
+  if (!isShutDown) return checkpoint.history <= record.history;
+  return checkpoint.history === record.history && !(await hasRegressed(ctx, { database, ...checkpoint }));
+}
+
+/** Must precede each start of a server, which erases the evidence. `isRunning`: a server runs on the data now. */
+export async function examineData(ctx: Ctx, control: Control, isRunning = false): Promise<void> {
+  const restoredAtMs = await checkControlFile(ctx);
+  const record = await readRecord(ctx.record);
+  if (record?.database !== control.database) return;
+
+  if (isRunning && !control.isPrimary) await noteNoPrimary(ctx);
+  if (isRunning && control.isPrimary && wasUnmanaged(ctx)) await noteRunningPrimary(ctx, true);
+  if (!(await hasRunAsOtherPrimary(ctx, control, restoredAtMs))) return;
+  if (!(await continuesRecord(ctx, record, control))) return await noteUnknownWrites(ctx);
+
+  const { history, offset } = control.checkpoint;
+  if (control.isShutDown && offset >= record.floor)
+    await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
+}
+
+/** For a server that the cluster has not started. A stop must not fail because of this. */
+export async function examineStrayServer(ctx: Ctx, isRunning: boolean): Promise<void> {
+  try {
+    if (await hasData(ctx)) await examineData(ctx, await readControl(ctx), isRunning);
+  } catch (error) {
+    ctx.log.warn(`What the server on ${ctx.params.dataDirectory} has written is not known yet: ${String(error)}`);
+  }
+}

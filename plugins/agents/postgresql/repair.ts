@@ -1,0 +1,68 @@
+// Brings a PostgreSQL standby that does not stream back to its primary. Its data is kept before it is replaced, and it is
+// rewound only if an automatic failover has given up its last writes.
+
+import { AgentError, type ResourceReport } from "systole/sdk";
+import { isAdmitted } from "../shared/replication/follower.ts";
+import { endOf } from "../shared/replication/histories.ts";
+import type { Peer } from "../shared/replication/peers.ts";
+import { noteSuperseded, provenanceOf } from "../shared/replication/provenance.ts";
+import { type Position, type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
+import { beginRewind, replaceData, waitAsForeign } from "./copy.ts";
+import { readControl } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { sql } from "./session.ts";
+import { createSlotsSql, slotOf } from "./slots.ts";
+import { advanceWal, diagnose } from "./upstream.ts";
+
+async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primary: Peer, { history }: Position) {
+  // A rewind would also discard the files that a damaged primary has lost.
+  if (record === undefined || primary.notice?.condition === "damaged") return false;
+  return endOf(record, history)?.failedPrimary === ctx.node && (await provenanceOf(ctx)) === undefined;
+}
+
+/**
+ * Starts the repair that a standby needs, or returns why it does not stream. `received`: undefined until it accepts
+ * connections.
+ */
+export async function repair(
+  ctx: Ctx,
+  primary: Peer,
+  replayed: Position,
+  received?: number,
+): Promise<ResourceReport | string> {
+  const isReady = received !== undefined;
+  try {
+    const diagnosis = await diagnose(ctx, primary.node, replayed);
+    if (diagnosis === "foreign") return await waitAsForeign(ctx);
+
+    const record = await readRecord(ctx.record);
+    await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
+    if (diagnosis === "compatible" && isReady && replayed.history !== record?.history)
+      await advanceWal(ctx, primary.node, received);
+    if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
+      return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
+
+    if (!isAdmitted(record, primary))
+      return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
+    if (diagnosis === "diverged" && isReady && (await mayRewind(ctx, record, primary, replayed)))
+      return await beginRewind(ctx, primary.node);
+
+    const isBehind = diagnosis === "wal-removed";
+    if (!isBehind || (await provenanceOf(ctx)) !== undefined) await noteSuperseded(ctx);
+    const why = isBehind ? "has removed WAL that this standby needs" : "has another history";
+    return await replaceData(ctx, `${primary.node} ${why}.`);
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return `It cannot replicate from ${primary.node}: ${error.message}`;
+  }
+}
+
+/**
+ * Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL.
+ */
+export async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
+  const { database, needed } = await readControl(ctx);
+  if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
+  const outcome = await repair(ctx, primary, { database, ...needed });
+  return typeof outcome === "string" ? undefined : outcome;
+}

@@ -1,0 +1,87 @@
+// Keeps a snapshot of a replica's data before a full copy replaces it, if it may have writes that the primary lacks.
+
+import { AgentError, pollUntil } from "systole/sdk";
+import { endOf } from "../shared/replication/histories.ts";
+import { highWaterOf, provenanceOf } from "../shared/replication/provenance.ts";
+import type { Position, ReplicationRecord } from "../shared/replication/record.ts";
+import type { Connection } from "./client.ts";
+import { dataFiles } from "./configuration.ts";
+import { keptName } from "./files.ts";
+import type { Ctx } from "./parameters.ts";
+import { liveConfiguration } from "./paths.ts";
+import { isHistoryOf } from "./position.ts";
+import { type Reading, read } from "./server.ts";
+
+/** State key: the server's replication id, and when the agent asked it for the snapshot. */
+const SAVING = "saving-since";
+/** A larger snapshot is written in the course of several monitors. */
+const SAVE_POLLING = { interval: 50, timeoutMs: 2_000 };
+const RETRY_MS = 15_000;
+
+/** `position`: that of a copy of the record's database. */
+export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, reading: Reading, position: Position) {
+  if ((await provenanceOf(ctx)) !== undefined) return true;
+
+  // A restarted server without a marker has no position.
+  const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;
+  if (history === record.history) return false;
+  const end = endOf(record, history);
+  if (end === undefined) return true;
+  if (end.isLossless || end.failedPrimary === ctx.node) return false;
+
+  // After a restart, the offset is a lower bound. Only an election has compared it with the others.
+  return offset > end.offset || (!isHistoryOf(reading, history) && end.failedPrimary === undefined);
+}
+
+/** Resolves with the name of the kept file. A hard link suffices, because Redis replaces its snapshot by renaming. */
+async function linkSnapshot(ctx: Ctx, redis: Connection, begunMs: number): Promise<string> {
+  const { user, configuration } = ctx.params;
+  const file = dataFiles(await liveConfiguration(ctx, redis)).snapshot;
+  const { stdout } = await ctx.run("stat", ["-c", "%Y", file], { user, allowFailure: true });
+  if (Number(stdout) < Math.floor(begunMs / 1_000) - 1)
+    throw new AgentError(
+      "generic",
+      `Redis has not saved ${file}. Check the free disk space, the server's log, and \`dir\` and \`dbfilename\` in ${configuration}.`,
+    );
+
+  const kept = await keptName(ctx, file);
+  await ctx.run("ln", ["-T", file, kept], { user });
+  ctx.log.warn(`The data is kept in ${kept}, before a full copy replaces it.`);
+  return kept;
+}
+
+/** For an operator's action. It blocks the server. */
+export async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
+  const begunMs = Date.now();
+  const { isError, text } = await redis.attempt("SAVE");
+  if (isError)
+    throw new AgentError("generic", `Nothing was replaced: Redis could not save (${text}). Is the disk full?`);
+  return await linkSnapshot(ctx, redis, begunMs);
+}
+
+/** For a monitor of a detached server. Resolves with false while Redis saves, and rejects if it cannot. */
+export async function keepSnapshotInBackground(ctx: Ctx, redis: Connection, reading: Reading): Promise<boolean> {
+  const [replicationId, since] = (await ctx.state.get(SAVING))?.split(" ") ?? [];
+  let begunMs = Number(since);
+  const isRetryDue = reading.hasSaveFailed && Math.abs(Date.now() - begunMs) > RETRY_MS;
+
+  if (replicationId !== reading.replicationId || isRetryDue) {
+    // Redis runs one child process at a time.
+    if (reading.isSaving || reading.isRewriting) return false;
+    begunMs = Date.now();
+    await redis.call("BGSAVE");
+    await ctx.state.set(SAVING, `${reading.replicationId} ${begunMs}`);
+  }
+
+  let now = reading;
+  const hasEnded = await pollUntil(ctx, SAVE_POLLING, async () => {
+    now = await read(redis);
+    return !now.isSaving;
+  });
+  if (!hasEnded) return false;
+  if (now.hasSaveFailed) throw new AgentError("generic", "Redis cannot save a snapshot. Is the disk full?");
+
+  await linkSnapshot(ctx, redis, begunMs);
+  await ctx.state.remove(SAVING);
+  return true;
+}

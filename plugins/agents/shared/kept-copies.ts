@@ -1,0 +1,53 @@
+// Names the data that an agent keeps when it replaces a copy, and finds it again for the status.
+
+import { type BaseContext, matchesSchema, parseJson, type ResourceReport, Type } from "systole/sdk";
+
+/** State key: the last `Search`. */
+const SEARCH = "kept-copies";
+/** While none is known. Otherwise each monitor searches, so that a deletion shows at once. */
+const SEARCH_INTERVAL_MS = 60_000;
+/** Limited by the length of a report. */
+const MAX_LIST_LENGTH = 400;
+
+const Search = Type.Object({ endedMs: Type.Number(), count: Type.Integer() });
+
+type Ctx = Pick<BaseContext<unknown>, "state">;
+
+export function keptSuffix(time = new Date()): string {
+  return `.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
+}
+
+/** Called after a copy was kept. */
+export async function expectKeptCopy({ state }: Ctx): Promise<void> {
+  await state.remove(SEARCH);
+}
+
+async function keptCopies({ state }: Ctx, search: () => Promise<readonly string[]>): Promise<readonly string[]> {
+  const last = parseJson(await state.get(SEARCH));
+  const isRecent = matchesSchema(Search, last) && Math.abs(Date.now() - last.endedMs) < SEARCH_INTERVAL_MS;
+  if (isRecent && last.count === 0) return [];
+
+  const paths = (await search()).toSorted();
+  await state.set(SEARCH, JSON.stringify({ endedMs: Date.now(), count: paths.length }), { lazy: true });
+  return paths;
+}
+
+export function withWarning(report: ResourceReport, warning: string): ResourceReport {
+  return { ...report, warning: report.warning === undefined ? warning : `${warning} ${report.warning}` };
+}
+
+export async function withKeptCopies(
+  ctx: Ctx,
+  report: ResourceReport,
+  search: () => Promise<readonly string[]>,
+): Promise<ResourceReport> {
+  const paths = await keptCopies(ctx, search);
+  if (paths.length === 0) return report;
+
+  const named = paths.filter(
+    (_, index) => index === 0 || paths.slice(0, index + 1).join(", ").length <= MAX_LIST_LENGTH,
+  );
+  const more = named.length < paths.length ? `, and ${paths.length - named.length} more` : "";
+  const advice = "It may have writes that the primary lacks. Salvage what you need, then delete it.";
+  return withWarning(report, `Replaced data is kept in ${named.join(", ")}${more}. ${advice}`);
+}

@@ -1,0 +1,51 @@
+// Compares the histories of copies with each other, and with the record. Names and offsets alone do not do: two servers
+// that are promoted without knowing of each other can give their histories the same number.
+
+import { forksOf, type HistoryEnd, type Position, type ReplicationRecord } from "./record.ts";
+
+type Point = Pick<Position, "history" | "offset">;
+
+/** The number with which the name of a history begins, as a text that sorts. */
+function numberOf(history: string): string {
+  return history.split("-")[0] ?? "";
+}
+
+/** Whether both are known, and differ. */
+function differ(left: Point | undefined, right: Point | undefined): boolean {
+  return left !== undefined && right !== undefined && (left.history !== right.history || left.offset !== right.offset);
+}
+
+/** Whether the record has a history of this name that begins elsewhere. */
+export function isNamesake(record: ReplicationRecord, { database, history, ancestors }: Position): boolean {
+  if (record.isUnverified && history === record.history) return false;
+  const recorded = forksOf(record, database).findLast((fork) => fork.history === history);
+  return differ(recorded?.parent, ancestors?.at(-1));
+}
+
+/** Whether a copy of this database has a history that the cluster has not begun, and that is not merely old. */
+export function isUnknownHistory(record: ReplicationRecord, position: Position): boolean {
+  if (position.database !== record.database) return false;
+  const isLater = position.history !== record.history && numberOf(position.history) >= numberOf(record.history);
+  return isLater || isNamesake(record, position);
+}
+
+/** Whether a copy has all writes of another copy of its database. Where the data tells no ancestors, the numbers count. */
+export function contains(copy: Position, other: Position): boolean {
+  const { history, offset, ancestors } = copy;
+  if (history === other.history) return offset >= other.offset && !differ(ancestors?.at(-1), other.ancestors?.at(-1));
+
+  const [oldest = copy] = ancestors ?? [];
+  if (numberOf(other.history) < numberOf(oldest.history)) return true;
+  return ancestors?.some((end) => end.history === other.history && end.offset >= other.offset) === true;
+}
+
+/** Where the primary's history has left an earlier one. Undefined if the record does not show it as a descendant. */
+export function endOf(record: ReplicationRecord, earlier: string): HistoryEnd | undefined {
+  let history = record.history;
+  for (const fork of forksOf(record, record.database).toReversed()) {
+    if (fork.history !== history) continue;
+    if (fork.parent.history === earlier) return fork.parent;
+    history = fork.parent.history;
+  }
+  return undefined;
+}

@@ -1,0 +1,175 @@
+// When a standby connects to its primary, and what becomes of data that differs from the primary's.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { useClock } from "../redis-nodes.ts";
+import { instance, spec } from "./instance.ts";
+
+/** A primary whose timeline began at offset 400, in its second segment. */
+const UPSTREAM = {
+  database: "7",
+  history: "00000002",
+  offset: 900,
+  forks: "1\t0/190",
+  oldest: "0000000000000001",
+  segmentBytes: 256,
+  tails: [],
+};
+const FORK = { history: "00000001", offset: 400 };
+const FAILOVER = { history: "00000002", parent: { ...FORK, failedPrimary: "node1" }, inSync: [] };
+
+type Standby = ReturnType<typeof instance>;
+
+function standbyOf(record: Parameters<typeof instance>[0], upstream = {}, notice = {}): Standby {
+  const standby = instance(record);
+  standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, ...upstream }) }).set("rm -f", {});
+  standby.addPeer("node2", "promoted", notice);
+  return standby;
+}
+
+const isConnected = ({ world }: Standby) => /host=node2/.test(world.files.get("/data/postgresql.auto.conf") ?? "");
+
+/** A copy keeps the old directory; a rewind does not. */
+async function outcomeOf(standby: Standby) {
+  await spec.start(standby.context());
+  await standby.monitor();
+  if (standby.world.daemon()?.program === "/bin/pg_rewind") return "rewound";
+  if ((await standby.context().state.get("replace")) !== undefined) return "kept";
+  return isConnected(standby) ? "follows" : "waits";
+}
+
+const LATER = { history: "00000003", forks: "1\t0/190\n2\t0/300" };
+const SITUATIONS = [
+  ["the primary of an automatic failover", FAILOVER, {}, "rewound"],
+  [
+    "the primary of the last failover but one",
+    { history: "00000003", parent: { history: "00000002", offset: 768 }, forks: [FAILOVER] },
+    LATER,
+    "rewound",
+  ],
+  ["a replica that was ahead in a failover", { ...FAILOVER, parent: { ...FORK, failedPrimary: "node3" } }, {}, "kept"],
+  ["a primary whose loss the operator has accepted", { ...FAILOVER, parent: FORK }, {}, "kept"],
+  [
+    "a primary that has written after its clean stop",
+    { ...FAILOVER, parent: { ...FORK, isLossless: true } },
+    {},
+    "kept",
+  ],
+  [
+    "a failed primary, after a point-in-time recovery to a time before the failover",
+    { history: "00000003", parent: { ...FORK, offset: 300 }, forks: [FAILOVER] },
+    { history: "00000003", forks: "1\t0/12C" },
+    "kept",
+  ],
+  [
+    "a failed primary whose successor has removed the WAL of the fork",
+    FAILOVER,
+    { oldest: "0000000000000002" },
+    "kept",
+  ],
+  ["a failed primary whose successor is not verified", { ...FAILOVER, isUnverified: true }, {}, "waits"],
+  ["a copy that is ahead in the primary's timeline", {}, { history: "00000001", forks: "", offset: 450 }, "kept"],
+  ["a copy before the fork", FAILOVER, { forks: "1\t0/200" }, "follows"],
+] as const;
+
+for (const [what, record, upstream, expected] of SITUATIONS)
+  test(`${what}: ${expected}`, async () => {
+    const standby = standbyOf(structuredClone(record), upstream);
+    assert.equal(await outcomeOf(standby), expected);
+    assert.equal(standby.stored().followers.length, expected === "follows" ? 1 : 0);
+  });
+
+test("a failed primary is not rewound to a damaged one", async () => {
+  assert.equal(await outcomeOf(standbyOf(FAILOVER, {}, { condition: "damaged" })), "kept");
+});
+
+test("a failed primary that was started by hand after the failover is kept", async () => {
+  const standby = standbyOf(FAILOVER);
+  Object.assign(standby.world.server.control, {
+    "Database cluster state": "shut down",
+    "pg_control last modified": "Tue Jan  1 00:00:00 2030",
+  });
+  assert.equal(await outcomeOf(standby), "kept");
+  assert.equal(standby.stored().rival, undefined, "it stops no election, since the primary runs");
+});
+
+test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
+  for (const [bytes, expected] of [
+    [" ab cd\n", "follows"],
+    [" ab 00\n", "kept"],
+  ] as const) {
+    const standby = standbyOf({}, { history: "00000001", forks: "", tails: ["0000", "abcd"] });
+    standby.answers.set("-vtx1 -N2 -j242 /data/pg_wal/000000010000000000000001", { stdout: bytes });
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
+
+test("a standby does not connect until the record has it as a follower", async () => {
+  const standby = standbyOf(FAILOVER, { forks: "1\t0/200" });
+  standby.world.record.fault = "no-quorum";
+  await spec.start(standby.context());
+  assert.equal(isConnected(standby), false);
+
+  standby.world.record.fault = undefined;
+  await standby.monitor();
+  assert.deepEqual([isConnected(standby), standby.stored().followers], [true, ["node1"]]);
+});
+
+test("a standby is no follower while it replays its own WAL, unless that replay waits for more", async () => {
+  for (const [replay, processState, expected] of [
+    ["delayed", "S", "waits"],
+    ["working", "R", "waits"],
+    ["working", "S", "follows"],
+  ] as const) {
+    const standby = standbyOf(FAILOVER, { forks: "1\t0/200" });
+    standby.changeReading({ isSettled: false, replay });
+    standby.answers.set(" startup", { stdout: "77\n" });
+    standby.world.files.set("/proc/77/status", `State:\t${processState}\n`);
+
+    assert.equal(await outcomeOf(standby), expected, `${replay} ${processState}`);
+    const { role } = JSON.parse(standby.world.attributes.get("replication-resource1") ?? "");
+    assert.deepEqual([role, standby.stored().followers], expected === "waits" ? ["empty", []] : ["replica", ["node1"]]);
+  }
+});
+
+test("a standby with half a record of the old timeline makes the primary switch its WAL segment", async () => {
+  const standby = standbyOf(FAILOVER);
+  standby.changeReading({ applied: 400, offset: 512 });
+  assert.equal(await outcomeOf(standby), "follows");
+  assert.match(standby.ran("pg_switch_wal").join(), /host=node2 .* < 512$/);
+});
+
+test("the status names each kept copy until it is deleted, without calling the standby degraded", async () => {
+  const { answers, context, monitor, addPeer, changeReading } = instance();
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  changeReading({ isStreaming: true });
+
+  answers.set("PG_VERSION", { stdout: "/data.kept-2/PG_VERSION\n/other.kept-1/PG_VERSION\n/data.kept-1/PG_VERSION\n" });
+  const { warning = "", degraded } = await monitor();
+  assert.deepEqual([warning.match(/\/\w+\.kept-\d/g), degraded], [["/data.kept-1", "/data.kept-2"], undefined]);
+
+  answers.set("PG_VERSION", {});
+  assert.equal((await monitor()).warning, undefined);
+});
+
+test("with preferred, commits wait while a standby keeps receiving, however far behind it is", async (t) => {
+  const advanceClock = useClock(t);
+  const { world, monitor, promote, addPeer, changeReading, stored } = instance({}, { synchronous: "preferred" });
+  await promote();
+  addPeer("node2", "running");
+
+  const measure = async (offset: number, received: number) => {
+    advanceClock(10);
+    const waits = () => /ANY 1/.test(world.files.get("/data/postgresql.auto.conf") ?? "");
+    const links = [{ node: "node2", offset: received, isAcknowledging: waits() }];
+    changeReading({ offset, links, standbyNames: waits() ? "ANY 1 (node2)" : "" });
+    await monitor();
+    return [waits(), stored().acks, stored().inSync];
+  };
+  assert.deepEqual(await measure(9e9, 500), [false, 0, []], "not for a standby that has yet to catch up");
+  assert.deepEqual(await measure(9e9, 9e9), [true, 0, ["node2"]]);
+  assert.deepEqual(await measure(9e9, 9e9), [true, 1, ["node2"]]);
+  for (const step of [1, 2, 3]) assert.deepEqual(await measure(9e10, 9e9 + step), [true, 1, []]);
+  assert.deepEqual(await measure(9e10, 9e9 + 3), [false, 0, []], "it has stopped receiving");
+});
