@@ -59,33 +59,6 @@ function setsInForce(owner: Element | undefined, kind: string, input: RuleInput)
   return sets.sort((left, right) => strengthOf(left) - strengthOf(right)).reverse();
 }
 
-/** Adds an owner's values to those of stronger owners. `sources` receives the nvpair of each effective value. */
-export function readSets(
-  owner: Element | undefined,
-  kind: string,
-  values: Map<string, string>,
-  input: RuleInput,
-  sources?: Map<string, Element>,
-): void {
-  for (const set of setsInForce(owner, kind, input)) {
-    for (const child of (childNamed(set, "attributes") ?? set).children) {
-      const pair = child.name === "nvpair" ? input.resolve(child) : undefined;
-      if (pair === undefined) continue;
-
-      const { name, value } = pair.attributes;
-      if (name === undefined || value === undefined) continue;
-
-      if (isDefault(value)) {
-        values.delete(name);
-        sources?.delete(name);
-      } else if (!values.has(name)) {
-        values.set(name, value);
-        sources?.set(name, pair);
-      }
-    }
-  }
-}
-
 /** The effective values of an owner's sets of one kind. */
 export function valuesOf(owner: Element | undefined, kind: string, input: RuleInput): Map<string, string> {
   const values = new Map<string, string>();

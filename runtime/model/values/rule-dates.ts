@@ -70,21 +70,6 @@ const PATTERN_FIELDS = [
   ["weekdays", "weekDay"],
 ] as const;
 
-/** Where the local time lies relative to the most significant range that it misses; undefined if the pattern matches. */
-export function missedRange(pattern: Element, clock: Clock): "before" | "after" | "malformed" | undefined {
-  const now = calendarFields(clock.nowEpochSeconds, clock.zoneMinutes);
-  for (const [attribute, field] of PATTERN_FIELDS) {
-    const text = pattern.attributes[attribute];
-    if (text === undefined) continue;
-
-    const range = parseRange(text);
-    if (range === undefined) return "malformed";
-    if (now[field] < range.from) return "before";
-    if (now[field] > range.to) return "after";
-  }
-  return undefined;
-}
-
 /** Parses "9", "9-17", "9-" or "-17". */
 export function parseRange(text: string): Range | undefined {
   const [, from = "", dash, to = ""] = /^(\d*)(-)?(\d*)$/.exec(text) ?? [];
