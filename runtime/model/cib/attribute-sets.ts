@@ -2,7 +2,7 @@
 // id-ref. Source of the order: Pacemaker Explained, "score" of meta_attributes and instance_attributes.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { NONE } from "../../kernel/objects.ts";
+import { flatMap, NONE } from "../../kernel/objects.ts";
 import { type RuleInput, ruleHolds } from "../values/rule.ts";
 import { parseScore } from "../values/score.ts";
 import { sameText } from "../values/text.ts";
@@ -59,11 +59,68 @@ function setsInForce(owner: Element | undefined, kind: string, input: RuleInput)
   return sets.sort((left, right) => strengthOf(left) - strengthOf(right)).reverse();
 }
 
+/**
+ * A value for a name. In a list of assignments, the first one for a name takes effect, but "#default" cancels itself
+ * and all earlier ones for its name.
+ */
+export interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  /** Where it comes from: for a set, the nvpair, after following its id-ref. */
+  readonly source: Element;
+}
+
+/** The assignments in the owners' sets of one kind, in order of precedence: by owner, then by set, then as written. */
+export function assignmentsOf(
+  owners: readonly (Element | undefined)[],
+  kind: string,
+  input: RuleInput,
+): readonly Assignment[] {
+  const assignments: Assignment[] = [];
+  for (const set of flatMap(owners, (owner) => setsInForce(owner, kind, input))) {
+    // An <attributes> element, the old wrapper of a set's pairs, hides the pairs beside it.
+    for (const child of (childNamed(set, "attributes") ?? set).children) {
+      const assignment = assignmentBy(child, input.resolve);
+      if (assignment !== undefined) assignments.push(assignment);
+    }
+  }
+  return assignments;
+}
+
+/** Undefined for anything but a complete nvpair, or a reference to one. */
+function assignmentBy(written: Element, resolve: Resolver): Assignment | undefined {
+  const source = written.name === "nvpair" ? resolve(written) : undefined;
+  if (source === undefined) return undefined;
+
+  const { name, value } = source.attributes;
+  return name === undefined || value === undefined ? undefined : { name, value, source };
+}
+
+const isReset = ({ value }: Assignment): boolean => isDefault(value);
+
+/** The assignments that no "#default" cancels. */
+export function uncancelled(assignments: readonly Assignment[]): readonly Assignment[] {
+  if (!assignments.some(isReset)) return assignments;
+
+  const lastResets = new Map(assignments.flatMap((item, position) => (isReset(item) ? [[item.name, position]] : [])));
+  return assignments.filter(({ name }, position) => position > (lastResets.get(name) ?? -1));
+}
+
+/** The assignment that gives a name its value, if any. */
+export function assignmentFor(assignments: readonly Assignment[], name: string): Assignment | undefined {
+  return uncancelled(assignments).find((assignment) => assignment.name === name);
+}
+
+/** The value of each name, in the order of the assignments that take effect. */
+export function effectiveValues(assignments: readonly Assignment[]): Map<string, string> {
+  const effective = new Map<string, string>();
+  for (const { name, value } of uncancelled(assignments)) if (!effective.has(name)) effective.set(name, value);
+  return effective;
+}
+
 /** The effective values of an owner's sets of one kind. */
 export function valuesOf(owner: Element | undefined, kind: string, input: RuleInput): Map<string, string> {
-  const values = new Map<string, string>();
-  readSets(owner, kind, values, input);
-  return values;
+  return effectiveValues(assignmentsOf([owner], kind, input));
 }
 
 /** "#default" unsets an earlier value. */
@@ -81,7 +138,7 @@ export function hasRules(owner: Element, kind: string, resolve: Resolver): boole
 
 /**
  * The first such pair in a set without a rule, for state that all nodes and releases must read alike at any time
- * (votes). Options need `readSets`.
+ * (votes). Options need `assignmentsOf`.
  */
 export function literalValue(owner: Element | undefined, kind: string, name: string): string | undefined {
   for (const set of owner?.children ?? []) {

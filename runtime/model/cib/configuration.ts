@@ -10,7 +10,7 @@ import { earliest } from "../../kernel/machine.ts";
 import { flatMap, memoize } from "../../kernel/objects.ts";
 import { upgradeCib } from "../upgrade.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { dateHolds } from "../values/rule-dates.ts";
+import { dateHolds, dateSpecOf, nextPossibleChange } from "../values/rule-dates.ts";
 import { makeResolver, type Resolver } from "./attribute-sets.ts";
 import type { Moment } from "./moment.ts";
 
@@ -18,7 +18,7 @@ export interface Configuration {
   readonly element: Element;
   /** Before the upgrade of its schema. Default: `element`. */
   readonly written?: Element;
-  /** For `readSets`. Its time gives the same date rule results as the requested moment. */
+  /** For `assignmentsOf`. Its time gives the same date rule results as the requested moment. */
   readonly input: RuleInput;
 }
 
@@ -102,10 +102,8 @@ export function nextRuleChange(cib: Element, { nowEpochSeconds, zoneMinutes }: M
   };
   for (const date of dates) {
     dateHolds(date, { nowEpochSeconds, zoneMinutes, changesAt });
-    // A date_spec has no computed next change, so it is polled at its resolution.
     const pattern = childNamed(date, "date_spec");
-    const step = pattern?.attributes["seconds"] === undefined ? 60 : 1;
-    if (pattern !== undefined) changesAt((Math.floor(nowEpochSeconds / step) + 1) * step);
+    if (pattern !== undefined) changesAt(nextPossibleChange(dateSpecOf(pattern), nowEpochSeconds));
   }
   return next;
 }

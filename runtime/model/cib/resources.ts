@@ -1,10 +1,17 @@
 // Configured resources: templates, inheritance of meta attributes and parameters, and traversal of primitives.
 
 import { childNamed, childrenNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
-import { append, flatMap, groupBy, memoize } from "../../kernel/objects.ts";
+import { append, flatMap, groupBy, memoize, NONE } from "../../kernel/objects.ts";
 import { inheritedOperations } from "../operations.ts";
 import type { RuleInput } from "../values/rule.ts";
-import { hasRules, isDefault, type Resolver, readSets, valuesOf } from "./attribute-sets.ts";
+import {
+  type Assignment,
+  assignmentsOf,
+  effectiveValues,
+  hasRules,
+  type Resolver,
+  uncancelled,
+} from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
 import { idOf } from "./elements.ts";
 
@@ -101,16 +108,17 @@ export interface Lineage {
   readonly meta: ReadonlyMap<string, string>;
 }
 
+/** The elements around a resource, innermost first. */
+export function ancestorsOf({ parent }: Pick<Lineage, "parent">): readonly Element[] {
+  return parent === undefined ? NONE : [parent.config, ...ancestorsOf(parent)];
+}
+
 /**
  * The parameters of a resource, and those of its ancestors where it has none. `input` has the attributes of the node
  * that runs it.
  */
 export function readParameters(resource: Lineage, input: RuleInput): Map<string, string> {
-  const values = new Map<string, string>();
-  for (let part: Lineage | undefined = resource; part !== undefined; part = part.parent) {
-    readSets(part.config, "instance_attributes", values, input);
-  }
-  return values;
+  return effectiveValues(assignmentsOf([resource.config, ...ancestorsOf(resource)], "instance_attributes", input));
 }
 
 /** Whether the parameters of a resource depend on the time or on the node. */
@@ -162,27 +170,17 @@ function metaOf(
   defaults: Element | undefined,
   input: RuleInput,
 ): Map<string, string> {
-  const meta = new Map<string, string>();
-  for (const name in config.attributes) {
-    const value = config.attributes[name];
-    if (value !== undefined && !isDefault(value)) meta.set(name, value);
-  }
-  readSets(config, "meta_attributes", meta, input);
+  const setsOf = (owner: Element | undefined) => assignmentsOf([owner], "meta_attributes", input);
+  if (parent === undefined) return effectiveValues(xmlAssignments(config).concat(setsOf(config), setsOf(defaults)));
 
-  // Each ancestor is read separately, so that its "#default" affects only its own sets.
-  for (let ancestor = parent; ancestor !== undefined; ancestor = ancestor.parent) {
-    addMissing(meta, valuesOf(ancestor.config, "meta_attributes", input));
-  }
-
-  readSets(defaults, "meta_attributes", meta, input);
-  if (parent !== undefined) addMissing(meta, parent.meta);
-  return meta;
+  // An ancestor's "#default" affects only its own sets.
+  const inherited = flatMap(ancestorsOf({ parent }), (ancestor) => uncancelled(setsOf(ancestor)));
+  const fromParent = [...parent.meta].map(([name, value]) => ({ name, value, source: parent.config }));
+  return effectiveValues(xmlAssignments(config).concat(setsOf(config), inherited, setsOf(defaults), fromParent));
 }
 
-function addMissing(values: Map<string, string>, weaker: ReadonlyMap<string, string>): void {
-  weaker.forEach((value, name) => {
-    if (!values.has(name) && !isDefault(value)) values.set(name, value);
-  });
+function xmlAssignments(source: Element): readonly Assignment[] {
+  return Object.keys(source.attributes).map((name) => ({ name, value: source.attributes[name] ?? "", source }));
 }
 
 export function readResource(

@@ -3,7 +3,7 @@
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { readSets } from "../cib/attribute-sets.ts";
+import { assignmentFor, assignmentsOf, effectiveValues } from "../cib/attribute-sets.ts";
 import { cachedPerConfiguration, configurationAt } from "../cib/configuration.ts";
 import { momentAt } from "../cib/moment.ts";
 import { isResource } from "../cib/resources.ts";
@@ -41,13 +41,11 @@ interface Option {
 }
 
 function optionsOf(owner: Element | undefined, kind: string, input: RuleInput): Option[] {
-  const values = new Map<string, string>();
-  const sources = new Map<string, Element>();
-  readSets(owner, kind, values, input, sources);
-  return [...values].map(([name, value]) => ({
+  const assignments = assignmentsOf([owner], kind, input);
+  return [...effectiveValues(assignments)].map(([name, value]) => ({
     name,
     value,
-    ...given({ element: sources.get(name)?.attributes["id"] }),
+    ...given({ element: assignmentFor(assignments, name)?.source.attributes["id"] }),
   }));
 }
 

@@ -1,7 +1,8 @@
 // Date expressions of rules: periods between instants, and calendar patterns (date_spec).
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { addDuration, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
+import { memoize } from "../../kernel/objects.ts";
+import { addDuration, type CalendarFields, calendarFields, parseZonedInstant, type ZonedInstant } from "./iso8601.ts";
 import type { Clock } from "./rule-input.ts";
 import { leadingInteger } from "./score.ts";
 
@@ -15,7 +16,7 @@ export function dateHolds(expression: Element, clock: Clock): boolean {
   const operation = expression.attributes["operation"]?.toLowerCase() ?? "in_range";
   if (operation === "date_spec") {
     const pattern = childNamed(expression, "date_spec");
-    return pattern !== undefined && missedRange(pattern, clock) === undefined;
+    return pattern !== undefined && specMatches(dateSpecOf(pattern), clock);
   }
 
   const period = periodOf(expression, operation, clock);
@@ -69,6 +70,43 @@ const PATTERN_FIELDS = [
   ["weeks", "week"],
   ["weekdays", "weekDay"],
 ] as const;
+
+interface FieldRange extends Range {
+  readonly field: keyof CalendarFields;
+}
+
+/** A parsed date_spec: the range of each field that it restricts, most significant first. */
+export type DateSpec = readonly FieldRange[];
+
+/** Stands for an invalid range. It has always ended, so it neither matches nor lies ahead. */
+const INVALID_RANGE: Range = { from: -Infinity, to: -Infinity };
+
+/** Parses each element once. Unknown attributes are ignored. */
+export const dateSpecOf = memoize(
+  ({ attributes }: Element): DateSpec =>
+    PATTERN_FIELDS.flatMap(([attribute, field]) => {
+      const written = attributes[attribute];
+      return written === undefined ? [] : [{ field, ...(parseRange(written) ?? INVALID_RANGE) }];
+    }),
+);
+
+/** A time matches if each of its fields is in its range. */
+export function specMatches(spec: DateSpec, { nowEpochSeconds, zoneMinutes }: Clock): boolean {
+  const time = calendarFields(nowEpochSeconds, zoneMinutes);
+  return spec.every(({ field, from, to }) => from <= time[field] && time[field] <= to);
+}
+
+/** The next second at which `specMatches` may change its result: the next full minute, unless seconds are restricted. */
+export function nextPossibleChange(spec: DateSpec, nowEpochSeconds: number): number {
+  const resolutionSeconds = spec.some(({ field }) => field === "second") ? 1 : 60;
+  return (Math.floor(nowEpochSeconds / resolutionSeconds) + 1) * resolutionSeconds;
+}
+
+/** A date_spec lies ahead if one of its ranges has yet to begin, and all more significant ones match. */
+export function liesAhead(spec: DateSpec, clock: Clock): boolean {
+  const time = calendarFields(clock.nowEpochSeconds, clock.zoneMinutes);
+  return spec.some(({ field, from }, position) => time[field] < from && specMatches(spec.slice(0, position), clock));
+}
 
 /** Parses "9", "9-17", "9-" or "-17". */
 export function parseRange(text: string): Range | undefined {

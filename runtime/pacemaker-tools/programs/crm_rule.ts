@@ -5,7 +5,7 @@ import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { subtree } from "../../model/cib/elements.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { parseInstant } from "../../model/values/iso8601.ts";
-import { dateHolds, missedRange } from "../../model/values/rule-dates.ts";
+import { dateHolds, dateSpecOf, liesAhead, specMatches } from "../../model/values/rule-dates.ts";
 import { localZone, momentNow } from "../../os/time-zone.ts";
 import { parseDocument } from "../cib-store.ts";
 import type { ToolContext } from "../context.ts";
@@ -83,9 +83,10 @@ function checkRule(rule: Element | undefined, moment: Moment): Verdict {
     const spec = childNamed(expression, "date_spec");
     if (spec?.attributes["years"] === undefined || spec.attributes["moon"] !== undefined)
       return unsupported("Its date_spec has no years, or has a moon phase");
-    const missed = missedRange(spec, moment);
-    if (missed === undefined) return { exit: "ok", text: "satisfies conditions" };
-    return missed === "before" ? NOT_YET : EXPIRED;
+
+    const ranges = dateSpecOf(spec);
+    if (specMatches(ranges, moment)) return { exit: "ok", text: "satisfies conditions" };
+    return liesAhead(ranges, moment) ? NOT_YET : EXPIRED;
   }
 
   let changesLater = false;

@@ -2,7 +2,7 @@
 // monitored and stopped with only the valid parameters, and a stop that lacks one may fail and get the node fenced.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
-import { readSets } from "../../model/cib/attribute-sets.ts";
+import { assignmentsOf, effectiveValues } from "../../model/cib/attribute-sets.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { parametersByNode } from "../../model/cib/node-attributes.ts";
 import { readParameters, readPrimitives } from "../../model/cib/resources.ts";
@@ -46,10 +46,9 @@ export function configuredUses(cib: Element, { kind, name }: Pick<Manifest, "kin
     .filter(isUser)
     .flatMap((alert) => {
       const recipients = childrenNamed(alert, "recipient");
-      return (recipients.length === 0 ? [alert] : recipients).map((own): Use => {
-        const values = new Map<string, string>();
-        for (const owner of [own, alert]) readSets(owner, "instance_attributes", values, configuration.input);
-        return { id: own.attributes["id"] ?? "", parameters: Object.fromEntries(values) };
+      return (recipients.length === 0 ? [alert] : recipients).map((recipient): Use => {
+        const assignments = assignmentsOf([recipient, alert], "instance_attributes", configuration.input);
+        return { id: recipient.attributes["id"] ?? "", parameters: Object.fromEntries(effectiveValues(assignments)) };
       });
     });
 

@@ -4,7 +4,7 @@
 import type { Alert } from "../../../sdk/mod.ts";
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
-import { readSets } from "../../model/cib/attribute-sets.ts";
+import { assignmentFor, assignmentsOf, effectiveValues } from "../../model/cib/attribute-sets.ts";
 import { FAILURES_ONLY, OUTAGE_ENDS } from "../../model/edits/alert-kinds.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import type { RuleInput } from "../../model/values/rule.ts";
@@ -44,15 +44,9 @@ export function alertsSection(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "alerts");
 }
 
-function settings(owners: readonly Element[], set: string, input: RuleInput): ReadonlyMap<string, string> {
-  const values = new Map<string, string>();
-  for (const owner of owners) readSets(owner, set, values, input);
-  return values;
-}
-
 function isEnabled(owner: Element, input: RuleInput): boolean {
-  const enabled = settings([owner], "meta_attributes", input).get("enabled");
-  return enabled === undefined || isTrue(enabled);
+  const enabled = assignmentFor(assignmentsOf([owner], "meta_attributes", input), "enabled");
+  return enabled === undefined || isTrue(enabled.value);
 }
 
 function timeoutOf(text: string | undefined): number {
@@ -78,12 +72,12 @@ function sinkOf(alert: Element, recipient: Element | undefined, input: RuleInput
   const path = alert.attributes["path"];
   if (id === undefined || path === undefined) return undefined;
   const owners = recipient === undefined ? [alert] : [recipient, alert];
-  const meta = settings(owners, "meta_attributes", input);
+  const meta = effectiveValues(assignmentsOf(owners, "meta_attributes", input));
   const value = recipient?.attributes["value"];
   return {
     id,
     path,
-    parameters: Object.fromEntries(settings(owners, "instance_attributes", input)),
+    parameters: Object.fromEntries(effectiveValues(assignmentsOf(owners, "instance_attributes", input))),
     ...given({ recipient: value }),
     timeoutMs: timeoutOf(meta.get("timeout")),
     timestampFormat: meta.get("timestamp-format") ?? DEFAULT_TIMESTAMP_FORMAT,

@@ -15,7 +15,7 @@ interface Subjects {
   readonly rest: string[];
 }
 
-function readSets(id: string, words: readonly string[]): Subjects {
+function parseSubjects(id: string, words: readonly string[]): Subjects {
   const sets: Element[] = [];
   const outside: string[] = [];
   for (let i = 0; i < words.length; i += 1) {
@@ -33,7 +33,7 @@ function readSets(id: string, words: readonly string[]): Subjects {
 }
 
 function location(id: string, words: readonly string[]): Element {
-  const { sets, rest } = readSets(id, words);
+  const { sets, rest } = parseSubjects(id, words);
   const subject = sets.length === 0 ? rest.shift() : undefined;
   const pattern = subject === undefined ? null : /^\/(.*)\/$/.exec(subject);
   const about = subject === undefined ? {} : pattern === null ? { rsc: subject } : { "rsc-pattern": pattern[1] };
@@ -63,7 +63,7 @@ function location(id: string, words: readonly string[]): Element {
 }
 
 function colocation(id: string, words: readonly string[]): Element {
-  const { sets, rest } = readSets(id, words);
+  const { sets, rest } = parseSubjects(id, words);
   const { pairs, rest: left } = splitPairs(rest);
   const names = left.filter((word) => word !== "with");
   const [score] = names.splice(sets.length > 0 ? 0 : 2);
@@ -73,7 +73,7 @@ function colocation(id: string, words: readonly string[]): Element {
 }
 
 function order(id: string, words: readonly string[]): Element {
-  const { sets, rest } = readSets(id, words);
+  const { sets, rest } = parseSubjects(id, words);
   const { pairs, rest: left } = splitPairs(rest);
   const [first, then] = left.filter((word) => word !== "then");
   const about = [["first", first] as const, ["then", then] as const].filter(([, name]) => name !== undefined);
@@ -81,7 +81,7 @@ function order(id: string, words: readonly string[]): Element {
 }
 
 function ticket(id: string, words: readonly string[]): Element {
-  const { sets, rest } = readSets(id, words);
+  const { sets, rest } = parseSubjects(id, words);
   const { pairs, rest: left } = splitPairs(rest);
   const name = left[left.indexOf("ticket") + 1];
   const rsc = left[0] === "ticket" ? {} : { rsc: left[0] };

@@ -1,6 +1,6 @@
 // The parameters that an agent receives on a node.
 
-import { readSets } from "../../../model/cib/attribute-sets.ts";
+import { assignmentsOf, effectiveValues, valuesOf } from "../../../model/cib/attribute-sets.ts";
 import type { Environment, NodeValues, Operation, Primitive, Values } from "./definitions.ts";
 
 /** The `addr` of a bundle's connection that has no address of its own: the node of its container. */
@@ -29,10 +29,8 @@ export function parametersOf(
 }
 
 function readOn({ ruleInput }: Environment, { element, ancestors }: Primitive, node: NodeValues): Values {
-  const values = new Map<string, string>();
   const input = { nodeAttributes: node.attributes, ...ruleInput };
-  for (const owner of [element, ...ancestors]) readSets(owner, "instance_attributes", values, input);
-  return values;
+  return effectiveValues(assignmentsOf([element, ...ancestors], "instance_attributes", input));
 }
 
 /** A resource's parameters, overridden by those that one of its operations sets. */
@@ -44,7 +42,7 @@ export function withOperationParameters(
 ): Values {
   const element = operation?.element;
   if (element === undefined || element.children.length === 0) return parameters;
-  const overrides = new Map<string, string>();
-  readSets(element, "instance_attributes", overrides, { nodeAttributes: node?.attributes, ...ruleInput });
+
+  const overrides = valuesOf(element, "instance_attributes", { nodeAttributes: node?.attributes, ...ruleInput });
   return overrides.size === 0 ? parameters : new Map([...parameters, ...overrides]);
 }

@@ -3,8 +3,9 @@
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import { NONE } from "../../../kernel/objects.ts";
 import { CONNECTION_AGENT } from "../../../model/agent-names.ts";
-import { readSets } from "../../../model/cib/attribute-sets.ts";
+import { assignmentsOf, effectiveValues } from "../../../model/cib/attribute-sets.ts";
 import {
+  ancestorsOf,
   type ConfiguredResource,
   hasParameterRules,
   readParameters,
@@ -70,16 +71,11 @@ export function primitiveOf(environment: Environment, resource: ConfiguredResour
   return primitive;
 }
 
-function ancestorsOf({ parent }: ConfiguredResource): Element[] {
-  return parent === undefined ? [] : [parent.config, ...ancestorsOf(parent)];
-}
-
 /** An earlier owner prevails. */
 export function utilizationOf({ ruleInput }: Environment, owners: readonly (Element | undefined)[]): Amounts {
   if (owners.every((owner) => childNamed(owner, "utilization") === undefined)) return NO_VALUES;
 
-  const written = new Map<string, string>();
-  for (const owner of owners) readSets(owner, "utilization", written, ruleInput);
+  const written = effectiveValues(assignmentsOf(owners, "utilization", ruleInput));
   return new Map([...written].map(([name, value]) => [name, leadingInteger(value) ?? 0]));
 }
 

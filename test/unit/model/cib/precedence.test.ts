@@ -3,8 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
-import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
-import { makeResolver, readSets } from "../../../../runtime/model/cib/attribute-sets.ts";
+import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
+import {
+  assignmentFor,
+  assignmentsOf,
+  effectiveValues,
+  makeResolver,
+} from "../../../../runtime/model/cib/attribute-sets.ts";
 import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { idOf } from "../../../../runtime/model/cib/elements.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
@@ -21,11 +26,9 @@ const FALSE_RULE = '<rule><date_expression operation="gt" start="1970-01-02"/></
 const BOOTSTRAP = 'id="cib-bootstrap-options"';
 const SHARED = set(`${pair("shared")}<nvpair id="other" name="b" value="other"/>`, 'id="common" score="5"');
 
-/** Reads the sets of each owner in turn. */
+/** Reads the sets of all owners, of which the first is the strongest. */
 function read(owners: readonly string[], kind = "meta_attributes") {
   const root = parseXml(`<cib>${SHARED}${owners.map((sets) => `<owner>${sets}</owner>`).join("")}</cib>`);
-  const values = new Map<string, string>();
-  const sources = new Map<string, Element>();
   const changes: number[] = [];
   const input = {
     nowEpochSeconds: 0,
@@ -34,8 +37,8 @@ function read(owners: readonly string[], kind = "meta_attributes") {
     changesAt: (second: number) => changes.push(second),
   };
 
-  for (const owner of [...root.children.slice(1), undefined]) readSets(owner, kind, values, input, sources);
-  return { values, sources, changes };
+  const assignments = assignmentsOf([...root.children.slice(1), undefined], kind, input);
+  return { assignments, values: effectiveValues(assignments), changes };
 }
 
 const SETS: readonly (readonly [description: string, owners: string[], value: string, kind?: string])[] = [
@@ -80,9 +83,9 @@ const SETS: readonly (readonly [description: string, owners: string[], value: st
 
 for (const [description, owners, value, kind] of SETS) {
   test(`attribute sets: ${description}`, () => {
-    const { values, sources } = read(owners, kind);
+    const { assignments, values } = read(owners, kind);
     assert.equal(values.get("a") ?? "unset", value);
-    assert.equal(sources.get("a")?.attributes["id"], values.get("a"));
+    assert.equal(assignmentFor(assignments, "a")?.source.attributes["id"], values.get("a"));
   });
 }
 

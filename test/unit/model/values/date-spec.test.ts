@@ -3,7 +3,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
-import { dateHolds, missedRange } from "../../../../runtime/model/values/rule-dates.ts";
+import {
+  type DateSpec,
+  dateHolds,
+  dateSpecOf,
+  liesAhead,
+  nextPossibleChange,
+  specMatches,
+} from "../../../../runtime/model/values/rule-dates.ts";
+import type { Clock } from "../../../../runtime/model/values/rule-input.ts";
 
 /** A Saturday in the last week of 2020. */
 const NOW_EPOCH_SECONDS = Date.parse("2021-01-02T10:20:30Z") / 1000;
@@ -22,10 +30,16 @@ const NOW = Object.entries({
   weekdays: 6,
 });
 
+function describe(spec: DateSpec, clock: Clock): string {
+  if (specMatches(spec, clock)) return "matches";
+  if (liesAhead(spec, clock)) return "before";
+  return spec.some(({ to }) => to === -Infinity) ? "malformed" : "after";
+}
+
 function verdictOn(attributes: Record<string, string>, zoneMinutes = 0): string {
   const clock = { nowEpochSeconds: NOW_EPOCH_SECONDS, zoneMinutes };
   const pattern = element("date_spec", attributes);
-  const verdict = missedRange(pattern, clock) ?? "matches";
+  const verdict = describe(dateSpecOf(pattern), clock);
 
   assert.equal(
     dateHolds(element("date_expression", { operation: "date_spec" }, [pattern]), clock),
@@ -68,3 +82,12 @@ for (const [index, [name, value]] of NOW.entries()) {
     }
   });
 }
+
+test("a date_spec may change at the next full minute, or at the next second if it restricts seconds", () => {
+  const waitSeconds = (attributes: Record<string, string>, now = NOW_EPOCH_SECONDS) =>
+    nextPossibleChange(dateSpecOf(element("date_spec", attributes)), now) - now;
+
+  assert.equal(waitSeconds({ hours: "9-17" }), 30);
+  assert.equal(waitSeconds({ hours: "9-17" }, NOW_EPOCH_SECONDS + 30), 60);
+  assert.equal(waitSeconds({ hours: "9-17", seconds: "0-9" }), 1);
+});
