@@ -77,6 +77,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
       "Database system identifier": "7",
       "Latest checkpoint location": "0/100",
       "Latest checkpoint's TimeLineID": "1",
+      "Minimum recovery ending location": "0/0",
       "WAL block size": "8192",
       "Bytes per WAL segment": `${SEGMENT_BYTES}`,
     },

@@ -15,7 +15,7 @@ const SLEEP_SAMPLES = 5;
 const SAMPLE_INTERVAL_MS = 20;
 
 /** Asks the kernel, because a server that is not consistent yet answers no query. */
-async function isReplayAsleep(ctx: Ctx): Promise<boolean> {
+export async function isReplayAsleep(ctx: Ctx): Promise<boolean> {
   const [pid] = (await findChildren(ctx, "startup")) ?? [];
   if (pid === undefined) return false;
 

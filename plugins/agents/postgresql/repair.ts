@@ -7,17 +7,27 @@ import { endOf } from "../shared/replication/histories.ts";
 import type { Peer } from "../shared/replication/peers.ts";
 import { noteSuperseded, provenanceOf } from "../shared/replication/provenance.ts";
 import { type Position, type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
+import { isReplayAsleep } from "./connection.ts";
 import { beginRewind, replaceData, waitAsForeign } from "./copy.ts";
 import { readControl } from "./files.ts";
+import { RECOVERING, reinitCommand } from "./jobs.ts";
 import type { Ctx } from "./parameters.ts";
+import { configuredValue } from "./server.ts";
 import { sql } from "./session.ts";
+import { findChildren } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
-import { advanceWal, diagnose } from "./upstream.ts";
+import { advanceWal, type Diagnosis, diagnose } from "./upstream.ts";
 
 async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primary: Peer, { history }: Position) {
   // A rewind would also discard the files that a damaged primary has lost.
   if (record === undefined || primary.notice?.condition === "damaged") return false;
   return endOf(record, history)?.failedPrimary === ctx.node && (await provenanceOf(ctx)) === undefined;
+}
+
+/** A server that is not consistent lacks the WAL before its position, so that cannot be compared. */
+async function mayStillGetWal(ctx: Ctx, diagnosis: Diagnosis): Promise<boolean> {
+  if (diagnosis !== "wal-removed") return diagnosis === "namesake";
+  return (await configuredValue(ctx, "restore_command")) !== "";
 }
 
 /**
@@ -39,8 +49,8 @@ export async function repair(
     await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
     if (diagnosis === "compatible" && isReady && replayed.history !== record?.history)
       await advanceWal(ctx, primary.node, received);
-    if (diagnosis === "compatible" || (diagnosis === "wal-removed" && !isReady))
-      return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log.`;
+    if (diagnosis === "compatible" || (!isReady && (await mayStillGetWal(ctx, diagnosis))))
+      return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log, or copy the data again: ${reinitCommand(ctx)}`;
 
     if (!isAdmitted(record, primary))
       return `Its data differs from that of ${primary.node}, which the cluster has not admitted as the primary.`;
@@ -58,11 +68,13 @@ export async function repair(
 }
 
 /**
- * Repairs a copy or rewind that cannot become consistent, because its source was replaced by a primary with less WAL.
+ * Repairs a server that waits in vain for the WAL that would make it consistent: an old backup, or a rewind whose source
+ * has failed since. Undefined while it makes progress.
  */
 export async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
-  const { database, needed } = await readControl(ctx);
-  if (needed.offset === 0 || needed.history === (await readRecord(ctx.record))?.history) return undefined;
-  const outcome = await repair(ctx, primary, { database, ...needed });
-  return typeof outcome === "string" ? undefined : outcome;
+  if (!(await isReplayAsleep(ctx)) || (await findChildren(ctx, "walreceiver"))?.length !== 0) return undefined;
+
+  const { database, needed, checkpoint } = await readControl(ctx);
+  const outcome = await repair(ctx, primary, { database, ...(needed.offset === 0 ? checkpoint : needed) });
+  return typeof outcome === "string" ? { ...RECOVERING, degraded: outcome } : outcome;
 }

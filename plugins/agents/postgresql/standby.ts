@@ -124,7 +124,7 @@ export async function monitorFollower(
   if (reading?.isSettled !== true) {
     await ctx.promotionScore(SCORES.never);
     await ctx.schedule.recheck(RECHECK_MS);
-    return (mayRepair && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
+    return (mayRepair && !isNew && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
   }
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
   const replayed = replayedPosition(reading);

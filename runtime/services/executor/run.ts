@@ -7,8 +7,9 @@
 // during failover; the read-back and idempotent agents cover a manual start in between.
 //
 // A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no
-// response, or could not be called, is tried again while there is time. The sandbox's startup time extends the deadline,
-// because a slow machine is no service failure.
+// response, or could not be called, is tried again while there is time. So is, once, a stop after which the service stays
+// failed: an administrator may have started it meanwhile. The sandbox's startup time extends the deadline, because a slow
+// machine is no service failure.
 //
 // If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same
 // configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
@@ -76,6 +77,7 @@ export class OperationRun {
   /** The last action had no response, and is repeated unless the read-back shows it done. */
   #isUnanswered = false;
   #unansweredActs = 0;
+  #isStopRepeated = false;
   /** False as long as the agent could not be called for the action. */
   #hasActed = false;
 
@@ -257,6 +259,11 @@ export class OperationRun {
     if (this.#isUnanswered && outcome.outcome === "state") {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
       this.#phase = "act";
+    }
+    const staysFailed = outcome.outcome === "state" && outcome.state === "failed" && this.#pauseMs === READ_BACK_MAX_MS;
+    if (action === "stop" && staysFailed && !this.#isStopRepeated) {
+      this.#isStopRepeated = true;
+      return this.#act(nowMs);
     }
     return this.#pause(nowMs);
   }

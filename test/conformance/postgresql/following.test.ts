@@ -132,6 +132,22 @@ test("a standby is no follower while it replays its own WAL, unless that replay 
   }
 });
 
+test("a backup that waits for WAL which the primary has removed is copied again, unless an archive may have it", async () => {
+  for (const [restoreCommand, expected] of [
+    ["", "kept"],
+    ["fetch %f %p", "follows"],
+  ] as const) {
+    const standby = standbyOf({}, { history: "00000001", forks: "", oldest: "0000000000000002" });
+    standby.answers.set("'isPrimary'", { code: 2 }).set("pg_isready", { code: 1 });
+    standby.answers.set("-C restore_command", { stdout: restoreCommand });
+    standby.answers.set(" startup", { stdout: "77\n" }).set(" walreceiver", { code: 1 });
+    standby.world.files.set("/proc/77/status", "State:\tS\n");
+
+    await outcomeOf(standby);
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
+
 test("a standby with half a record of the old timeline makes the primary switch its WAL segment", async () => {
   const standby = standbyOf(FAILOVER);
   standby.changeReading({ applied: 400, offset: 512 });
