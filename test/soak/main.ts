@@ -117,7 +117,7 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
   },
   databases: {
     options:
-      "[--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] [--round FIRST] [--faults NAME,...] [--settings NAME,...] [--detection-ms N] [--keep]",
+      "[--kind KIND] [--prefix DIRECTORY] [--minutes N] [--seed N] [--round FIRST] [--faults NAME,...] [--steps all|NAME,...] [--cut-percent N] [--nodes 2|3] [--settings NAME,...] [--detection-ms N] [--keep]",
     run: async (options) => (await import("./databases/databases.ts")).databases(options),
   },
   "front-ends": {

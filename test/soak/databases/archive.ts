@@ -6,6 +6,7 @@ import { POSTGRESQL_BIN } from "./database.ts";
 import type { Host } from "./host.ts";
 import type { Rig } from "./rig.ts";
 import type { Setting, Topic } from "./settings.ts";
+import { AS_POSTGRES } from "./tools.ts";
 
 export interface Backup {
   /** Called before the first round. */
@@ -14,9 +15,8 @@ export interface Backup {
   restore(rig: Rig): Promise<ReadonlySet<number>>;
 }
 
-const ARCHIVE = "/srv/archive";
-const BACKUP = "/srv/backup";
-const AS_POSTGRES = "runuser -u postgres --";
+export const ARCHIVE = "/srv/archive";
+export const BACKUP = "/srv/backup";
 
 /** A file appears only when it is complete. Most segments end in zeros. */
 const COPY = `t=$(mktemp -p ${ARCHIVE} .XXXXXX) && cp --sparse=always %p $t && mv $t ${ARCHIVE}/%f`;

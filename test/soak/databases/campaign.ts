@@ -1,11 +1,16 @@
-// Runs rounds of overlapping faults. After each, the database must recover and have the acknowledged writes.
+// Runs rounds of overlapping faults, or of an administrator's steps. After each, the database must recover and have the
+// acknowledged writes.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../runtime/sim/random.ts";
 import { eventually } from "../../eventually.ts";
 import type { Client } from "../../lab/client.ts";
+import type { CommandResult } from "../../lab/cluster.ts";
+import { Administrator, type Site, type Step } from "./administrator.ts";
+import { adviceIn } from "./advice.ts";
 import { FAULTS, type FaultKind } from "./faults.ts";
 import type { Host } from "./host.ts";
+import { KeptCopies } from "./kept-copies.ts";
 import type { Installation } from "./kinds.ts";
 import { forbiddenLosses } from "./losses.ts";
 import type { Observer } from "./observer.ts";
@@ -22,6 +27,9 @@ const MOSTLY_ALONE: readonly FaultKind[] = ["busy", "restart", "rolling-restart"
 export class Campaign {
   readonly faults = new Map<FaultKind, number>();
   readonly lost = new Set<number>();
+  /** The writes that the primary lacks, and that were found in a kept copy. */
+  readonly salvaged = new Set<number>();
+  readonly keptCopies: KeptCopies;
   /** Rounds in which replication recovered only after the operator intervened. */
   aided = 0;
   readonly #rig: Rig;
@@ -30,14 +38,22 @@ export class Campaign {
   readonly #installation: Installation;
   readonly #crashesMs: number[] = [];
   #round: Round | undefined;
+  /** Those of the current round, if it is an administrator's. */
+  #administrator: Administrator | undefined;
+  #step: Step | undefined;
+  /** Whether the operator's previous look at the status has found the advice to accept a loss. */
+  #wasLossAdvised = false;
 
   constructor(rig: Rig, installation: Installation, writer: Client, observer: Observer) {
     this.#rig = rig;
     this.#installation = installation;
     this.#writer = writer;
     this.#observer = observer;
+    this.keptCopies = new KeptCopies(rig, installation.kind.tools);
     rig.onCrash = (machine) => {
       this.#round?.crashed.add(machine);
+      // Only an automatic failover may lose writes.
+      if (this.#administrator?.isInCharge) return;
       if ((observer.primary() ?? machine) === machine) this.#crashesMs.push(performance.now());
     };
   }
@@ -53,6 +69,29 @@ export class Campaign {
 
     await this.audit();
     await round.check();
+    return true;
+  }
+
+  /** Like `play`, with a step of the administrator in place of the faults. */
+  async administer(site: Site, random: Random, step: Step): Promise<boolean> {
+    const { journal } = this.#rig;
+    const round = new Round(this.#rig, this.#observer, this.#installation.settings);
+    const administrator = new Administrator(site, random, await eventually(() => site.observer.primary(), "a primary"));
+    this.#round = round;
+    this.#administrator = administrator;
+    this.#step = step;
+
+    await administrator.perform(step);
+    if (!(await this.recover())) return false;
+    this.#observer.allowsTwoPrimaries = false;
+
+    await this.audit();
+    if (step.healsUnaided && round.isAided && !round.mayLoseAllCopies())
+      journal.finding("replication has returned only after a command");
+
+    const expected = round.crashed.size === 0 ? administrator.expectedPrimary : undefined;
+    if (expected !== undefined && (this.#observer.primary() !== expected || round.hasAcceptedLoss))
+      journal.finding(`the cluster has not continued with the primary on ${expected.node.name} by itself`);
     return true;
   }
 
@@ -86,8 +125,11 @@ export class Campaign {
     let isAided = false;
     for (; performance.now() < startMs + WHOLE_WITHIN_MS; await sleep(1_000)) {
       const isReplicating = replicates();
+      if (isReplicating) await this.keptCopies.collect();
       if (isReplicating && (await this.#rig.isGreen())) {
         this.aided += Number(isAided);
+        if (this.#round !== undefined) this.#round.isAided ||= isAided;
+        this.#wasLossAdvised = false;
         journal.note(`whole after ${Math.round((performance.now() - startMs) / 1_000)} s`);
         return true;
       }
@@ -114,11 +156,21 @@ export class Campaign {
       return code === 0 && /^"?\d/.test(out) && out;
     }, "the list of writes");
     const present = new Set(listed.match(/\d+/g)?.map(Number));
-    const lost = acknowledged.filter(({ number }) => !present.has(number) && !this.lost.has(number));
+    const isNew = (number: number) => !this.lost.has(number) && !this.salvaged.has(number);
+    const missing = acknowledged.filter(({ number }) => !present.has(number) && isNew(number));
+
+    // A failover must bring the writes to the new primary. A kept copy counts only after a decision of the administrator.
+    const mayBeKept = this.#step !== undefined && (this.#step.mayDiverge || this.#round?.hasAcceptedLoss);
+    const lost = missing.filter(({ number }) => !(mayBeKept && this.keptCopies.numbers.has(number)));
+    for (const write of missing) if (!lost.includes(write)) this.salvaged.add(write.number);
+    if (missing.length > lost.length) journal.note(`${missing.length - lost.length} writes are only in kept copies`);
+
     for (const { number } of lost) this.lost.add(number);
     if (lost.length > 0) journal.note(`${lost.length} acknowledged writes are lost`);
     const forbidden = forbiddenLosses(lost, this.#crashesMs, this.#installation.kind.isAsynchronous);
-    if (forbidden.length === 0 || this.#round?.hasAcceptedLoss) return;
+    const isExcused = this.#round?.mayLoseAllCopies() && (this.#round.hasAcceptedLoss || this.#step !== undefined);
+    if (forbidden.length === 0 || isExcused) return;
+
     const [from, to] = [forbidden.at(0), forbidden.at(-1)].map((write) =>
       new Date(performance.timeOrigin + (write?.atMs ?? 0)).toISOString(),
     );
@@ -134,30 +186,42 @@ export class Campaign {
     return random.chance(0.55) ? (primary ?? other) : other;
   }
 
-  /** Does what the status advises. Resolves with the status. */
+  /** Does what the status advises, and what the errors of those commands advise. Resolves with the status. */
   async #operate(mayCleanUp: boolean): Promise<string> {
     const { out } = await this.#rig.operate("systole status");
-    // The status wraps long lines.
-    const advice = out.replace(/\s+/g, " ");
-    const advised =
-      this.#observer.primary() === undefined
-        ? this.#acceptance(advice)
-        : new Set(advice.match(/systole resource reinit \S+ --node n\d/g));
-    const commands = [...advised].map((command) => `${command} --yes`);
-    if (mayCleanUp) commands.push("systole resource cleanup");
+    const commands = new Set(this.#advised(out));
     for (const command of commands) {
-      const { code, err } = await this.#rig.operate(`timeout 60 ${command}`);
-      this.#rig.journal.note(`operator: ${command}: exit ${code} ${err}`);
+      const { code, err } = await this.#command(`${command} --yes`);
+      if (code !== 0) for (const next of this.#advised(err)) commands.add(next);
+      else if (this.#round !== undefined) this.#round.isAided = true;
     }
+
+    if (mayCleanUp) await this.#command("systole resource cleanup");
     return out;
   }
 
-  /** The advised command that accepts a loss, if the round may have caused one. */
-  #acceptance(advice: string): readonly string[] {
-    const [command] = /systole resource action \S+ accept-loss --node n\d/.exec(advice) ?? [];
-    if (command === undefined || this.#round?.mayLoseAllCopies() !== true) return [];
+  async #command(command: string): Promise<CommandResult> {
+    const result = await this.#rig.operate(`timeout 60 ${command}`);
+    this.#rig.journal.note(`operator: ${command}: exit ${result.code} ${result.err}`);
+    return result;
+  }
 
-    this.#round.hasAcceptedLoss = true;
-    return [command];
+  /**
+   * A loss is accepted only if the round may have caused one, or by the administrator. The advice must last, because a
+   * machine that has the data may be booting.
+   */
+  #advised(output: string): readonly string[] {
+    const { acceptances, repairs } = adviceIn(output);
+    const isLasting = this.#wasLossAdvised;
+    this.#wasLossAdvised = acceptances.length > 0;
+    if (repairs.length > 0 && this.#observer.primary() !== undefined) return repairs;
+
+    const round = this.#round;
+    const mayAccept = this.#administrator !== undefined || round?.mayLoseAllCopies();
+    if (acceptances.length === 0 || !isLasting || !mayAccept || round === undefined) return [];
+
+    this.#rig.journal.note(output);
+    round.hasAcceptedLoss = true;
+    return [this.#administrator?.random.pick(acceptances) ?? acceptances[0] ?? ""];
   }
 }

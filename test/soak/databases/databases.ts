@@ -1,4 +1,5 @@
-// `npm run soak -- databases`: a database with random settings, a client that writes all the time, and random faults.
+// `npm run soak -- databases`: a database with random settings, a client that writes all the time, and random faults
+// or an administrator's steps.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
@@ -11,18 +12,21 @@ import { Client } from "../../lab/client.ts";
 import { requires } from "../../lab/requires.ts";
 import { Session } from "../../lab/session.ts";
 import { type Scope, withScope } from "../../scope.ts";
+import type { Site, Step } from "./administrator.ts";
 import type { Backup } from "./archive.ts";
 import { Campaign } from "./campaign.ts";
 import { VIRTUAL_IP } from "./database.ts";
+import { DirectChannel } from "./direct-channel.ts";
 import { FAULTS, type FaultKind, isFaultKind } from "./faults.ts";
 import { Journal } from "./journal.ts";
 import { type Installation, KINDS, type Kind } from "./kinds.ts";
 import { Observer } from "./observer.ts";
 import { DETECTION_MS, Rig } from "./rig.ts";
 import { chooseSettings, drawSettings } from "./settings.ts";
+import { STEPS } from "./steps/steps.ts";
 import { Switchovers } from "./switchovers.ts";
 
-const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS)}] [--prefix DIRECTORY] [--switchovers N] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--settings NAME,...] [--detection-ms N] [--keep]`;
+const USAGE = `usage: npm run soak -- databases [--kind ${Object.keys(KINDS)}] [--prefix DIRECTORY] [--switchovers N] [--minutes N] [--seed N] [--round FIRST] [--faults ${Object.keys(FAULTS)}] [--steps all|${Object.keys(STEPS)}] [--cut-percent N] [--nodes 2|3] [--settings NAME,...] [--detection-ms N] [--keep]`;
 const WRITE_TIMEOUT_MS = 3_000;
 const WRITE_PAUSE_MS = 50;
 const MAX_SETUPS = 3;
@@ -34,6 +38,10 @@ interface Plan {
   readonly seed: number;
   readonly firstRound: number;
   readonly faults: readonly FaultKind[];
+  /** The administrator's. If there are any, they take the place of the faults. */
+  readonly steps: readonly (readonly [string, Step])[];
+  readonly cutChance: number;
+  readonly nodes: number;
   readonly detectionMs: number;
 }
 
@@ -42,13 +50,24 @@ export async function databases(options: readonly string[]): Promise<boolean> {
   const wanted = textOption(options, "kind")?.split(",") ?? Object.keys(KINDS);
   const kinds = Object.entries(KINDS).filter(([name]) => wanted.includes(name));
   const faults = textOption(options, "faults")?.split(",") ?? Object.keys(FAULTS);
-  if (kinds.length < wanted.length || !faults.every(isFaultKind)) return refuse(USAGE);
+  const stepNames = textOption(options, "steps")?.split(",") ?? [];
+  const nodes = numberOption(options, "nodes", 3);
+  const isStep = (name: string) => name === "all" || Object.hasOwn(STEPS, name);
+  if (kinds.length < wanted.length || !faults.every(isFaultKind) || !stepNames.every(isStep) || ![2, 3].includes(nodes))
+    return refuse(USAGE);
+
+  const stepsOf = (kind: Kind) =>
+    Object.entries(STEPS).filter(
+      ([name, step]) =>
+        (stepNames.includes(name) || stepNames.includes("all")) && (step.appliesTo?.(kind, nodes) ?? true),
+    );
 
   const seed = numberOption(options, "seed", 1);
   const installations = new Map<string, Installation>();
   for (const [name, kind] of kinds) {
     const installation = installationOf(kind, seed, options);
     if (typeof installation === "string") return refuse(`${name} cannot run: ${installation}.`);
+    if (stepNames.length > 0 && stepsOf(kind).length === 0) return refuse(`None of these steps applies to ${name}.`);
     installations.set(name, installation);
   }
 
@@ -59,11 +78,14 @@ export async function databases(options: readonly string[]): Promise<boolean> {
   for (const [name, installation] of installations) {
     const journal = await soak(`${name}, seed ${seed}`, {
       installation,
-      switchovers: numberOption(options, "switchovers", 3),
+      switchovers: numberOption(options, "switchovers", stepNames.length > 0 ? 0 : 3),
       minutes,
       seed,
       firstRound,
       faults,
+      steps: stepsOf(installation.kind),
+      cutChance: numberOption(options, "cut-percent", 40) / 100,
+      nodes,
       detectionMs,
     });
     if (journal.findings.size > 0) isClean = false;
@@ -85,7 +107,9 @@ function installationOf(kind: Kind, seed: number, options: readonly string[]): I
   if (unknown !== undefined) return `it has no setting "${unknown}", only ${known.join(", ")}`;
 
   const random = new Random(`databases/${seed}/settings`);
-  const settings = names === undefined ? drawSettings(kind.topics, random) : chooseSettings(kind.topics, names);
+  // A replica that is started by hand would obey a leftover recovery target.
+  const topics = options.includes("--steps") ? { ...kind.topics, target: [undefined] } : kind.topics;
+  const settings = names === undefined ? drawSettings(topics, random) : chooseSettings(topics, names);
 
   const prefix = textOption(options, "prefix");
   if (prefix !== undefined) {
@@ -96,7 +120,10 @@ function installationOf(kind: Kind, seed: number, options: readonly string[]): I
 
   const programs = [kind.database, ...settings].map((each) => each.programs ?? {});
   return (
-    requires("namespaces", "overlays", { nft: "nftables", arping: "iputils-arping" }, ...programs) || { kind, settings }
+    requires("namespaces", "overlays", { nft: "nftables", arping: "iputils-arping", tc: "iproute2" }, ...programs) || {
+      kind,
+      settings,
+    }
   );
 }
 
@@ -120,8 +147,9 @@ async function soak(title: string, plan: Plan): Promise<Journal> {
 /** Resolves with the run's statistics; undefined if it has to start over. */
 async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boolean): Promise<string | undefined> {
   const { database } = plan.installation.kind;
-  const backup = plan.minutes > 0 ? plan.installation.kind.backup : undefined;
-  const rig = await Rig.create(scope, database, journal, plan.detectionMs);
+  const isAdministered = plan.steps.length > 0;
+  const backup = plan.minutes > 0 || isAdministered ? plan.installation.kind.backup : undefined;
+  const rig = await Rig.create(scope, database, journal, plan.detectionMs, plan.nodes);
   scope.after(() => saveLogs(rig, journal));
   let hasLostNode = false;
   rig.onCrash = () => {
@@ -140,9 +168,9 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
   journal.note(`the server is ${version}`);
 
   const client = [...rig.cluster.enter("client"), ...database.client(VIRTUAL_IP, "application")];
-  const writer = new Client([new Session(client, WRITE_TIMEOUT_MS).channel(database.write)], {
-    pauseMs: WRITE_PAUSE_MS,
-  });
+  const direct = new DirectChannel(rig, WRITE_TIMEOUT_MS);
+  const channels = [new Session(client, WRITE_TIMEOUT_MS).channel(database.write), ...(isAdministered ? [direct] : [])];
+  const writer = new Client(channels, { pauseMs: WRITE_PAUSE_MS });
   const observer = new Observer(rig, writer);
   scope.after(() => Promise.all([writer.stop(), observer.stop()]));
   const campaign = new Campaign(rig, plan.installation, writer, observer);
@@ -153,27 +181,47 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
   const switchovers = new Switchovers(rig, observer, plan.installation.settings);
   if (isWhole && plan.switchovers > 0) isWhole = await switchovers.play(plan.switchovers, campaign);
 
-  const endMs = performance.now() + plan.minutes * 60_000;
-  for (let round = plan.firstRound; isWhole && performance.now() < endMs; round += 1) {
-    journal.round = round;
-    journal.note(`--- round ${round}`);
-    isWhole = await campaign.play(new Random(`databases/${plan.seed}/${round}`), plan.faults);
-    saveLogs(rig, journal);
-  }
+  const site = { rig, kind: plan.installation.kind, observer, writer, direct, cutChance: plan.cutChance };
+  if (isWhole) isWhole = await playRounds(plan, campaign, site, journal);
   await writer.stop();
 
   const kept = writer.acknowledged.map(({ number }) => number).filter((number) => !campaign.lost.has(number));
-  const restored = isWhole && backup !== undefined ? [`${await checkRestore(rig, backup, kept)} restored`] : [];
+  // Manual promotions and recoveries leave gaps and dead timelines in the archive.
+  const restored =
+    isWhole && backup !== undefined && !isAdministered ? [`${await checkRestore(rig, backup, kept)} restored`] : [];
   return [
     `version ${version}`,
     ...switchovers.figures(),
-    `faults ${JSON.stringify(Object.fromEntries(campaign.faults))}`,
+    isAdministered
+      ? `${journal.round - plan.firstRound + 1} steps`
+      : `faults ${JSON.stringify(Object.fromEntries(campaign.faults))}`,
     `${writer.acknowledged.length} writes acknowledged`,
     `${campaign.lost.size} lost`,
+    `${campaign.salvaged.size} only in ${campaign.keptCopies.opened} kept copies`,
     ...restored,
     `${observer.statusChecks} checks of a status that had to be red`,
     `${campaign.aided} rounds needed a cleanup to heal`,
   ].join(", ");
+}
+
+/** Each step runs at least once, whatever the duration. Returns false if the database has not recovered. */
+async function playRounds(plan: Plan, campaign: Campaign, site: Site, journal: Journal): Promise<boolean> {
+  const { seed, steps, firstRound } = plan;
+  const endMs = performance.now() + plan.minutes * 60_000;
+  const order = new Random(`databases/${seed}/steps`).shuffled(steps);
+
+  for (let round = firstRound; performance.now() < endMs || round < firstRound + steps.length; round += 1) {
+    const random = new Random(`databases/${seed}/${round}`);
+    const [name, step] = order[(round - 1) % order.length] ?? [];
+    journal.round = round;
+    journal.step = name;
+    journal.note(`--- ${journal.title}`);
+
+    const isWhole = await (step ? campaign.administer(site, random, step) : campaign.play(random, plan.faults));
+    saveLogs(site.rig, journal);
+    if (!isWhole) return false;
+  }
+  return true;
 }
 
 /** The restored database must have all these writes. Resolves with how many it has. */

@@ -47,6 +47,11 @@ export class Host {
     this.#watch();
   }
 
+  /** Its own address on the service network. */
+  get address(): string {
+    return `192.0.2.${this.node.id}`;
+  }
+
   /** Call it before the recipe. The disk is in memory: a power cut does not lose what was written but not synced. */
   async addDisk(): Promise<void> {
     await this.#sh(`mount -t tmpfs shm /dev/shm
@@ -65,9 +70,18 @@ export class Host {
 
   /** Cuts the power, and restores it after `meanwhile`. */
   async whileOff(meanwhile: () => Promise<unknown>): Promise<void> {
+    await this.switchOff();
+    await meanwhile();
+    await this.switchOn();
+  }
+
+  async switchOff(): Promise<void> {
     this.#holds += 1;
     await this.#serially(() => this.#powerOff());
-    await meanwhile();
+  }
+
+  /** The machine boots when each `switchOff` has had its `switchOn`. */
+  async switchOn(): Promise<void> {
     this.#holds -= 1;
     await this.#serially(() => this.#boot());
   }

@@ -9,9 +9,15 @@ export class Journal {
   /** Deduplicated per round. */
   readonly findings = new Set<string>();
   round = 0;
+  /** The administrator's step in this round. */
+  step: string | undefined;
 
   constructor(campaign = "databases") {
     this.directory = mkdtempSync(join(tmpdir(), `systole-${campaign}-`));
+  }
+
+  get title(): string {
+    return `round ${this.round}${this.step === undefined ? "" : ` (${this.step})`}`;
   }
 
   note(text: string): void {
@@ -21,7 +27,7 @@ export class Journal {
   }
 
   finding(text: string): void {
-    const finding = `round ${this.round}: ${text}`;
+    const finding = `${this.title}: ${text}`;
     if (!this.findings.has(finding)) this.note(`FINDING ${finding}`);
     this.findings.add(finding);
   }

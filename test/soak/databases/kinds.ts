@@ -5,9 +5,11 @@ import { type Database, POSTGRESQL, REDIS } from "./database.ts";
 import { POSTGRESQL_LOADS, POSTGRESQL_TOPICS, postgresqlBuild } from "./postgresql.ts";
 import { REDIS_LOADS, REDIS_TOPICS, redisBuild } from "./redis.ts";
 import type { Setting, Topic } from "./settings.ts";
+import { POSTGRESQL_TOOLS, REDIS_TOOLS, type Tools } from "./tools.ts";
 
 export interface Kind {
   readonly database: Database;
+  readonly tools: Tools;
   /** Whether a crash of the primary may lose acknowledged writes. */
   readonly isAsynchronous: boolean;
   readonly topics: Readonly<Record<string, Topic>>;
@@ -27,6 +29,7 @@ export interface Installation {
 
 const SYNCHRONOUS: Kind = {
   database: POSTGRESQL,
+  tools: POSTGRESQL_TOOLS,
   isAsynchronous: false,
   topics: POSTGRESQL_TOPICS,
   loads: POSTGRESQL_LOADS,
@@ -37,6 +40,10 @@ const SYNCHRONOUS: Kind = {
 
 export const KINDS: Readonly<Record<string, Kind>> = {
   "postgresql-sync": SYNCHRONOUS,
+  "postgresql-preferred": {
+    ...SYNCHRONOUS,
+    topics: { ...POSTGRESQL_TOPICS, synchronous: [{ name: "preferred", parameters: { synchronous: "preferred" } }] },
+  },
   "postgresql-async": {
     ...SYNCHRONOUS,
     isAsynchronous: true,
@@ -44,6 +51,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   },
   redis: {
     database: REDIS,
+    tools: REDIS_TOOLS,
     isAsynchronous: true,
     topics: REDIS_TOPICS,
     loads: REDIS_LOADS,

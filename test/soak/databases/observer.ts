@@ -6,10 +6,9 @@ import type { Client } from "../../lab/client.ts";
 import { Session } from "../../lab/session.ts";
 import type { Reading } from "./database.ts";
 import type { Host } from "./host.ts";
-import type { Rig } from "./rig.ts";
+import { ANSWER_MS, type Rig } from "./rig.ts";
 
 const POLL_MS = 400;
-const ANSWER_MS = 3_000;
 /** A replica counts as broken while it lacks a write of this age. */
 const BEHIND_MS = 3_000;
 /** The default monitor interval, and a margin for the agents' own timeouts. */
@@ -30,6 +29,8 @@ interface Server {
 export class Observer {
   /** How often `status --check` was run while it had to be red. */
   statusChecks = 0;
+  /** True while the administrator may have created a second primary. */
+  allowsTwoPrimaries = false;
   readonly #rig: Rig;
   readonly #writer: Client;
   readonly #servers: readonly Server[];
@@ -79,7 +80,7 @@ export class Observer {
       if (reading?.isPrimary && server.primary === undefined) this.#rig.journal.note(`${machine.node.name} is primary`);
       const fromMs = server.primary?.fromMs ?? performance.now();
       server.primary = reading?.isPrimary ? { fromMs, untilMs: askedMs } : undefined;
-      this.#checkPrimaries();
+      if (!this.allowsTwoPrimaries) this.#checkPrimaries();
     }
     session.close();
   }

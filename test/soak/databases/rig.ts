@@ -1,8 +1,9 @@
-// Three machines that run a database as its recipe says, with the settings of an installation.
+// Two or three machines that run a database as its recipe says, with the settings of an installation.
 
 import { eventually } from "../../eventually.ts";
 import type { Cluster, CommandResult } from "../../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../../lab/recipes.ts";
+import { Session } from "../../lab/session.ts";
 import type { Scope } from "../../scope.ts";
 import { type Database, requestScript, VIRTUAL_IP } from "./database.ts";
 import { Host } from "./host.ts";
@@ -11,6 +12,8 @@ import { applySettings, type Setting } from "./settings.ts";
 
 /** The product's default. Setting it gives the nodes the product's own heartbeat interval too. */
 export const DETECTION_MS = 1_000;
+/** A server that takes longer to answer counts as down. */
+export const ANSWER_MS = 3_000;
 
 export class Rig {
   readonly cluster: Cluster;
@@ -42,8 +45,10 @@ export class Rig {
     database: Database,
     journal: Rig["journal"],
     detectionTimeoutMs = DETECTION_MS,
+    nodes = 3,
   ): Promise<Rig> {
-    const rig = new Rig(await recipeCluster(scope, 3, { detectionTimeoutMs }), database, journal);
+    const config = { detectionTimeoutMs, ...(nodes === 2 && { quorum: { twoNode: true } }) };
+    const rig = new Rig(await recipeCluster(scope, nodes, config), database, journal);
     // It would request the full state of each node after every change.
     rig.cluster.watch.close();
     scope.after(() => Promise.all(rig.machines.map((machine) => machine.retire())));
@@ -58,7 +63,8 @@ export class Rig {
     this.journal.note(`without the database: ${this.#baseline}`);
 
     for (const { beforeRecipe } of settings) await beforeRecipe?.(this.cluster);
-    await followRecipe(this.cluster, this.database.page);
+    const forNodes = (script: string) => (this.machines.length === 2 ? script.replace(" n3=192.0.2.3", "") : script);
+    await followRecipe(this.cluster, this.database.page, forNodes);
     if (settings.length > 0) await applySettings(this.cluster, this.database, settings);
     await eventually(async () => (await this.request(this.database.requests.prepare)).code === 0, "the first write");
   }
@@ -72,6 +78,17 @@ export class Rig {
   /** Sends requests to the virtual IP. */
   request(requests: string): Promise<CommandResult> {
     return this.cluster.attempt("client", requestScript(this.database, VIRTUAL_IP, requests));
+  }
+
+  /** Asks a machine's server; undefined if it does not answer. */
+  async roleOf({ node }: Host): Promise<"primary" | "replica" | undefined> {
+    const session = new Session(
+      [...this.cluster.enter(node), ...this.database.client("127.0.0.1", "admin")],
+      ANSWER_MS,
+    );
+    const reading = await this.database.read(session);
+    session.close();
+    return reading && (reading.isPrimary ? "primary" : "replica");
   }
 
   /** The process id of each machine's server; empty where none runs. */

@@ -12,6 +12,8 @@ export class Round {
   /** Includes machines that were fenced, or whose disk was full. */
   readonly crashed = new Set<Host>();
   hasAcceptedLoss = false;
+  /** Whether replication returned only after a command. */
+  isAided = false;
   readonly #rig: Rig;
   readonly #observer: Observer;
   readonly #settings: readonly Setting[];
