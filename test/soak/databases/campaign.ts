@@ -19,6 +19,8 @@ import { Round } from "./round.ts";
 
 /** The cluster has this long to heal by itself before the operator does what `status` advises. */
 const UNAIDED_MS = 45_000;
+/** Then an administrator copies a replica again as the manual describes, although `status` does not advise it. */
+const UNADVISED_MS = 120_000;
 const WHOLE_WITHIN_MS = 240_000;
 const OPERATOR_EVERY_MS = 10_000;
 /** What they may restart can be checked only in a round without another event. */
@@ -32,6 +34,8 @@ export class Campaign {
   readonly keptCopies: KeptCopies;
   /** Rounds in which replication recovered only after the operator intervened. */
   aided = 0;
+  /** How often the administrator ran `reinit` without advice. */
+  unadvised = 0;
   readonly #rig: Rig;
   readonly #writer: Client;
   readonly #observer: Observer;
@@ -123,6 +127,7 @@ export class Campaign {
     const replicates = () => this.#observer.hasReplicatedSince(Math.max(startMs, performance.now() - 3_000));
     let operatorAtMs = startMs + OPERATOR_EVERY_MS;
     let isAided = false;
+    let copyAtMs = this.#administrator === undefined ? Number.POSITIVE_INFINITY : startMs + UNADVISED_MS;
     for (; performance.now() < startMs + WHOLE_WITHIN_MS; await sleep(1_000)) {
       const isReplicating = replicates();
       if (isReplicating) await this.keptCopies.collect();
@@ -139,6 +144,10 @@ export class Campaign {
       if (mayCleanUp && !isReplicating && !isAided) {
         isAided = true;
         journal.note(`not healed by itself: ${this.#observer.describe()}\n${status}`);
+      }
+      if (!isReplicating && performance.now() > copyAtMs) {
+        copyAtMs = Number.POSITIVE_INFINITY;
+        await this.#copyAgain(startMs, status);
       }
       operatorAtMs = performance.now() + OPERATOR_EVERY_MS;
     }
@@ -198,6 +207,18 @@ export class Campaign {
 
     if (mayCleanUp) await this.#command("systole resource cleanup");
     return out;
+  }
+
+  async #copyAgain(sinceMs: number, status: string): Promise<void> {
+    const { database, journal } = this.#rig;
+    const primary = this.#observer.primary();
+    if (primary === undefined) return;
+
+    for (const { node } of this.#observer.withoutWriteSince(sinceMs).filter((machine) => machine !== primary)) {
+      this.unadvised += 1;
+      journal.note(`an unadvised reinit of ${node.name}, after this status:\n${status}`);
+      await this.#command(`systole resource reinit ${database.resource} --node ${node.name} --yes`);
+    }
   }
 
   async #command(command: string): Promise<CommandResult> {

@@ -201,6 +201,7 @@ async function run(scope: Scope, plan: Plan, journal: Journal, mayStartOver: boo
     ...restored,
     `${observer.statusChecks} checks of a status that had to be red`,
     `${campaign.aided} rounds needed a cleanup to heal`,
+    ...(isAdministered ? [`${campaign.unadvised} unadvised reinits`] : []),
   ].join(", ");
 }
 

@@ -54,8 +54,13 @@ export class Observer {
 
   /** True if there is a primary, and all servers have a write that was acknowledged after that time. */
   hasReplicatedSince(atMs: number): boolean {
+    return this.primary() !== undefined && this.withoutWriteSince(atMs).length === 0;
+  }
+
+  /** The machines whose server has no write that was acknowledged after that time. */
+  withoutWriteSince(atMs: number): Host[] {
     const first = this.#writer.acknowledged.find((write) => write.atMs > atMs)?.number ?? Number.POSITIVE_INFINITY;
-    return this.primary() !== undefined && this.#servers.every(({ reading }) => (reading?.newest ?? 0) >= first);
+    return this.#servers.filter(({ reading }) => (reading?.newest ?? 0) < first).map(({ machine }) => machine);
   }
 
   describe(): string {

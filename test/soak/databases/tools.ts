@@ -25,7 +25,7 @@ export const PSQL = adminCommand(POSTGRESQL, "127.0.0.1");
 const REDIS_CLI = adminCommand(REDIS, "127.0.0.1");
 
 /** A power cut must also end a server that was started by hand. `pg_ctlcluster` passes on only what this file sets. */
-function powerScript(directory: string): string {
+export function powerScript(directory: string): string {
   return `echo "${POWER_MARKER} = '${directory}'" > /etc/postgresql/15/main/environment`;
 }
 
