@@ -48,6 +48,12 @@ export function readPage(path: string): Page {
   return { path, text, blocks: blocksOf(path, text) };
 }
 
+/** The procedure that a block belongs to, and where it runs: `every node`, `one node`, or the names of nodes. */
+export function procedureOf({ note }: Block): { readonly name: string; readonly place: string } | undefined {
+  const [, name, place] = /^(.+), on (every node|one node|n\d(?: n\d)*)$/.exec(note?.value ?? "") ?? [];
+  return name === undefined || place === undefined ? undefined : { name, place };
+}
+
 function blocksOf(path: string, text: string): Block[] {
   const lines = text.split("\n");
   const blocks: Block[] = [];

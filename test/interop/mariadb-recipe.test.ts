@@ -3,10 +3,11 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { PROCEDURES } from "../docs/database-procedures.ts";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
-import { followRecipe, recipeHosts } from "../lab/recipes.ts";
+import { followProcedure, recipeHosts } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { FilesystemFixture } from "./filesystem-fixture.ts";
 import { EXIT, RecipeService } from "./recipe-service.ts";
@@ -128,7 +129,7 @@ function defineTests(): void {
       mkdir -p /dev/disk/by-label; ln -sf ${fixture.attach(fixture.path("db.img"))} /dev/disk/by-label/db`);
     const cluster = await recipeHosts(t, SMALL).finally(() => t.after(() => fixture.close()));
     const db = new RecipeService(cluster, "db");
-    await followRecipe(cluster, "docs/agents/mariadb.md");
+    for (const [page, name] of PROCEDURES["mariadb-recipe"]) await followProcedure(cluster, { page, name });
     await db.monitorEvery("1h");
 
     await testFailovers(t, db);

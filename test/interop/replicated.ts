@@ -30,8 +30,11 @@ export function promotable(type: string, values: Values, own: Readonly<Record<st
   return `<clone id="db-everywhere"><meta_attributes id="db-meta">${meta}</meta_attributes><primitive id="db" class="ocf" provider="systole" type="${type}">${sets.join("")}<instance_attributes id="db-i">${pairs("db", values)}</instance_attributes><operations>${operations}</operations></primitive></clone>`;
 }
 
-function activities(resources: readonly ResourceStatus[]): ResourceStatus["activities"] {
-  return resources.flatMap((one) => [...(/^db(:|$)/.test(one.id) ? one.activities : []), ...activities(one.members)]);
+function activities(resources: readonly ResourceStatus[], id: string): ResourceStatus["activities"] {
+  return resources.flatMap((one) => [
+    ...(one.id.split(":")[0] === id ? one.activities : []),
+    ...activities(one.members, id),
+  ]);
 }
 
 /** Waits until the service is promoted on a matching node, runs on `count` nodes, and the cluster is idle. */
@@ -40,16 +43,17 @@ export async function promotedOn(
   witness: ClusterNode,
   count: number,
   wanted: (node: string) => boolean = () => true,
+  id = "db",
 ): Promise<ClusterNode> {
-  const name = await cluster.until(`db is promoted, and runs on ${count} nodes`, () => {
+  const name = await cluster.until(`${id} is promoted, and runs on ${count} nodes`, () => {
     const status = cluster.status(witness);
     if (status === undefined || status.transition !== undefined) return undefined;
-    const active = activities(status.resources).filter(
+    const active = activities(status.resources, id).filter(
       ({ role, pending, failed }) => role !== "Stopped" && pending === undefined && !failed,
     );
     const promoted = active.find(({ role }) => role === "Promoted")?.node;
     // A replica can take over as soon as it has a promotion score.
-    const ready = status.nodes.filter(({ attributes }) => Number(attributes["master-db"] ?? 0) >= 100);
+    const ready = status.nodes.filter(({ attributes }) => Number(attributes[`master-${id}`] ?? 0) >= 100);
     return promoted !== undefined && ready.length === count && active.length === count && wanted(promoted)
       ? promoted
       : undefined;

@@ -3,10 +3,10 @@
 //   <!-- not run: recipe, on every node -->
 //   <!-- not run: recipe, on one node -->
 //
-// A further procedure of a page has its own name in place of "recipe".
+// A further procedure of a page has its own name in place of "recipe". It may also name nodes: "on n2".
 
 import assert from "node:assert/strict";
-import { readPage } from "../docs/pages.ts";
+import { procedureOf, readPage } from "../docs/pages.ts";
 import type { Scope } from "../scope.ts";
 import { Cluster, type ClusterNode, type ClusterOptions, configuration, PROGRAM } from "./cluster.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
@@ -55,25 +55,29 @@ export interface Procedure {
   /** Runs the blocks for one node. Defaults to the first. */
   readonly node?: ClusterNode;
   /** May change each block. */
-  readonly adapt?: (script: string) => string;
+  readonly adapt?: (script: string, node: ClusterNode) => string;
 }
 
-/** Every command must succeed. */
-export async function followProcedure(cluster: Cluster, procedure: Procedure): Promise<void> {
+/** Every command must succeed. Resolves with their output. */
+export async function followProcedure(cluster: Cluster, procedure: Procedure): Promise<string> {
   const { page, name, node = cluster.node("n1"), adapt = (script) => script } = procedure;
-  const places = new Map([
-    [`${name}, on every node`, cluster.nodes],
-    [`${name}, on one node`, [node]],
-  ]);
-  const steps = readPage(page).blocks.flatMap(({ note, text }) =>
-    (places.get(note?.value ?? "") ?? []).map((place) => ({ place, text })),
-  );
+  const nodesAt = (place: string): readonly ClusterNode[] => {
+    if (place === "every node") return cluster.nodes;
+    return place === "one node" ? [node] : place.split(" ").map((nodeName) => cluster.node(nodeName));
+  };
+
+  const steps = readPage(page).blocks.flatMap((block) => {
+    const part = procedureOf(block);
+    return part?.name === name ? nodesAt(part.place).map((place) => ({ place, text: block.text })) : [];
+  });
   assert.ok(steps.length > 0, `${page} has no ${name}`);
 
-  for (const { place, text } of steps) await cluster.sh(place, adapt(text));
+  const outputs: string[] = [];
+  for (const { place, text } of steps) outputs.push(await cluster.sh(place, adapt(text, place)));
+  return outputs.join("\n");
 }
 
 /** Follows the recipe of a page, such as docs/agents/nginx.md. */
-export function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
-  return followProcedure(cluster, { page, name: "recipe", adapt });
+export async function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
+  await followProcedure(cluster, { page, name: "recipe", adapt });
 }

@@ -1,0 +1,43 @@
+// The procedures on the manual's database pages, and the system tests that follow them. A test fails unless it has
+// followed each procedure that is listed for it, and database-procedures.test.ts fails if a block is in none.
+
+export const PAGES = {
+  replication: "docs/replication.md",
+  switchover: "docs/switchover.md",
+  postgresql: "docs/agents/postgresql.md",
+  operations: "docs/agents/postgresql-operations.md",
+  redis: "docs/agents/redis.md",
+  mariadb: "docs/agents/mariadb.md",
+} as const;
+
+/** A page, and the name in the comments above the blocks. */
+export type ProcedureName = readonly [page: string, name: string];
+
+/** By the test's name in test/interop/. */
+export const PROCEDURES = {
+  "postgresql-procedures": [
+    [PAGES.postgresql, "recipe"],
+    [PAGES.postgresql, "replication role"],
+    [PAGES.switchover, "switchover"],
+    [PAGES.replication, "new copy"],
+    [PAGES.replication, "manual promotion"],
+    [PAGES.replication, "accepted loss"],
+    [PAGES.replication, "kept copy"],
+  ],
+  "database-operations": [
+    [PAGES.postgresql, "recipe"],
+    [PAGES.operations, "password change"],
+    [PAGES.operations, "minor upgrade"],
+    [PAGES.operations, "backup setup"],
+    [PAGES.operations, "backup"],
+    [PAGES.operations, "restore"],
+    [PAGES.operations, "major upgrade"],
+  ],
+  "redis-procedures": [
+    [PAGES.redis, "recipe"],
+    [PAGES.redis, "new copy"],
+    [PAGES.redis, "restore"],
+    [PAGES.redis, "password change"],
+  ],
+  "mariadb-recipe": [[PAGES.mariadb, "recipe"]],
+} as const satisfies Record<string, readonly ProcedureName[]>;

@@ -1,0 +1,123 @@
+// Runs the procedures of docs/replication.md, docs/switchover.md and docs/agents/postgresql.md on one cluster with a
+// client at work. Each begins with the primary on n1.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PAGES } from "../docs/database-procedures.ts";
+import { readPage } from "../docs/pages.ts";
+import { eventually } from "../eventually.ts";
+import { recipeCluster } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
+import { PASSWORD, PGDATA, POSTGRESQL } from "../soak/databases/database.ts";
+import { POSTGRESQL_TOOLS } from "../soak/databases/tools.ts";
+import { DatabaseSite, sql } from "./database-site.ts";
+
+const skip = requires("namespaces", "overlays", {
+  pg_ctlcluster: "postgresql",
+  nft: "nftables",
+  arping: "iputils-arping",
+});
+
+/** The other procedures then run with this role, which shows that its rights suffice for a rewind and a copy. */
+async function useReplicationRole(site: DatabaseSite): Promise<void> {
+  const { cluster } = site;
+  const block = readPage(PAGES.postgresql).blocks.find(({ note }) => note?.value === "replication role");
+  assert.ok(block);
+  const primary = await site.whole();
+
+  // The recipe's line in pg_hba.conf admits every role.
+  await sql(cluster, primary, block.text);
+  await site.onEveryNode(`echo '*:*:*:replicator:${PASSWORD}' >> ~postgres/.pgpass`);
+  await cluster.sh(primary, "systole resource update db --param replicationUser=replicator --yes --wait");
+  site.markFollowed([PAGES.postgresql, "replication role"]);
+
+  await site.assertNothingLost();
+  assert.equal(await site.request("SELECT usename FROM pg_stat_replication;"), "replicator\nreplicator");
+}
+
+async function switchOver(site: DatabaseSite): Promise<void> {
+  await site.moveToFirstNode();
+
+  await site.follow([PAGES.switchover, "switchover"]);
+
+  await site.assertNothingLost();
+  assert.equal((await site.whole()).name, "n2");
+  await site.cluster.sh(site.cluster.node("n1"), "systole resource clear db-clone");
+}
+
+async function copyAgain(site: DatabaseSite): Promise<void> {
+  const { cluster } = site;
+  const directoryId = () => cluster.sh(cluster.node("n2"), `stat -c %i ${PGDATA}`);
+  await site.moveToFirstNode();
+  const before = await directoryId();
+
+  await site.follow([PAGES.replication, "new copy"]);
+
+  await eventually(async () => (await directoryId()) !== before, "n2 has a new data directory");
+  await site.assertNothingLost();
+}
+
+async function promoteByHand(site: DatabaseSite): Promise<void> {
+  await site.moveToFirstNode();
+
+  await site.follow([PAGES.replication, "manual promotion"]);
+
+  await site.assertNothingLost();
+  assert.equal((await site.whole()).name, "n2");
+}
+
+/** n2 misses some writes, and is then the only node that may run the database. Resolves with the lost numbers. */
+async function acceptLoss(site: DatabaseSite): Promise<number[]> {
+  const { cluster, writer } = site;
+  const systole = (words: string) => eventually(() => cluster.sh(cluster.node("n1"), `systole ${words}`), words);
+  await site.moveToFirstNode();
+  await site.onEveryNode(`rm -rf ${POSTGRESQL_TOOLS.keptCopies}`);
+
+  const lastKept = await writer.served();
+  await site.assertNothingLost();
+  await systole("standby n2 --yes --wait");
+  const firstLost = await writer.served();
+  for (const name of ["n3", "n1"]) await systole(`standby ${name} --yes --force-switchover --wait`);
+  await systole("online n2");
+  await site.statusShows("systole resource action db accept-loss --node n2");
+
+  await site.follow([PAGES.replication, "accepted loss"]);
+
+  await cluster.runs(cluster.node("n1"), "db-ip", (name) => name === "n2");
+  for (const name of ["n1", "n3"]) await systole(`online ${name}`);
+  const lost = await site.newlyLost();
+  assert.ok(lost.includes(firstLost.number));
+  assert.ok(Math.min(...lost) > lastKept.number);
+  return lost;
+}
+
+async function readKeptCopy(site: DatabaseSite, lost: readonly number[]): Promise<void> {
+  const { cluster } = site;
+  const first = cluster.node("n1");
+  const path = await cluster.sh(first, `ls -d ${POSTGRESQL_TOOLS.keptCopies}`);
+  await site.statusShows(path);
+
+  const output = await site.follow([PAGES.replication, "kept copy"]);
+
+  const numbers = new Set(output.match(/\d+/g)?.map(Number));
+  assert.deepEqual(
+    lost.filter((number) => !numbers.has(number)),
+    [],
+  );
+  await site.assertNothingLost();
+}
+
+test("the procedures of a replicated PostgreSQL", { skip }, async (t) => {
+  const site = new DatabaseSite(await recipeCluster(t), POSTGRESQL);
+  await site.install(t);
+
+  await t.test("the replicas log in with the replication role", () => useReplicationRole(site));
+  await t.test("a switchover loses no commit", () => switchOver(site));
+  await t.test("a new copy loses no commit", () => copyAgain(site));
+  await t.test("a manual promotion is adopted, and loses no commit", () => promoteByHand(site));
+  await t.test("the commits of an accepted loss can be read from a kept copy", async () =>
+    readKeptCopy(site, await acceptLoss(site)),
+  );
+
+  site.assertFollowed("postgresql-procedures");
+});
