@@ -44,7 +44,7 @@ import { wasDiskHung } from "./shared/disks.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
 import { checkCutOff, recordCutOff, takeCutOff } from "./shared/replication/link-loss.ts";
 import { primaryOf, readPeers, withdraw } from "./shared/replication/peers.ts";
-import { notePrimary } from "./shared/replication/primary.ts";
+import { noteNoServer, notePrimary } from "./shared/replication/primary.ts";
 import { noteNoPrimary } from "./shared/replication/provenance.ts";
 import { NotCommitted, readRecord } from "./shared/replication/record.ts";
 
@@ -162,7 +162,7 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
     await examineStrayServer(ctx, true);
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
   }
-  if (isIdle) await noteNoPrimary(ctx);
+  if (isIdle) await (job === undefined ? noteNoServer(ctx) : noteNoPrimary(ctx));
 
   if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
   if (identity !== undefined) return await monitorServer(ctx, isRecurring);

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OVERRIDE_LIFETIME_MS } from "../../runtime/kernel/cib/carried.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
+import { sharedRecord, sharedRecordEdit } from "../../runtime/model/records/shared-record.ts";
 import { votersText } from "../../runtime/services/controller/voters.ts";
 import type { Computer } from "./computer.ts";
 import { REGISTER_PATH, readRegisters, registerElement } from "./configuration.ts";
@@ -120,6 +121,18 @@ async function cluster(nodes: number, setup: ScenarioOptions["setup"] = { quorum
   await site.write(1, 2);
   return { site, backup };
 }
+
+test("a recovery removes the agents' shared records, which the lost nodes may have changed", async () => {
+  const { site } = await cluster(3);
+  const edits = [sharedRecordEdit(site.backup(1).cib, "db", "n1 is in sync")];
+  site.node(1).life?.input({ type: "change", request: { id: "record", who: "test", why: "a record", edits } });
+  await site.scenario.pass(2_000);
+  await site.power("off", 2, 3);
+  assert.equal(sharedRecord(site.backup(1).cib, "db"), "n1 is in sync");
+
+  await site.recover(1, [2, 3]);
+  assert.deepEqual([site.primaries, sharedRecord(site.backup(1).cib, "db")], [[1], undefined]);
+});
 
 const SETUPS: readonly ScenarioOptions["setup"][] = [
   { quorum: "twoNode", fencing: "power" },

@@ -1,6 +1,7 @@
 // Finds out what has happened to a Redis copy outside the cluster's control. Its data does not show foreign writes, so the
 // evidence is a running server's statistics, or the times of its files.
 
+import { noteNoServer } from "../shared/replication/primary.ts";
 import {
   hasRegressed,
   noteNoPrimary,
@@ -44,7 +45,7 @@ export async function examineFiles(ctx: Ctx): Promise<void> {
 
 /** Called when no server runs. A replica that has ended during a maintenance may have been a primary before that. */
 export async function examineAbsence(ctx: Ctx): Promise<void> {
-  await noteNoPrimary(ctx);
+  await noteNoServer(ctx);
   if (!wasUnmanaged(ctx) || (await ctx.state.get(STOPPED_AT)) !== undefined || !(await hasBeenMember(ctx))) return;
   if ((await readRecord(ctx.record))?.primary !== ctx.node) await noteUnexplained(ctx);
 }

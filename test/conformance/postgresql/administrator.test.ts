@@ -73,6 +73,15 @@ test("a primary that a later probe in the maintenance finds stopped is not adopt
   assert.equal(server.stored().primaries, undefined);
 });
 
+test("a primary that was stopped by hand loses its score at the next probe, so that its successor keeps the role", async () => {
+  const server = instance();
+  await server.promote();
+  await server.context().daemon.stop();
+
+  assert.equal(await spec.monitor(server.context(IN_MAINTENANCE, 0)), "stopped");
+  assert.deepEqual([server.world.promotionScores.at(-1), [...server.world.attributes]], [-1_000_000, []]);
+});
+
 test("after a cleanup, the only primary is adopted without a restart, unless its timeline has a used number", async () => {
   for (const [history, primary] of [
     ["00000001", "node1"],

@@ -60,6 +60,13 @@ test("a degraded instance is in every view, and a narrow terminal does not trunc
   assert.deepEqual(seen.degraded, ['systole_resource_degraded{resource="database",node="n2"} 1']);
 });
 
+test("a warning is shown whole, and leaves the instance healthy", async (t) => {
+  const warning = "Replaced data is kept in /var/lib/postgresql/15/main.kept-20300101T000000Z. Delete it.";
+  const seen = await views(t, "database", { ...LAGGING, warning });
+  assert.ok(seen.text.replace(/\s+/g, " ").includes(`Warnings database on n2: ${warning}`));
+  assert.deepEqual([seen.replica?.warning, seen.replica?.degraded, seen.degraded], [warning, undefined, []]);
+});
+
 test("an instance that does not serve is critical, unless it is a replica", async (t) => {
   const blocked = { degraded: REASON, unavailable: REASON };
   assert.equal((await views(t, "basket", blocked)).level, 2);

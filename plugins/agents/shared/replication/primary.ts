@@ -4,8 +4,8 @@ import type { ResourceReport } from "systole/sdk";
 import { SCORES, termOf } from "./election.ts";
 import { forecastElection } from "./forecast.ts";
 import { MEASURE_TIMEOUT_MS, type Measurement, receivingNodes, recordCaughtUp } from "./measurement.ts";
-import { type Instance, mayFollow, type Notice, type Peer, publish, readPeers } from "./peers.ts";
-import { noteRunningPrimary, setProvenance, wasUnmanaged } from "./provenance.ts";
+import { type Instance, mayFollow, type Notice, type Peer, publish, readNotice, readPeers, withdraw } from "./peers.ts";
+import { noteNoPrimary, noteRunningPrimary, setProvenance, wasUnmanaged } from "./provenance.ts";
 import {
   type ArchiveBacklog,
   forksOf,
@@ -55,6 +55,19 @@ export async function notePrimary(ctx: Instance): Promise<void> {
   // Under Pacemaker, only the probe after a cleanup shows that an administrator has been at work.
   const isHandedBack = ctx.placement === undefined ? isProbe && !isNamed : wasUnmanaged(ctx);
   if (isHandedBack && (isProbe || !isNamed)) await noteRunningPrimary(ctx, true);
+}
+
+/**
+ * Called by a monitor that finds no server. One that an administrator has stopped must not keep its score and its notice
+ * as the primary, or the end of the maintenance would plan to promote it again.
+ */
+export async function noteNoServer(ctx: Instance): Promise<void> {
+  if (!wasUnmanaged(ctx)) return;
+
+  await noteNoPrimary(ctx);
+  if ((await readNotice(ctx, ctx.node)) === undefined) return;
+  await ctx.promotionScore(SCORES.never);
+  await withdraw(ctx);
 }
 
 async function promotedNodes({ cluster }: Instance): Promise<readonly string[]> {

@@ -85,6 +85,7 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   ],
   "a pending probe": [{ resources: [primitive("web", [], { unprobedOn: "n2" })] }, ["resources-unprobed"]],
   "a degraded instance": [{ resources: [primitive("db", [on("n1", { degraded: "lag" })])] }, ["resource-degraded"]],
+  "an agent's warning": [{ resources: [primitive("db", [on("n1", { warning: "old data" })])] }, ["resource-warning"]],
   "an arbiter without a vote": [
     { quorum: { ...QUORATE, arbiter: { votes: false, text: "no vote" } } },
     ["arbiter-unavailable"],

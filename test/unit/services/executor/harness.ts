@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { Executor, type ExecutorEffect, type ExecutorInput } from "../../../../runtime/services/executor/executor.ts";
 import type { Operation, OperationResult } from "../../../../runtime/services/operation.ts";
+import type { Placement } from "../../../../sdk/mod.ts";
 
 let count = 0;
 
@@ -36,6 +37,8 @@ export class Harness {
   readonly aborted: number[] = [];
   readonly checks: number[] = [];
   readonly executor: Executor;
+  /** Without it, calls have no placement. */
+  placement: Placement | undefined;
 
   constructor() {
     let id = 0;
@@ -43,7 +46,15 @@ export class Harness {
       id += 1;
       return id;
     };
-    this.executor = new Executor({ self: 1, name: "n1", incarnation: 7, digest: () => "digest", nextCallId });
+    const placement = () => this.placement;
+    this.executor = new Executor({
+      self: 1,
+      name: "n1",
+      incarnation: 7,
+      digest: () => "digest",
+      nextCallId,
+      placement,
+    });
     this.give({ type: "wall-clock", epochMs: 1_700_000_000_000 });
   }
 
