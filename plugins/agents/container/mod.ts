@@ -12,22 +12,15 @@ import {
   requireReady,
   terminateProcess,
 } from "systole/sdk";
-import { type Ctx, parameters, permissions } from "./manifest.ts";
-import { observe } from "./monitor.ts";
-import { paths } from "./paths.ts";
-import {
-  findMain,
-  inspect,
-  removeContainer,
-  removeRuntimeFiles,
-  runContainer,
-  stopContainer,
-} from "./podman.ts";
-import { checkOwner, preflight } from "./preflight.ts";
 import { awaitExit } from "../shared/frozen.ts";
 import { checkTimeMs } from "../shared/http.ts";
 import { untilRunning } from "../shared/startup.ts";
 import { storeProcess } from "../shared/stored-process.ts";
+import { type Ctx, parameters, permissions } from "./manifest.ts";
+import { observe } from "./monitor.ts";
+import { paths } from "./paths.ts";
+import { findMain, inspect, removeContainer, removeRuntimeFiles, runContainer, stopContainer } from "./podman.ts";
+import { checkOwner, preflight } from "./preflight.ts";
 
 /** Podman waits for conmon to report the exit. */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {

@@ -2,20 +2,13 @@
 // event.
 
 import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
+import { untilRunning } from "../shared/startup.ts";
 import { serverHealth } from "./health.ts";
 import { type Ctx, parameters, permissions } from "./manifest.ts";
 import { paths } from "./paths.ts";
 import { checkStart, preflight, restartCheck } from "./preflight.ts";
-import {
-  createRuntimeDirectories,
-  describeExit,
-  describeStray,
-  ping,
-  serverArguments,
-  strayServer,
-} from "./server.ts";
+import { createRuntimeDirectories, describeExit, describeStray, ping, serverArguments, strayServer } from "./server.ts";
 import { LAYOUT, readSettings, runningLayout } from "./settings.ts";
-import { untilRunning } from "../shared/startup.ts";
 
 /** A server that is merely slower is still not killed while it saves. */
 const STOP_PING_TIMEOUT_MS = 3_000;

@@ -11,13 +11,7 @@ import { acceptDefinition, updateDefinition } from "./actions.ts";
 import { bootDomain, followGuest, followStoppedGuest } from "./domain.ts";
 import { findQemu, withShare } from "./libvirt.ts";
 import { type Ctx, parameters, permissions } from "./manifest.ts";
-import {
-  abortMigration,
-  isInTransit,
-  migrateFrom,
-  migrateTo,
-  settledDomain,
-} from "./migration.ts";
+import { abortMigration, isInTransit, migrateFrom, migrateTo, settledDomain } from "./migration.ts";
 import { paths } from "./paths.ts";
 import { checkStart, preflight } from "./preflight.ts";
 import { stop } from "./stop.ts";
