@@ -12,6 +12,7 @@ export const RELEASES = [
   { name: "5ee2072", version: "0.1.0", featureLevel: 4, commit: "5ee2072116c2df9ec8c1fb1c1a6a0d118f163619" },
   { name: "7e4af94", version: "0.1.0", featureLevel: 5, commit: "7e4af942eaaf6ef0a2a1f12592e8b39ff9f01597" },
   { name: "83d274e", version: "0.2.0", featureLevel: 6, commit: "83d274ec954a3dd5c892b75606d7969670da22af" },
+  { name: "ed5e587", version: "0.3.0", featureLevel: 7, commit: "ed5e587a6f9638fcb0fc8541dbd1fb6d7021c68c" },
 ] as const;
 
 export type ReleaseName = (typeof RELEASES)[number]["name"];
