@@ -2,7 +2,7 @@
 // A command meets such nodes after its package is installed, until the local node restarts.
 
 import type { Element } from "../kernel/cib/element.ts";
-import { MIN_MEMBER_LEVEL } from "../kernel/release.ts";
+import { FEATURES } from "../kernel/release.ts";
 import type { Problem } from "../model/validate.ts";
 import { nodeName, plural } from "../model/values/wording.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
@@ -14,7 +14,7 @@ import { queryReport } from "./session.ts";
 export const STOP_LEVEL = 2;
 
 /** The names of the members with a lower feature level. */
-export async function membersBelow(connection: Connection, level = MIN_MEMBER_LEVEL): Promise<string[]> {
+export async function membersBelow(connection: Connection, level: number): Promise<string[]> {
   const { node, nodes, standing } = await queryReport(connection);
   const old = (standing?.view.members ?? [node]).filter(({ featureLevel }) => featureLevel < level);
   return old.map(({ id }) => nodeName(nodes, id));
@@ -29,7 +29,7 @@ export function refuseOlderNodes(names: readonly string[], what: string, remedy:
 }
 
 /** @throws SystoleError `node-too-old` if a member is below the level. `what` follows "cannot". */
-export async function requireUpgraded(connection: Connection, what: string, level?: number): Promise<void> {
+export async function requireUpgraded(connection: Connection, what: string, level: number): Promise<void> {
   refuseOlderNodes(await membersBelow(connection, level), what, "Upgrade all nodes first.");
 }
 
@@ -42,7 +42,7 @@ export async function checkOlderNodes(
   plugin: { readonly name: string },
   { allowOlderNodes }: { readonly allowOlderNodes?: boolean },
 ): Promise<string | undefined> {
-  const older = await membersBelow(connection);
+  const older = await membersBelow(connection, FEATURES.pluginContext);
   if (older.length === 0) return undefined;
 
   const risk = "A stop that fails there gets the node fenced.";

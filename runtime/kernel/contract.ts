@@ -26,8 +26,7 @@ export interface KernelConfig {
   /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
   readonly validateConfiguration: ReplicationDeps["validate"];
   readonly guard?: ReplicationDeps["guard"];
-  /** Without it, an era has only its numbers, as in a view with a node of feature level 6. */
-  readonly eras?: EraRecords;
+  readonly eras: EraRecords;
   /**
    * Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default:
    * keep the recorded one.

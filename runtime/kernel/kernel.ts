@@ -48,7 +48,6 @@ import type {
 import { given } from "./objects.ts";
 import type { EraConflict } from "./quorum/era-choice.ts";
 import { nameOf } from "./quorum/votes.ts";
-import { FEATURES } from "./release.ts";
 
 export type { Kernel, KernelConfig, KernelInitial } from "./contract.ts";
 
@@ -274,11 +273,6 @@ class NodeKernel implements Kernel {
     for (const [from, state] of early) this.#receive(from, state);
   }
 
-  get #eras(): KernelConfig["eras"] {
-    const isSupported = this.#view?.members.every(({ featureLevel }) => featureLevel >= FEATURES.eras);
-    return isSupported ? this.#config.eras : undefined;
-  }
-
   #form(view: View, rivalry: Rivalry | undefined): void {
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
@@ -300,7 +294,7 @@ class NodeKernel implements Kernel {
       outlet: this.#outlet,
       nowMs: () => this.#nowMs,
       epochMs: () => this.#epochMs(),
-      eras: this.#eras,
+      eras: this.#config.eras,
       eraListener: this.#eraListener,
       rivalry,
       adopted: (primaryNumber) => this.#adopted(view, primaryNumber),
@@ -487,7 +481,7 @@ class NodeKernel implements Kernel {
 
     const override = { untilMs: this.#nowMs + OVERRIDE_LIFETIME_MS, isLocal: true };
     // Until the view is established, it may turn out to have quorum, and no store may be preferred to that.
-    if (standing?.established && this.#eras !== undefined) {
+    if (standing?.established) {
       this.#carried.override = { ...override, chosenMs: this.#nowMs };
       // The choice may change the best log, which takes a new view.
       this.#emit({ type: "exclude", node: this.#config.self });

@@ -203,8 +203,7 @@ export type KernelMessage =
       readonly nodeState?: Element;
       /** `nodeState` omits its children, which add nothing to the status with that digest. */
       readonly brief?: true;
-      /** From feature level 7. */
-      readonly era?: EraReport;
+      readonly era: EraReport;
     }
   /** Requests the full state, because the coordinator selected another status. */
   | { readonly type: "state-wanted"; readonly view: ViewId }
@@ -221,7 +220,7 @@ export type KernelMessage =
       readonly startOverride: boolean;
       /** Present if the arbiter's vote decides. */
       readonly arbiter?: ArbiterVote;
-      /** The coordinator hears a later era (cib/later-era.ts). From feature level 7. */
+      /** The coordinator hears a later era (cib/later-era.ts). */
       readonly isSuperseded?: true;
       /** Absent if the receiver is up to date. */
       readonly log?: LogDifference;

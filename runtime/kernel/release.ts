@@ -4,13 +4,13 @@
  * A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones
  * need a new level.
  */
-export const FEATURE_LEVEL = 7;
+export const FEATURE_LEVEL = 8;
 
 /** The level of the previous release. The datagrams of a node below it are dropped (node/network/older-peers.ts). */
-export const MIN_MEMBER_LEVEL = 6;
+export const MIN_MEMBER_LEVEL = 7;
 
 /** The release that has `MIN_MEMBER_LEVEL`. */
-export const PREVIOUS_RELEASE = "0.2.0";
+export const PREVIOUS_RELEASE = "0.3.0";
 
 /**
  * The first feature level that has each. Those up to `MIN_MEMBER_LEVEL` concern only the control API, where a client
@@ -35,6 +35,16 @@ export const FEATURES = {
   serviceOutput: 6,
   /** `increment` in a request for an attribute. */
   attributeRequests: 6,
+  /** Console tokens are in the CIB. */
+  sharedTokens: 6,
+  /** `release` and `operation` in a request for a cleanup. */
+  cleanupOptions: 6,
+  /** Agents have the whole `ctx` of plugin API 1, but for its optional members. */
+  pluginContext: 6,
+  /** A configuration can pin plugins. */
+  pluginPins: 6,
+  /** A complete list of pending operations shows that every member has responded. */
+  pendingResponses: 6,
 
   /** A coordinator retries a failed fence from the other nodes. */
   fenceRetries: 7,
@@ -42,18 +52,8 @@ export const FEATURES = {
   recordedQuorum: 7,
   /** A node records and obeys the traits of added plugins. */
   traits: 7,
-  /** A node surveys data paths on request. */
-  surveys: 7,
   /** A node checks a service on request, and guards the proofs. */
   drills: 7,
-  /** Members report and record their eras, and follow the verdict of their coordinator. */
-  eras: 7,
-  /** The coordinator counts the silence of a remote node, and all members search for it. */
-  remoteSearch: 7,
-  /** A coordinator maintains the records of cleanly disconnected remote nodes. */
-  remoteStops: 7,
   /** A coordinator guards the turn of `systole patch`, and alerts when it halts. */
   patchTurns: 7,
-  /** A node starts its idle agents on request. */
-  agentWakeUp: 7,
 } as const;

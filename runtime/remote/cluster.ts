@@ -118,9 +118,7 @@ export class RemoteCluster implements ClusterReader {
     try {
       return await this.#owner.request("replace-record-once", write, { isUnrepeatable: true });
     } catch (error) {
-      // An owner of an earlier release lacks the method.
-      if (!(error instanceof UnansweredError))
-        return await this.#owner.request("replace-record", params, { isUnrepeatable: true });
+      if (!(error instanceof UnansweredError)) throw error;
 
       return await this.#owner.request("replace-record-once", { ...write, isRepeated: true }).catch(() => {
         throw error;

@@ -15,7 +15,6 @@ import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
 import type { PluginCall } from "../services/calls.ts";
-import { withDefaultPlacement } from "../services/executor/placement-meta.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
 import { awaitAddresses } from "./addresses.ts";
 import { lockCib, type RemoteCluster } from "./cluster.ts";
@@ -169,7 +168,7 @@ export class DaemonHost {
         watchdog.disarm();
         break;
       case "plugin-call":
-        this.#call({ ...effect, call: withDefaultPlacement(effect.call) }).catch(onBug);
+        this.#call(effect).catch(onBug);
         break;
       case "plugin-abort":
         plugins.abort(effect.kind, effect.id, effect.why);

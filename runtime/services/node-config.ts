@@ -14,7 +14,7 @@ export interface NodeMachineConfig {
   readonly incarnation: Incarnation;
   /** All configured nodes, including this one. Updated in place, between steps. */
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  readonly kernel: Omit<KernelConfig, "self" | "mergeNodeState">;
+  readonly kernel: Omit<KernelConfig, "self" | "eras" | "mergeNodeState">;
   readonly observers: MachineObservers;
   readonly schedule: Scheduler;
   /** Selects the CIBs that are planned in the background, by the effect `plan`. Default: none. */

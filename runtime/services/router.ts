@@ -208,7 +208,7 @@ export class Router extends Components {
   }
 
   #setQuorumState(quorumState: QuorumState): void {
-    for (const part of ["watchdogs", "controller", "connections", "alerts", "arbiter", "roster"] as const) {
+    for (const part of ["watchdogs", "controller", "alerts", "arbiter", "roster"] as const) {
       this.post({ part, input: { type: "standing", standing: quorumState } });
     }
     const coordinator = quorumState.established ? quorumState.coordinator : undefined;

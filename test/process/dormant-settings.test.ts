@@ -9,7 +9,7 @@ import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
 const ACTIVATE = ["property", "set", "shutdown-lock", "true"];
 
 test("shutdown-lock of an earlier release holds no service until it is set again", {
-  skip: releaseMissing("7e4af94", LATEST_RELEASE),
+  skip: releaseMissing("7e4af94", "83d274e", LATEST_RELEASE),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const [first, second] = cluster.nodes;
@@ -29,10 +29,10 @@ test("shutdown-lock of an earlier release holds no service until it is set again
   await cluster.give(first, stored);
   await cluster.runs(first, "app");
 
-  await restart(second, first, releaseProgram(LATEST_RELEASE));
-  await restart(first, second, releaseProgram(LATEST_RELEASE));
-  await restart(second, first);
-  await restart(first, second);
+  for (const program of [releaseProgram("83d274e"), releaseProgram(LATEST_RELEASE), undefined]) {
+    await restart(second, first, program);
+    await restart(first, second, program);
+  }
   await cluster.give(first, stored);
   await cluster.runs(second, "app", (on) => on === first.name);
   assert.equal(isReported(ACTIVATE.join(" ")), true);

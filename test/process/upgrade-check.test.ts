@@ -102,50 +102,31 @@ test("the check refuses a node that the others need, or that would return withou
   assert.deepEqual(blockersOf(await check(cluster, n1, strict)), ["plugin-missing", "plugin-invalid"]);
 });
 
-test("the check names what the upgrade would stop, and after its commands the page's steps stop nothing", {
-  skip,
-}, async (t) => {
+test("after the commands of the check, the page's steps stop nothing", { skip }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2, config: { quorum: { twoNode: true } } });
   const remotes = await RemoteNodes.create(cluster);
   const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
-  const give = (meta: string, score: string) =>
-    cluster.give(
-      n1,
-      configuration(cluster, {
-        resources: `${remotes.connections()}<group id="site">${dummy("ip", "10s", meta)}${dummy("web", "10s")}</group>`,
-        constraints: `<rsc_location id="place" rsc="site" node="n1" score="${score}"/>`,
-      }),
-    );
+  const resources = `${remotes.connections()}<group id="site">${dummy("ip")}${dummy("web")}</group>`;
+  const constraints = '<rsc_location id="place" rsc="site" node="n1" score="100"/>';
 
   await cluster.startAll(releaseProgram(LATEST_RELEASE));
-  await give("", "100");
+  await cluster.give(n1, configuration(cluster, { resources, constraints }));
   await remotes.joinAll(n1);
   await cluster.runs(n1, "web", (on) => on === "n1");
   await cluster.sh(n1, "systole cluster wait");
   const since = cluster.watch.events.length;
 
-  // 0.2.0 ignores the ban of a group that has an unmanaged member.
-  await give(
-    '<meta_attributes id="meta"><nvpair id="managed" name="is-managed" value="false"/></meta_attributes>',
-    "-INFINITY",
-  );
   const { epoch } = (await queryCib(cluster.client(n1))).version;
   const report = await check(cluster, n1);
-  assert.deepEqual(blockersOf(report), ["would-interrupt", "constraint-enforced"]);
-  assert.deepEqual(report.remaining, ["n1", "n2"]);
+  assert.deepEqual([blockersOf(report), report.remaining], [[], ["n1", "n2"]]);
   assert.equal((await queryCib(cluster.client(n1))).version.epoch, epoch);
-
-  for (const wanted of ["constraint-enforced", "no-stickiness"])
-    await cluster.sh(n1, report.findings.find(({ code }) => code === wanted)?.command ?? assert.fail(wanted));
-
-  const otherMode = (node: ClusterNode) => writeConfig(node, { quorum: { autoTieBreaker: true } });
-  assert.deepEqual(blockersOf(await check(cluster, n1, otherMode(n1))), ["quorum-files-differ"]);
+  await cluster.sh(n1, report.findings.find(({ code }) => code === "no-stickiness")?.command ?? assert.fail());
 
   await followPage(cluster, n1, async () =>
     assert.ok(blockersOf(await check(cluster, n2)).includes("node-left-running")),
   );
-  const mixed = await check(cluster, n2, otherMode(n2));
-  assert.deepEqual([blockersOf(mixed), mixed.remaining], [["quorum-files-differ"], ["n2"]]);
+  const mixed = await check(cluster, n2);
+  assert.deepEqual([blockersOf(mixed), mixed.remaining], [[], ["n2"]]);
 
   await followPage(cluster, n2);
   const done = await check(cluster, n1);
@@ -155,4 +136,12 @@ test("the check names what the upgrade would stop, and after its commands the pa
     .slice(since)
     .filter(({ kind, code, resource }) => kind === "fence" || (code === "stop" && resource === "web"));
   assert.deepEqual(harm, []);
+});
+
+test("the check refuses to skip a release", { skip: releaseMissing("83d274e") }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  await cluster.startAll(releaseProgram("83d274e"));
+
+  const { out } = await cluster.systole(cluster.node("n1"), "upgrade", "check", "--json");
+  assert.equal(JSON.parse(out).error?.code, "node-too-old");
 });

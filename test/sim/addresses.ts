@@ -2,17 +2,10 @@
 // runtime/node/network/routes.ts.
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
-import { type Links, type NodeList, transportAddress } from "../../runtime/model/node-list.ts";
+import { type NodeList, transportAddress } from "../../runtime/model/node-list.ts";
 import { introduction } from "../../runtime/node/config/announcements.ts";
 import { HeardRoutes } from "../../runtime/node/network/routes.ts";
 import type { Contact, RosterReport, Route } from "../../runtime/services/roster/contract.ts";
-
-/** The machines of the previous release, which also run here, have at most one further set of addresses. */
-type AnyContact = Partial<Contact> & { readonly second?: Links };
-
-function othersOf(contact: AnyContact | undefined): Links {
-  return contact?.others?.flat() ?? contact?.second ?? [];
-}
 
 export class Addresses {
   readonly #self: NodeId;
@@ -29,7 +22,7 @@ export class Addresses {
   }
 
   use(nodes: NodeList, contacts: readonly Contact[]): void {
-    const further = (id: NodeId) => othersOf(contacts.find(({ node }) => node === id));
+    const further = (id: NodeId) => contacts.find(({ node }) => node === id)?.others.flat() ?? [];
     this.#used = new Map(nodes.map(({ id, links }) => [id, [...links, ...further(id)].map(transportAddress)]));
     this.#contacts = contacts;
     this.#heard.clear();
@@ -43,7 +36,7 @@ export class Addresses {
   receives(sender: Addresses, nowMs: number): boolean {
     const sources = sender.#bound.filter((address) => this.#used.get(sender.#self)?.includes(address));
     const targets = this.#bound.filter((address) => sender.#used.get(this.#self)?.includes(address));
-    if (this.#contacts.some((contact) => othersOf(contact).length > 0))
+    if (this.#contacts.some(({ others }) => others.length > 0))
       for (const from of sources) for (const at of targets) this.#heard.add({ node: sender.#self, from, at }, nowMs);
     return sources.length > 0 && targets.length > 0;
   }

@@ -150,8 +150,12 @@ export class Settings {
   }
 
   reportFiles(order?: RosterOrder["order"], problem?: string): void {
-    const quorum = this.isLastRelease ? undefined : rulesOf(this.votes);
-    const files = { nodes: this.#read, key: this.key, ...given({ quorum, otherKey: this.otherKey }) };
+    const files = {
+      nodes: this.#read,
+      quorum: rulesOf(this.votes),
+      key: this.key,
+      ...given({ otherKey: this.otherKey }),
+    };
     this.#report({ report: "files", files, takesPeers: this.#takesPeers, ...given({ order, problem }) });
   }
 
@@ -190,7 +194,8 @@ export class Settings {
         this.#send(order.node, {
           report: "removed",
           by: this.#computer.id,
-          ...given({ version: order.version, era: order.era }),
+          era: order.era,
+          ...given({ version: order.version }),
         });
         return;
     }

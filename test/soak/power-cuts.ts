@@ -18,6 +18,7 @@ import type { CibEdit, KernelInput } from "../../runtime/kernel/messages.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
 import { openStore, STORE_DIRECTORY } from "../../runtime/node/store/store.ts";
 import { SystoleError } from "../../runtime/os/errors.ts";
+import { eraRecords } from "../../runtime/services/roster/eras.ts";
 import { freePort } from "../free-port.ts";
 import { seeded, sha256 } from "../unit/kernel/cluster.ts";
 import { CUT_KINDS, type CutKind, MemoryDisk } from "../unit/node/store/memory-disk.ts";
@@ -69,7 +70,13 @@ class NodeIncarnation {
       fencing: true,
       acceptLoss: false,
     };
-    const config = { self: 1, quorum: () => quorum, hash: sha256, validateConfiguration: () => [] };
+    const config = {
+      self: 1,
+      quorum: () => quorum,
+      eras: eraRecords(() => []),
+      hash: sha256,
+      validateConfiguration: () => [],
+    };
     this.kernel = createKernel(config, { ...store.initial, cib: store.initial.cib ?? emptyCib() });
     this.answered = answered;
     this.persist = (records) => store.persist(records);

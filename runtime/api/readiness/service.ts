@@ -3,7 +3,6 @@
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { Snapshot } from "../../client/what-if/predict.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { NOT_ASSESSED } from "../../model/status/readiness.ts";
 import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
@@ -130,11 +129,7 @@ export class ReadinessService {
     const { members } = report.standing.view;
     const readiness = this.#confirmations?.sorted(assessed.readiness, this.#publishedFaults) ?? NOT_ASSESSED;
     const publication = { ...assessed, readiness };
-    const { evidence: _evidence, unconfirmed: _unconfirmed, ...released } = readiness;
-    for (const { id, featureLevel } of members) {
-      const sent = featureLevel >= FEATURES.surveys ? publication : { ...assessed, readiness: released };
-      this.#scope.run(() => host.rpc.call(id, "readiness", sent));
-    }
+    for (const { id } of members) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
     const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);

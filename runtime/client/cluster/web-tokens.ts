@@ -1,6 +1,7 @@
 // Reads, adds and revokes the console's tokens in the cluster.
 
 import { randomBytes } from "node:crypto";
+import { FEATURES } from "../../kernel/release.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { addTokenEdits, isNamedBy, revokeEdits, type TokenRecord, webTokens } from "../../model/records/web-tokens.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -20,7 +21,7 @@ export function readWebTokens(connection: Connection, timeoutMs = QUERY_TIMEOUT_
  * The history shows its summary to read-only users, so that has no id. @throws SystoleError `node-too-old`, `no-quorum`
  */
 export async function addWebToken(session: Session, token: TokenRecord): Promise<void> {
-  await requireUpgraded(session, "share tokens");
+  await requireUpgraded(session, "share tokens", FEATURES.sharedTokens);
   const summary = `${token.name} has a new token for the web console, as ${token.role}.`;
   await new Change(session, { edit: (cib) => plan(addTokenEdits(cib, token), summary) }).apply();
 }
@@ -30,7 +31,7 @@ export async function revokeWebTokens(
   session: Session,
   subject: string,
 ): Promise<{ readonly revoked: readonly TokenRecord[]; readonly olderNodes: readonly string[] }> {
-  const olderNodes = await membersBelow(session);
+  const olderNodes = await membersBelow(session, FEATURES.sharedTokens);
   const revocation = { subject, epochMs: Date.now() };
   const key = randomBytes(6).toString("hex");
   const summary = `Tokens for the web console are revoked: ${subject}.`;

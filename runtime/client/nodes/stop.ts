@@ -5,14 +5,12 @@ import { editNodeState, withTransientAttribute } from "../../formats/simulate/st
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { configuredNodes } from "../../model/cib/sections.ts";
 import { lockableServices } from "../../model/records/shutdown-lock.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { activeResources } from "../../services/controller/status/history.ts";
-import { joinsSearches } from "../../services/remote/messages.ts";
 import type { ApplyOptions, PreviewOptions, WaitOptions } from "../change/types.ts";
 import { checkVetoes } from "../change/veto.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
@@ -135,7 +133,7 @@ async function unmanageServices(
   );
   const warn = (text: string): void => onProgress?.({ kind: "warning", text: `Warning: ${text}` });
   let quorumWarnings = report === undefined ? [] : await checkQuorumLoss(session, report, force);
-  (await announce(session, report)).forEach(warn);
+  await setAttribute(session, "maintenance", "true");
   quorumWarnings = (await confirmAnnouncement(session, report?.standing?.quorate === true && !force)) ?? quorumWarnings;
   quorumWarnings.forEach(warn);
   const cib = await cibIfAvailable(session);
@@ -144,27 +142,6 @@ async function unmanageServices(
     warn(
       `No default stickiness is set, so services may be rebalanced when this node returns. To prevent that: systole defaults set ${STICKINESS} 1`,
     );
-}
-
-/** Returns warnings. */
-async function announce(session: Session, report: StatusReport | undefined): Promise<string[]> {
-  const beginMaintenance = () => setAttribute(session, "maintenance", "true");
-  const hasOlderCoordinator =
-    report?.standing?.primary === true && !joinsSearches(report.standing.view, report.standing.coordinator);
-  if (report === undefined || !hasOlderCoordinator || remoteNodes(report.cib).size === 0) {
-    await beginMaintenance();
-    return [];
-  }
-
-  // The scheduler is large.
-  const { handOverConnections } = await import("./handover.ts");
-  const owned = await handOverConnections(session, report, {
-    setAttribute: (name, value) => setAttribute(session, name, value),
-    beginMaintenance,
-  });
-  return owned.map(
-    (name) => `No other member has taken over ${name}, so its services are unmanaged until this node is back.`,
-  );
 }
 
 /** A transient one of the connected node. Null deletes it. */

@@ -2,6 +2,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { implicitResource } from "../../model/cib/implicit-resources.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
@@ -141,7 +142,7 @@ export async function cleanupResources(
  * again. `nodeName` limits that to one node. Returns a summary.
  */
 export async function releaseResource(session: Session, id: string, nodeName?: string): Promise<string> {
-  await requireUpgraded(session, "release a resource");
+  await requireUpgraded(session, "release a resource", FEATURES.cleanupOptions);
 
   const { cib } = await queryCib(session);
   const node = nodeName === undefined ? undefined : orThrow(findAnyNode(cib, nodeName)).name;

@@ -1,7 +1,7 @@
 // Checks a running cluster, with the code of this release, before the connected node restarts with that release.
 // It changes nothing. See docs/internals/findings.md.
 
-import { PREVIOUS_RELEASE } from "../../kernel/release.ts";
+import { MIN_MEMBER_LEVEL, PREVIOUS_RELEASE } from "../../kernel/release.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { releaseVersion } from "../../os/version.ts";
 import { requireWholeCib } from "../cib/whole.ts";
@@ -12,7 +12,6 @@ import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { absenceFindings, stateFindings } from "./cluster.ts";
 import { planFindings, verifyFindings } from "./configuration.ts";
 import { nodeFindings } from "./node.ts";
-import { releaseFindings } from "./release-changes.ts";
 import type { UpgradeReport } from "./types.ts";
 
 export interface UpgradeOptions {
@@ -28,8 +27,8 @@ export async function checkUpgrade(
   { config = `${DEFAULT_DIRECTORY}/node.json` }: UpgradeOptions = {},
 ): Promise<UpgradeReport> {
   const release = releaseVersion();
-  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/upgrade-from-first-release.md.`;
-  refuseOlderNodes(await membersBelow(connection), `form a cluster with ${release}`, remedy);
+  const remedy = `Upgrade all nodes to ${PREVIOUS_RELEASE} first: see docs/upgrade-from-0.2.md.`;
+  refuseOlderNodes(await membersBelow(connection, MIN_MEMBER_LEVEL), `form a cluster with ${release}`, remedy);
 
   const report = await connection.call("status", { pending: true }, { timeoutMs: QUERY_TIMEOUT_MS });
   requireWholeCib(report.cib);
@@ -47,8 +46,7 @@ export async function checkUpgrade(
     ...(await verifyFindings(report.cib)),
     ...(await nodeFindings(connection, report, config)),
   ];
-  if (remaining.includes(report.node.name))
-    findings.push(...(await absenceFindings(connection, report)), ...releaseFindings(report, status));
+  if (remaining.includes(report.node.name)) findings.push(...(await absenceFindings(connection, report)));
 
   findings.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
   const ok = findings.every(({ severity }) => severity !== "blocker");

@@ -45,7 +45,7 @@ export async function verifyFindings(cib: Element): Promise<UpgradeFinding[]> {
 
     // The command in the finding's text is only one step of the repair.
     if (code === "grant-missing") {
-      const repair = `${id} cannot replicate on a remote node without a grant, so a failover can lose its data. Upgrade all nodes without a switchover, and then repair it: see docs/remote-grants.md.`;
+      const repair = `${id} cannot replicate on a remote node without a grant, so a failover can lose its data. Repair it before the upgrade: see docs/remote-grants.md.`;
       return warning(code, repair);
     }
     return [];

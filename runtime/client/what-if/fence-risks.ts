@@ -62,16 +62,15 @@ function outageRisks(cib: Element, levels: Levels): Finding[] {
 
 function raceRisks({ report, moment }: QuorumInput): Finding[] {
   // Corosync's detection timeout is not reported.
-  const { cib, nodes, quorum, standing, detectionTimeoutMs = 0 } = report;
+  const { cib, nodes, quorum, detectionTimeoutMs = 0 } = report;
   const setup = { cib, nodes, detectionTimeoutMs };
-  const headStart = quorum?.twoNode === true ? shortHeadStart(setup, standing.view, moment) : undefined;
+  const headStart = quorum?.twoNode === true ? shortHeadStart(setup, moment) : undefined;
   if (headStart === undefined) return [];
 
   const needed = seconds(turnMs(setup));
   const remedy = {
     "device-delay": `Remove pcmk_delay_base and pcmk_delay_max, or give the nodes delays that differ by ${needed} or more.`,
     "priority-delay": `Raise priority-fencing-delay to ${needed} or more.`,
-    "older-node": "Finish the upgrade: the older release does not wait for slow devices.",
   }[headStart.source];
   const text = `In a partition, the two nodes can power each other off: the head start is ${seconds(headStart.durationMs)}, but a fence can take ${seconds(switchMs(setup))}. ${remedy}`;
   return [{ code: "short-head-start", text }];

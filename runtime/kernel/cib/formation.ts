@@ -109,7 +109,8 @@ export class Formation {
       view: view.id,
       position: log.position,
       version: versionOf(carried.shown),
-      ...given({ lastView: carried.lastView, era: eras && eraReport(eras, this.#deps) }),
+      ...given({ lastView: carried.lastView }),
+      era: eraReport(eras, this.#deps),
       sequence: carried.sequence,
       statusDigest: digestOf(statusOf(carried.shown)),
       fenced: carried.fenced,
@@ -173,7 +174,7 @@ export class Formation {
   #chooseEra(): boolean {
     if (this.#choice !== undefined) return true;
 
-    const stores = [...this.#states].flatMap(([id, { era, position }]) => (era ? [{ ...era, id, position }] : []));
+    const stores = [...this.#states].map(([id, { era, position }]) => ({ ...era, id, position }));
     const choice = chooseEra(stores.sort((a, b) => a.id - b.id));
     if ("parts" in choice) {
       this.#deps.divided(choice, this.#earlyStates);

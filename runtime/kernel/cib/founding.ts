@@ -73,7 +73,7 @@ export function precedingEras(states: MemberStates): string[] {
   return [...states.values()].flatMap(({ era, position, displaced }) => {
     const stored = displaced ?? position;
     const interrupted = stored.promisedPrimary > stored.adoptedPrimary ? [eraId(stored)] : [];
-    return [...(era?.eras ?? []), ...interrupted];
+    return [...era.eras, ...interrupted];
   });
 }
 

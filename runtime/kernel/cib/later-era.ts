@@ -39,7 +39,7 @@ export class EraListener {
   /** Until when an era counts as running that is later than those of all members, or that none of them succeeds. */
   supersededUntilMs(states: MemberStates): number {
     const numbers = [...states.values()].map(({ position, displaced }) => (displaced ?? position).adoptedPrimary);
-    const recorded = [...states.values()].flatMap(({ era }) => era?.eras ?? []);
+    const recorded = [...states.values()].flatMap(({ era }) => era.eras);
     const known = [...numbers.map(eraOf), ...recorded.map(eraOfId)];
     const isRival = (era: number) => era >= eraOf(FIRST_RECORDED_NUMBER) && !known.includes(era);
 

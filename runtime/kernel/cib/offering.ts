@@ -10,7 +10,6 @@ import { eraId, FIRST_RECORDED_NUMBER, numberAfterRecovery } from "../quorum/era
 import type { QuorumConfig } from "../quorum/types.ts";
 import type { QuorumVerdict } from "../quorum/verdict.ts";
 import { nameOf } from "../quorum/votes.ts";
-import { FEATURES } from "../release.ts";
 import { Arbitration } from "./arbitration.ts";
 import type { CarriedState } from "./carried.ts";
 import type { Element } from "./element.ts";
@@ -37,12 +36,6 @@ import { statusOf, versionOf } from "./version.ts";
 type MessageOf<Type extends KernelMessage["type"]> = Extract<KernelMessage, { type: Type }>;
 export type Offer = MessageOf<"catch-up">;
 
-/**
- * Up to feature level 6, a member that disagrees with an offer never answers it. The largest catch-up takes less than
- * this.
- */
-const ANSWER_TIMEOUT_MS = 30_000;
-
 export interface OfferingDeps {
   readonly self: NodeId;
   readonly view: View;
@@ -58,8 +51,7 @@ export interface OfferingDeps {
   readonly outlet: Outlet;
   readonly nowMs: () => number;
   readonly epochMs: () => number;
-  /** Undefined if a member cannot read the messages about eras. */
-  readonly eras: EraRecords | undefined;
+  readonly eras: EraRecords;
   readonly eraListener: EraListener;
   readonly rivalry: Rivalry | undefined;
 }
@@ -81,7 +73,6 @@ export class Offering {
   /** A partial start holds its offer while it listens. Once superseded, only a new view can have quorum. */
   #start: "listening" | "superseded" | "renewing" | undefined;
   #statesRequested = false;
-  #answerDeadlineMs: number | undefined;
 
   /** `states` fills as the members' states arrive. */
   constructor(deps: OfferingDeps, states: MemberStates) {
@@ -164,8 +155,8 @@ export class Offering {
   }
 
   #mustListen(candidate: Candidate): boolean {
-    const { eras, rivalry, quorum, view } = this.#deps;
-    if (eras === undefined || rivalry !== undefined) return false;
+    const { rivalry, quorum, view } = this.#deps;
+    if (rivalry !== undefined) return false;
     if (!isPartialStart(quorum(candidate.log.document), view)) return false;
 
     const { quorate, arbiter } = this.#evaluateQuorum(candidate);
@@ -225,7 +216,7 @@ export class Offering {
   }
 
   #nextNumber(candidate: Candidate): number {
-    const { quorum, self, eras } = this.#deps;
+    const { quorum, self } = this.#deps;
     let next = 1;
     for (const { position } of this.#states.values()) {
       next = Math.max(next, position.promisedPrimary + 1, position.adoptedPrimary + 1);
@@ -234,12 +225,12 @@ export class Offering {
 
     const others = quorum(candidate.log.document).nodes.filter(({ id }) => id !== self);
     const place = { rank: others.filter(({ id }) => id < self).length, nodes: others.length + 1 };
-    return numberAfterRecovery(eras === undefined ? next : Math.max(next, FIRST_RECORDED_NUMBER), place);
+    return numberAfterRecovery(Math.max(next, FIRST_RECORDED_NUMBER), place);
   }
 
   #foundingEntry(candidate: Candidate, verdict: QuorumVerdict, primaryNumber: number): LogEntry | undefined {
     const { eras, view, epochMs } = this.#deps;
-    if (eras === undefined || !verdict.primary || !this.#foundsEra(candidate)) return undefined;
+    if (!verdict.primary || !this.#foundsEra(candidate)) return undefined;
 
     const id = eraId({ promisedPrimary: primaryNumber, promisedMembers: view.members });
     const founded = eras.found(candidate.log.document, {
@@ -256,7 +247,6 @@ export class Offering {
     const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
     const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber(candidate)) : 0;
     this.#offered = { primaryNumber, synced: new Set(), adopted: new Set() };
-    if (this.#unansweredOlder().length > 0) this.#answerDeadlineMs = this.#deps.nowMs() + ANSWER_TIMEOUT_MS;
     return primaryNumber;
   }
 
@@ -294,29 +284,13 @@ export class Offering {
   }
 
   get deadlineMs(): number | undefined {
-    return earliest(this.#arbitration.deadlineMs, this.#answerDeadlineMs, this.#startDeadlineMs);
+    return earliest(this.#arbitration.deadlineMs, this.#startDeadlineMs);
   }
 
   tick(): void {
     if (this.#candidate !== undefined) this.#advanceStart(this.#candidate);
     this.#arbitration.tick();
     this.#offerIfReady();
-    if (this.#answerDeadlineMs !== undefined && this.#answerDeadlineMs <= this.#deps.nowMs()) this.#evictUnanswered();
-  }
-
-  #unansweredOlder(): NodeId[] {
-    const older = this.#deps.view.members.filter(({ featureLevel }) => featureLevel < FEATURES.eras);
-    return older.map(({ id }) => id).filter((id) => !this.#offered?.synced.has(id));
-  }
-
-  #evictUnanswered(): void {
-    const { outlet, quorum, log } = this.#deps;
-    this.#answerDeadlineMs = undefined;
-    for (const node of this.#unansweredOlder()) {
-      const text = `${nameOf(quorum(log.document), node)} has not accepted this view, so it is removed from the membership. Check its quorum settings, or upgrade it.`;
-      outlet.emit({ type: "note", code: "verdict-differs", node, text });
-      outlet.emit({ type: "exclude", node });
-    }
   }
 
   arbiterOutcome(id: string, outcome: ArbiterOutcome): void {
@@ -339,8 +313,8 @@ export class Offering {
     if (!verdict.primary) return;
 
     // Only the first offer of a view can change the log, so a founding needs a new view of the same members.
-    const { eras, outlet, self } = this.#deps;
-    if (eras !== undefined && this.#foundsEra(candidate)) outlet.emit({ type: "exclude", node: self });
+    const { outlet, self } = this.#deps;
+    if (this.#foundsEra(candidate)) outlet.emit({ type: "exclude", node: self });
     else broadcast(this.#deps, this.#offer(this.#assignNumber(verdict, candidate), versionOf(head)));
   }
 

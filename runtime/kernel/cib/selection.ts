@@ -212,9 +212,7 @@ export function evaluateStates(
     return { ...verdict, reason: formatStoreChoice(intact.join(", "), waiting.join(", "), recovery) };
   }
 
-  const restore =
-    `The restore on ${waiting.join(", ")} takes effect when a majority has the same backup and no member runs an earlier release, ` +
-    `or by a recovery on a restored node.`;
+  const restore = `The restore on ${waiting.join(", ")} takes effect when a majority has the same backup, or by a recovery on a restored node.`;
   return { ...verdict, reason: `${restore} ${verdict.reason}` };
 }
 

@@ -2,12 +2,12 @@
 // docs/internals/eras.md.
 //
 // The absent nodes may have gone on under primary numbers that this view cannot know. Skipping those lets its log win
-// against theirs. To an earlier release it is just a high number.
+// against theirs.
 
 import type { LogPosition } from "../messages.ts";
 
 const NUMBERS_PER_ERA = 100_000;
-/** Up to feature level 6, an era had only numbers, and they stayed below this one. */
+/** A store of 0.2.0 or earlier may be in an era that has no record. Its numbers are below this one. */
 export const FIRST_RECORDED_NUMBER = 100 * NUMBERS_PER_ERA;
 /** A log remembers so many eras. A store of a forgotten one waits for the operator. */
 export const MAX_ERAS = 32;
@@ -35,7 +35,7 @@ export function eraOfId(id: string): number {
   return eraOf(Number.parseInt(id, 10));
 }
 
-/** The store holds a backup, and no primary view has adopted it yet. To an earlier release it is a damaged store. */
+/** The store holds a backup, and no primary view has adopted it yet. */
 export function isRestored({ intact, index }: Pick<LogPosition, "intact" | "index">): boolean {
   return !intact && index > 0;
 }

@@ -2,9 +2,7 @@
 // on the release and the configuration, so all nodes and offline tools agree.
 //
 // Format: a property systole-traits-KIND-NAME beside the plugin's entry in the lock, with a JSON object that has the
-// traits of its versions by digest. A node of 0.2.0 could not read an entry with more members, and ignores this record.
-// That is safe: no plan reads the record, the fence race allows for such a node (services/fencer/fence-race.ts), and as
-// coordinator it only admits fewer changes.
+// traits of its versions by digest.
 
 import { Check } from "typebox/schema";
 import type { Traits } from "../../../sdk/agent-traits.ts";

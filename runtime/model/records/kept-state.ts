@@ -10,7 +10,6 @@ import { erasOf } from "./eras.ts";
 import { KEPT_STATE, nodeRecord } from "./node-records.ts";
 import { REMOTE_STOP, recordNamed } from "./safety-state.ts";
 
-// It can get no further member, because 0.2.0 copies it into a message.
 const keptAgentSchema = Type.Object({
   id: Type.String(),
   class: Type.String(),
@@ -27,7 +26,7 @@ const keptStateSchema = Type.Object({
   services: Type.Array(Type.String()),
   /** The agent of each service, so that one that is deleted meanwhile can still be probed. */
   agents: Type.Optional(Type.Array(keptAgentSchema)),
-  /** 0.2.0 does not record them. */
+  /** Absent in a record of 0.2.0 or earlier. */
   promoted: Type.Optional(Type.Array(Type.String())),
   /** It had the transient attribute `maintenance`, as with `stop --keep-services`. */
   isInMaintenance: Type.Optional(Type.Boolean()),

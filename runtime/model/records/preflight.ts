@@ -1,5 +1,5 @@
 // The results of a node's preflight checks ("could this resource start here?") and its surveys of data and files, as
-// one transient node attribute. Nodes of 0.2.0 ignore the surveys.
+// one transient node attribute.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
 // was checked, without any write.

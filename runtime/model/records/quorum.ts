@@ -35,7 +35,7 @@ const requestSchema = Type.Object({
   outdated: nodeIds,
   /** Other nodes whose files had other rules when they were last online. */
   differing: nodeIds,
-  /** Nodes that may run an earlier release, which counts by its file. */
+  /** Nodes that have not been online since this record began. They still count by their files. */
   unreported: nodeIds,
 });
 

@@ -31,7 +31,7 @@ export class AnnouncementAssembler {
 
   /** The announcement, when it is complete. */
   add(piece: Configured): Announcement | undefined {
-    const { incarnation, era, version, index, of } = piece;
+    const { incarnation, era = 0, version, index, of } = piece;
     const source = `${incarnation} ${era} ${version} ${of}`;
     // Lists without a version cannot be told apart, so their pieces count for one round only.
     if (source !== this.#source || (version === 0 && index === 0)) this.#pieces = Array.from({ length: of });
@@ -43,7 +43,7 @@ export class AnnouncementAssembler {
 
     this.#source = "";
     return {
-      ...given({ era }),
+      era,
       version,
       nodes: pieces.map(({ node }) => node),
       otherLinks: pieces.flatMap(({ node, pending }) => (pending ? [{ node: node.id, links: pending }] : [])),

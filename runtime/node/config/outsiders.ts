@@ -2,7 +2,7 @@
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
-import { INTRODUCTIONS_LEVEL, type RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
+import type { RosterDatagram } from "../../protocol/peer/roster-announcement.ts";
 import type { Decrypted } from "../network/encryption.ts";
 import type { AnnounceOrder, FromNetwork, RemovalOrder } from "../network/worker-protocol.ts";
 import { AnnouncementAssembler, introduction, splitAnnouncement } from "./announcements.ts";
@@ -25,25 +25,16 @@ export class Outsiders {
   readonly #deps: OutsidersDeps;
   readonly #assemblers = new Map<NodeId, AnnouncementAssembler>();
   readonly #removed = new Map<NodeId, { readonly incarnation: Incarnation; readonly reportedMs: number }>();
-  /** The peers that were last heard with a feature level below `INTRODUCTIONS_LEVEL`. */
-  readonly #older = new Set<NodeId>();
 
   constructor(deps: OutsidersDeps) {
     this.#deps = deps;
   }
 
-  heard({ from, featureLevel }: Decrypted): void {
-    if (featureLevel < INTRODUCTIONS_LEVEL) this.#older.add(from);
-    else this.#older.delete(from);
-  }
-
   announce({ announcement, to }: Omit<AnnounceOrder, "order">): void {
     const { self, incarnation, introduces, isReachable, send } = this.#deps;
-    const { version, nodes } = announcement;
 
     for (const node of introduces ? to : to.filter(isReachable)) {
-      const readable = this.#older.has(node) ? { version, nodes } : announcement;
-      const needed = isReachable(node) ? readable : introduction(readable, self, node);
+      const needed = isReachable(node) ? announcement : introduction(announcement, self, node);
       for (const piece of splitAnnouncement(needed, incarnation)) send(node, piece);
     }
   }
@@ -60,22 +51,21 @@ export class Outsiders {
 
   notifyRemoved({ node, version, era }: Omit<RemovalOrder, "order">): void {
     const of = this.#removed.get(node)?.incarnation;
-    const rank = given({ version, era: era === 0 || this.#older.has(node) ? undefined : era });
+    const rank = given({ version, era: era || undefined });
     if (of !== undefined) this.#deps.send(node, { type: "removed", incarnation: this.#deps.incarnation, of, ...rank });
   }
 
-  receive({ from, featureLevel }: Decrypted, datagram: RosterDatagram): void {
+  receive({ from }: Decrypted, datagram: RosterDatagram): void {
     const { incarnation, report } = this.#deps;
-    const era = featureLevel < INTRODUCTIONS_LEVEL ? undefined : (datagram.era ?? 0);
     if (datagram.type === "removed") {
-      const { of, version } = datagram;
-      if (of === incarnation) report({ type: "roster", report: "removed", by: from, ...given({ version, era }) });
+      const { of, version, era = 0 } = datagram;
+      if (of === incarnation) report({ type: "roster", report: "removed", by: from, era, ...given({ version }) });
       return;
     }
 
     const assembler = this.#assemblers.get(from) ?? new AnnouncementAssembler();
     this.#assemblers.set(from, assembler);
-    const announcement = assembler.add({ ...datagram, ...given({ era }) });
+    const announcement = assembler.add(datagram);
     if (announcement !== undefined) report({ type: "roster", report: "announcement", announcement });
   }
 }

@@ -7,7 +7,6 @@ import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Link, type Links, transportAddress } from "../../model/node-list.ts";
 import { nowMs } from "../../os/clock.ts";
-import { INTRODUCTIONS_LEVEL } from "../../protocol/peer/roster-announcement.ts";
 import { DatagramCipher } from "./encryption.ts";
 import { UnknownSenders } from "./unknown-senders.ts";
 import type { NetworkStart } from "./worker-protocol.ts";
@@ -26,19 +25,12 @@ export async function searchAddress(
   const found = new Map<number, Link>();
 
   const sockets = candidates(start, links).map((local) =>
-    listen(local, (bytes, from) => {
+    listen(local, (bytes) => {
       // The announcement must name this address: a replay could be sent to any.
       const piece = senders.read(bytes, nowMs())?.piece;
       for (const named of piece?.node.id === start.self.number ? [piece.node.links, piece.pending ?? []] : [])
         for (const [link, address] of named.entries())
           if (transportAddress(address) === transportAddress(local)) found.set(link, local);
-
-      // The previous release sends only heartbeats.
-      for (const { number, addresses, others = [] } of start.peers) {
-        const link = links.findIndex((_, at) => [addresses, ...others].some((set) => set[at] === from));
-        const decrypted = links[link]?.port === local.port && cipher.decrypt(bytes, number);
-        if (typeof decrypted === "object" && decrypted.featureLevel < INTRODUCTIONS_LEVEL) found.set(link, local);
-      }
     }),
   );
   await sleep(forMs);
@@ -59,10 +51,8 @@ function candidates({ self, peers, transport }: NetworkStart, links: Readonly<Li
     .filter((link) => !known.includes(transportAddress(link)));
 }
 
-function listen({ address, port }: Link, receive: (bytes: Uint8Array, from: string) => void): Socket {
-  const socket = createSocket(isIPv6(address) ? "udp6" : "udp4", (bytes, from) =>
-    receive(bytes, transportAddress(from)),
-  );
+function listen({ address, port }: Link, receive: (bytes: Uint8Array) => void): Socket {
+  const socket = createSocket(isIPv6(address) ? "udp6" : "udp4", receive);
   // An address that cannot be bound is no candidate.
   return socket.on("error", () => undefined).bind(port, address);
 }

@@ -175,7 +175,6 @@ class NetworkThread {
     const sender = route.node;
     const from = this.#names.get(sender) ?? "";
     const decrypted = this.#cipher.decrypt(encrypted, sender);
-    if (typeof decrypted !== "string") this.#outsiders.heard(decrypted);
 
     const isShutOut = this.#removed.has(sender) || (typeof decrypted !== "string" && decrypted.isReplaced);
     if (isShutOut || decrypted === "unknown-node" || decrypted === "misnumbered") this.receiveUnknown(encrypted);

@@ -1,6 +1,5 @@
 // Surveys and checks resources that are not configured yet, on the members, for the warnings of a command.
 
-import { FEATURES } from "../../kernel/release.ts";
 import type { SurveyCall } from "../../model/preflight/targets.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { nowMs } from "../../os/clock.ts";
@@ -36,7 +35,7 @@ export async function collectSurveys(
   if (local.surveys.length === 0) return { nodes: [] };
 
   const members = standing?.view.members ?? [];
-  const peers = members.filter(({ id, featureLevel }) => id !== rpc.self && featureLevel >= FEATURES.surveys);
+  const peers = members.filter(({ id }) => id !== rpc.self);
   return { nodes: [local, ...(await Promise.all(peers.map(({ id }) => ask(id))))] };
 }
 
@@ -45,9 +44,7 @@ export async function preflightOn(
   { nodes }: NodeConfig,
   { node, ...call }: ApiParams<"preflight">,
 ): Promise<ApiResult<"preflight">> {
-  const member = standing?.view.members.find(
-    ({ id, featureLevel }) => nodeName(nodes, id) === node && featureLevel >= FEATURES.surveys,
-  );
+  const member = standing?.view.members.find(({ id }) => nodeName(nodes, id) === node);
   const finding = member && (await rpc.call(member.id, "preflight", call));
-  return finding ?? { result: { unknown: "The node is no member of this release, or has not responded." }, paths: [] };
+  return finding ?? { result: { unknown: "The node is no member, or has not responded." }, paths: [] };
 }

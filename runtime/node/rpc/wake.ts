@@ -1,15 +1,14 @@
 // Asks a member to start its idle agents before a move.
 
 import type { NodeId, View } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { RPC_METHODS } from "../../protocol/peer/rpc.ts";
 import type { AgentsWoken } from "../../services/messages.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
 export async function wakeAgents(rpc: Pick<PeerRpc, "call">, node: NodeId, view?: View): Promise<AgentsWoken> {
-  const isSupported = view?.members.some(({ id, featureLevel }) => id === node && featureLevel >= FEATURES.agentWakeUp);
+  const isMember = view?.members.some(({ id }) => id === node);
   // A call to this node itself has no timeout.
-  if (isSupported) await resultWithin(RPC_METHODS.wake.timeoutMs, rpc.call(node, "wake", {}));
+  if (isMember) await resultWithin(RPC_METHODS.wake.timeoutMs, rpc.call(node, "wake", {}));
   return { type: "agents-woken", node };
 }

@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { pendingParams, type Session } from "../../client/session.ts";
-import { MIN_MEMBER_LEVEL } from "../../kernel/release.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 
 export type ControllerState = "S_IDLE" | "S_TRANSITION_ENGINE" | "S_NOT_DC" | "S_ELECTION";
@@ -40,7 +40,7 @@ async function responds(session: Session, report: StatusReport, name: string, si
     standing?.view.members.find(({ id }) => id === nodes.find((node) => node.name === name)?.id);
   const member = memberOf(report);
   if (member === undefined) return false;
-  if (report.pending?.complete === true && member.featureLevel >= MIN_MEMBER_LEVEL) return true;
+  if (report.pending?.complete === true && member.featureLevel >= FEATURES.pendingResponses) return true;
   // Some member is silent or ahead. A search for events names the silent ones, and skips those that have left
   // meanwhile.
   const question = { sinceEpochMs: report.epochMs, untilEpochMs: report.epochMs, limit: 1 };

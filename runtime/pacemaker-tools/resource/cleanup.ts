@@ -8,6 +8,7 @@ import { findNode } from "../../formats/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
@@ -75,7 +76,7 @@ export function failedTargets(cib: Element, scope: CleanupScope): Target[] {
 /** Concurrently, so that no resource starts on the first node that is cleared only to move to the next. */
 async function send(call: ResourceCall, session: Session, targets: readonly Target[]): Promise<void> {
   if (targets.some(({ operation }) => operation !== undefined))
-    await requireUpgraded(session, "keep the fail counts of other operations");
+    await requireUpgraded(session, "keep the fail counts of other operations", FEATURES.cleanupOptions);
 
   for (let at = 0; at < targets.length; at += CONCURRENT_REQUESTS) {
     const batch = targets.slice(at, at + CONCURRENT_REQUESTS);

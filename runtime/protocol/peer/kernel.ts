@@ -222,7 +222,7 @@ export const kernelMessageSchemas = [
     startOverride: Type.Boolean(),
     nodeState: Type.Optional(elementSchema),
     brief: onlyTrue,
-    era: Type.Optional(eraReport),
+    era: eraReport,
   }),
   message("state-wanted", { view: viewId }),
   message("fetch", {

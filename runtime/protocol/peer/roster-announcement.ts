@@ -6,11 +6,8 @@ import { nodeEntrySchema } from "../../model/node-list.ts";
 import { count, incarnation, message } from "../../services/wire/fields.ts";
 
 const place = Type.Integer({ minimum: 0, maximum: 64 });
-/** Omitted if 0, because a silent receiver may have feature level 6. */
+/** Omitted if 0. */
 const era = Type.Optional(count);
-
-/** The feature level that has `era`, `pending` and `generation`, and announces to silent nodes. */
-export const INTRODUCTIONS_LEVEL = 7;
 
 /** Entry `index` of a node list with `of` entries. `version` is the roster's, or 0 without one. */
 export const configuredSchema = message("configured", {

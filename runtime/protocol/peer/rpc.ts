@@ -157,13 +157,13 @@ const METHODS = {
     timeoutMs: 2_000,
     isDiagnostic: true,
   },
-  /** Feature level 7. Tells where the data of resources would lie. */
+  /** Tells where the data of resources would lie. */
   survey: { params: surveyRequest, result: surveyResponse, timeoutMs: SURVEY_TIMEOUT_MS + 500, isDiagnostic: true },
-  /** Feature level 7. With parameters that are not configured yet. */
+  /** With parameters that are not configured yet. */
   preflight: { params: preflightRequest, result: preflightResponse, timeoutMs: 10_000, isDiagnostic: true },
-  /** Feature level 7. Checks a service at its virtual IP, for a drill. */
+  /** Checks a service at its virtual IP, for a drill. */
   serviceCheck: { params: checkRequest, result: checkResponse, timeoutMs: 2 * CHECK_TIMEOUT_MS, isDiagnostic: true },
-  /** Feature level 7. Starts the idle agents. The timeout is short, because a planned move waits for it. */
+  /** Starts the idle agents. The timeout is short, because a planned move waits for it. */
   wake: { params: {}, result: {}, timeoutMs: 1_000 },
   /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },

@@ -53,6 +53,7 @@ const METHODS = {
   },
   attribute: { params: { node: Type.String({ maxLength: CIB_LIMITS.idCharacters }), name: id }, result: optionalValue },
   record: { params: { resource }, result: optionalValue },
+  /** Only daemons of earlier releases call this. */
   "replace-record": {
     params: { resource, expected: Type.Optional(value), value },
     result: { isReplaced: Type.Boolean() },

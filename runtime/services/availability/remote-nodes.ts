@@ -58,7 +58,7 @@ function newSignOfLife(before: Element | undefined, state: Element): number | un
   return heard === earlier ? undefined : Math.round(Number(heard)) || undefined;
 }
 
-/** A coordinator of 0.2.0 does not record the last sign of life. It was then one timeout ago. */
+/** A last sign of life that is not recorded counts as one timeout ago. */
 function lossMark(
   node: string,
   heardMs: number | undefined,

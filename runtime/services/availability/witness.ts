@@ -234,12 +234,9 @@ export class Witness {
     return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
   }
 
-  /** The coordinator notes them too, because the speaker may run an earlier release. */
   #remoteLosses(epochMs: number): Mark[] {
-    const { standing } = this.#state;
-    const isCoordinator = standing?.established === true && standing.coordinator === this.#config.self;
-    if (this.#isSpeaker || isCoordinator)
-      return this.#losses.read(this.#viewpoint, this.#state.fencingHistory, epochMs);
+    const { standing, fencingHistory } = this.#state;
+    if (this.#isSpeaker) return this.#losses.read(this.#viewpoint, fencingHistory, epochMs);
 
     if (standing?.established) this.#losses.reset();
     return [];

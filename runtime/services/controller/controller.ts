@@ -321,7 +321,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
     this.#recovery?.run((log) => log.standing(quorumState));
-    this.#engine.ownership.setQuorumState(quorumState, this.#nowMs);
+    this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
     if (quorumState.coordinator !== this.#config.self) {
       if (quorumState.established) this.#stepDown();
@@ -478,7 +478,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       context,
     );
     recordStoppedNodes(context);
-    reconcileCleanStops(quorumState.view, context);
+    reconcileCleanStops(context);
   }
 
   /**

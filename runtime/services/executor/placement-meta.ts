@@ -20,12 +20,6 @@ export function withPlacement(call: AgentCall, placement: Placement | undefined)
   return { ...call, meta };
 }
 
-/** For a remote node. An owner of 0.2.0 sends no placement, so no foreign service is stopped or adopted for it. */
-export function withDefaultPlacement(call: AgentCall): AgentCall {
-  const isMissing = !(EXCLUDED in call.meta) && (call.verb === "monitor" || call.verb === "stop");
-  return isMissing ? withPlacement(call, { isExcluded: true, isUnmanaged: true, virtualIps: [] }) : call;
-}
-
 export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
   return {
     isExcluded: meta[EXCLUDED] === "true",

@@ -13,7 +13,6 @@ import type { NodeId, View, ViewMember } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { effectiveQuorum } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { runsMoreServices } from "../even-split.ts";
@@ -21,8 +20,6 @@ import { mayCall } from "./callers.ts";
 import type { RaceDelays } from "./contract.ts";
 import { deviceDelayMs, deviceOn, type FenceDevice, readDevices, serves, USUAL_SWITCH_MS } from "./devices.ts";
 import { levelsFor } from "./fence.ts";
-
-const TURNS = 3;
 
 /** What the length of a turn depends on. */
 export interface RaceSetup {
@@ -76,7 +73,7 @@ export class FenceRace {
 
     const { quorum, detectionTimeoutMs } = this.#config;
     const setup = { cib, nodes: quorum(cib).nodes, detectionTimeoutMs };
-    return delaysAt(this.#swapAt(nowMs), setup, this.#peer !== undefined && ignoresSwitchTimes(this.#peer));
+    return delaysAt(this.#swapAt(nowMs), setup);
   }
 
   #isTwoNode(cib: Element): boolean {
@@ -91,11 +88,7 @@ export class FenceRace {
 
 /** The delays in a view of both nodes, once the services have stayed where they are. */
 export function settledDelays(setup: RaceSetup, view: View): RaceDelays {
-  return delaysAt(swapGoalMs(setup.cib, view, setup.detectionTimeoutMs), setup, view.members.some(ignoresSwitchTimes));
-}
-
-function ignoresSwitchTimes({ featureLevel }: ViewMember): boolean {
-  return featureLevel < FEATURES.traits;
+  return delaysAt(swapGoalMs(setup.cib, view, setup.detectionTimeoutMs), setup);
 }
 
 /** The time between two turns. The nodes notice a partition up to one detection timeout apart. */
@@ -132,12 +125,10 @@ function swapGoalMs(cib: Element, { members: [lower, higher] }: View, detectionT
 }
 
 /** The nodes can have the same turn only if their progress differs by a whole step. */
-function delaysAt(swapMs: number, setup: RaceSetup, hasOlderNode: boolean): RaceDelays {
+function delaysAt(swapMs: number, setup: RaceSetup): RaceDelays {
   const { detectionTimeoutMs } = setup;
   const stepMs = usualTurnMs(detectionTimeoutMs);
-  const neededMs = turnMs(setup);
-  // An older node has the usual turns. A longer second turn must not coincide with its third.
-  const lengthMs = hasOlderNode && neededMs > stepMs ? Math.max(neededMs, TURNS * stepMs) : neededMs;
+  const lengthMs = turnMs(setup);
   const turns = (lower: number, higher: number): RaceDelays => ({
     lowerMs: detectionTimeoutMs + lower * lengthMs,
     higherMs: detectionTimeoutMs + higher * lengthMs,
@@ -168,26 +159,20 @@ function hasDeviceDelays(cib: Element, moment: Moment | undefined): boolean {
 
 export interface HeadStart {
   readonly durationMs: number;
-  readonly source: "device-delay" | "priority-delay" | "older-node";
+  readonly source: "device-delay" | "priority-delay";
 }
 
 /** The head start, if something replaces the default with less than the devices need. */
-export function shortHeadStart(setup: RaceSetup, view: View, moment: Moment): HeadStart | undefined {
-  const { cib, detectionTimeoutMs } = setup;
-  const { priorityFencingMs } = propertiesOf(cib, moment);
-  const candidates: HeadStart[] = [];
+export function shortHeadStart(setup: RaceSetup, moment: Moment): HeadStart | undefined {
+  const { priorityFencingMs } = propertiesOf(setup.cib, moment);
+  const hasDelays = hasDeviceDelays(setup.cib, moment);
+  if (!hasDelays && priorityFencingMs <= 0) return undefined;
 
-  if (hasDeviceDelays(cib, moment)) {
-    // The two delays may favour different nodes.
-    const durationMs = Math.abs(deviceHeadStartMs(setup) - priorityFencingMs);
-    candidates.push({ durationMs, source: "device-delay" });
-  } else {
-    if (priorityFencingMs > 0) candidates.push({ durationMs: priorityFencingMs, source: "priority-delay" });
-    if (view.members.some(ignoresSwitchTimes))
-      candidates.push({ durationMs: usualTurnMs(detectionTimeoutMs), source: "older-node" });
-  }
-
-  return candidates.find(({ durationMs }) => durationMs < switchMs(setup));
+  // The two delays may favour different nodes.
+  const durationMs = hasDelays ? Math.abs(deviceHeadStartMs(setup) - priorityFencingMs) : priorityFencingMs;
+  return durationMs < switchMs(setup)
+    ? { durationMs, source: hasDelays ? "device-delay" : "priority-delay" }
+    : undefined;
 }
 
 /** On average, two random delays differ by a third of their range. */

@@ -25,8 +25,6 @@ export interface AbsentNodesDeps {
   readonly self: NodeId;
   nextLinkId(): LinkId;
   emit(effect: ConnectionsEffect): void;
-  /** The coordinator runs 0.2.0, and does not maintain the marks of a search. */
-  judgesAlone(): boolean;
   onReached(remote: string, link: LinkId): void;
 }
 
@@ -66,7 +64,7 @@ export class AbsentNodes {
     const before = new Map(this.#dialAtMs);
     this.#dialAtMs.clear();
     for (const node of remoteNodes(cib).values()) {
-      const isSilent = !this.#deps.judgesAlone() && remoteState(cib, node.name)?.attributes[SILENCE] !== undefined;
+      const isSilent = remoteState(cib, node.name)?.attributes[SILENCE] !== undefined;
       if (!isSilent && !this.#isAbsent(node, cib)) continue;
 
       const nextMs = nowMs + (isSilent ? SEARCH_INTERVAL_MS : DIAL_INTERVAL_MS);
@@ -97,7 +95,7 @@ export class AbsentNodes {
     const endpoint = { node, server, port };
     const session = { remote: node, epoch: issuedEpoch(cib, node) };
     this.#dial(endpointInUse(endpoint, cib), { type: "remote-answers", ...session }, nowMs);
-    if (keptAddress(cib, node) !== undefined && !this.#deps.judgesAlone())
+    if (keptAddress(cib, node) !== undefined)
       this.#dial(endpoint, { type: "remote-moved", ...session, address: formatAddress(endpoint) }, nowMs);
   }
 

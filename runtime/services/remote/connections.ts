@@ -13,7 +13,7 @@ import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { ConnectionsConfig, ConnectionsEffect, ConnectionsInput } from "./effects.ts";
 import { endpointInUse, endpointOf } from "./endpoint.ts";
-import { DEFAULT_DETECTION_MS, DETECTION_META, EPOCH_META, joinsSearches, type RemoteOrder } from "./messages.ts";
+import { DEFAULT_DETECTION_MS, DETECTION_META, EPOCH_META, type RemoteOrder } from "./messages.ts";
 import { RemoteSession } from "./session.ts";
 
 /** A start gives up this long before its timeout, to report why. */
@@ -45,7 +45,6 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   readonly #absent: AbsentNodes;
   #cib: Element;
   #allowed: boolean | undefined;
-  #judgesAlone = false;
   #lastLinkId = 0;
   #epochOffsetMs = 0;
   #nowMs = 0;
@@ -58,7 +57,6 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       self: config.self,
       nextLinkId: () => this.nextLinkId(),
       emit: (effect) => this.#emit(effect),
-      judgesAlone: () => this.#judgesAlone,
       onReached: (remote, link) => this.#run(remote, (session) => session.reached(link)),
     });
   }
@@ -102,9 +100,6 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         break;
       case "agent-request":
         this.#request(input);
-        break;
-      case "standing":
-        this.#judgesAlone = !joinsSearches(input.standing.view, input.standing.coordinator);
         break;
       case "activation":
         this.#allowed = input.allowed;
@@ -264,7 +259,6 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
       emit: (effect: ConnectionsEffect) => this.#emit(effect),
       cib: () => this.#cib,
       endpoint: () => endpointInUse(endpoint, this.#cib),
-      judgesAlone: () => this.#judgesAlone,
       epochOffsetMs: () => this.#epochOffsetMs,
       register: () => {
         const link = this.nextLinkId();

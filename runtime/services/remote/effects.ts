@@ -3,7 +3,6 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
-import type { QuorumState } from "../../kernel/messages.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { ExecutorConfig } from "../executor/contract.ts";
 import type { ConfiguredRequest } from "../executor/requests.ts";
@@ -29,7 +28,6 @@ export type ConnectionsInput =
   | PluginAbort<"resource-agent">
   | { readonly type: "agent-request"; readonly remote: string; readonly request: ConfiguredRequest }
   | { readonly type: "activation"; readonly allowed: boolean | undefined }
-  | { readonly type: "standing"; readonly standing: QuorumState }
   | { readonly type: "report-again" }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "wall-clock"; readonly epochMs: number };

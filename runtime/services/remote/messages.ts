@@ -1,7 +1,5 @@
 // Messages about remote nodes between their owners and the coordinator.
 
-import type { NodeId, View } from "../../kernel/membership/view.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import type { Infer } from "../wire/fields.ts";
 import type { leaseMessageSchemas, remoteOrderSchema, remoteReportSchemas, sessionSchema } from "../wire/members.ts";
 
@@ -32,9 +30,4 @@ type Agent = { readonly [Part in "class" | "provider" | "type"]?: string | undef
 
 export function isConnection({ class: agentClass, provider, type }: Agent): boolean {
   return agentClass === "ocf" && provider === "pacemaker" && type === "remote";
-}
-
-/** False for a member of 0.2.0. As an owner, it judges a silence alone, and as the coordinator, it expects that. */
-export function joinsSearches({ members }: View, member: NodeId): boolean {
-  return members.some(({ id, featureLevel }) => id === member && featureLevel >= FEATURES.remoteSearch);
 }

@@ -35,8 +35,6 @@ export interface SessionDeps extends Pick<LinkDeps, "register" | "endpoint"> {
   readonly config: ConnectionsConfig;
   emit(effect: ConnectionsEffect): void;
   cib(): Element;
-  /** The coordinator runs 0.2.0, and leaves it to the owner when a silent node is lost. */
-  judgesAlone(): boolean;
   /** The wall clock minus the monotonic one. */
   epochOffsetMs(): number;
   /** The first attach has succeeded, or failed for good. */
@@ -151,7 +149,10 @@ export class RemoteSession {
 
   /** The order may have crossed the end of the silence. */
   giveUp(): void {
-    if (this.#silence.isReported && this.#silence.givesUpAtMs === undefined) this.#dialLastTime();
+    if (!this.#silence.isReported || this.#silence.givesUpAtMs !== undefined) return;
+
+    this.#silence.givesUpAtMs = this.#nowMs + LAST_DIAL_MS;
+    this.#link.hurry(this.#nowMs);
   }
 
   /** Another link of this member has just reached the daemon. */
@@ -175,7 +176,7 @@ export class RemoteSession {
 
     if (this.#loss === undefined) {
       const { incarnation, version, recorded } = this.#daemon;
-      const isBooted = incarnation === this.#bootedIncarnation && !this.#deps.judgesAlone();
+      const isBooted = incarnation === this.#bootedIncarnation;
       const daemon = { incarnation, ...given({ version, hasRebooted: isBooted || undefined }), recorded };
       this.#deps.emit({ type: "report", report: { type: "remote-attached", ...this.#session, ...daemon } });
       if (this.#silence.isReported || this.#isRestarting) this.#reportSilence();
@@ -317,7 +318,7 @@ export class RemoteSession {
   /** No plan would start an unmanaged connection again. Only monitors may be repeated on the new boot. */
   get #outlastsReboot(): boolean {
     const isHarmless = ({ message }: OpenCall) => message.type === "abort" || message.call.verb === "monitor";
-    return this.#isInMaintenance && !this.#deps.judgesAlone() && [...this.#calls.values()].every(isHarmless);
+    return this.#isInMaintenance && [...this.#calls.values()].every(isHarmless);
   }
 
   get #allowedMs(): number {
@@ -329,7 +330,6 @@ export class RemoteSession {
     const silence = this.#silence;
     if (this.#daemon === undefined || this.#loss !== undefined || this.#end !== undefined) return undefined;
     if (silence.givesUpAtMs !== undefined) return silence.givesUpAtMs;
-    if (this.#deps.judgesAlone()) return silence.reachesMs(this.#allowedMs);
 
     return silence.isReported ? undefined : silence.reachesMs(Math.min(this.#link.timeoutMs / 4, MAX_UNREPORTED_MS));
   }
@@ -338,19 +338,11 @@ export class RemoteSession {
     if (this.#silence.givesUpAtMs !== undefined) {
       const silentMs = Math.round(this.#nowMs - this.#link.heardMs);
       this.#setLoss(`its daemon has not answered for ${silentMs} ms (${this.linkProblem})`);
-    } else if (this.#deps.judgesAlone()) this.#dialLastTime();
-    else this.#reportSilence();
-  }
-
-  #dialLastTime(): void {
-    this.#silence.givesUpAtMs = this.#nowMs + LAST_DIAL_MS;
-    this.#link.hurry(this.#nowMs);
+    } else this.#reportSilence();
   }
 
   #reportSilence(): void {
-    this.#silence.isReported = !this.#deps.judgesAlone();
-    if (!this.#silence.isReported) return;
-
+    this.#silence.isReported = true;
     const times = { silentMs: this.#silence.countedMs(this.#nowMs), allowedMs: this.#allowedMs };
     this.#deps.emit({ type: "report", report: { type: "remote-silent", ...this.#session, ...times } });
   }

@@ -8,10 +8,15 @@ import { entryOf, isSameLinks, MAX_NODES, mergeLists, type NodeList, transportAd
 import type { NodeLinks, Roster } from "../../model/records/roster.ts";
 
 export interface RosterRank {
-  /** Absent from a node of feature level 6, which is taken to be in the receiver's era. */
-  readonly era?: number;
+  readonly era: number;
   /** 0: the sender has no roster, or only a restored one. */
   readonly version: number;
+}
+
+/** A sender with quorum states no version. */
+export interface RemovalNotice {
+  readonly era: number;
+  readonly version?: number;
 }
 
 export interface Announcement extends RosterRank {
@@ -39,12 +44,12 @@ export function eraOfRoster(position: LogPosition | undefined, established?: Quo
 }
 
 /** A restored roster ranks lowest, so that a stray restore redirects and stops no node. */
-export function rankOf({ roster, era }: RosterKnowledge): Required<RosterRank> {
+export function rankOf({ roster, era }: RosterKnowledge): RosterRank {
   return era === "restored" ? { era: 0, version: 0 } : { era, version: roster?.version ?? 0 };
 }
 
 function compareRanks(a: RosterRank, b: RosterRank): number {
-  return (a.era === undefined || b.era === undefined ? 0 : a.era - b.era) || a.version - b.version;
+  return a.era - b.era || a.version - b.version;
 }
 
 /** The announcement, if it overrides this node's roster. Otherwise it only adds peers and addresses. */
@@ -92,7 +97,7 @@ export function mergeAnnouncement(known: RosterKnowledge, received: Announcement
 
 /** A restored roster or an era with a lower number may be a rival. Only a view with all its nodes can find that out. */
 function withRivalNodes(known: RosterKnowledge, received: Announcement): Announcement | undefined {
-  const { era = 0, version, nodes } = received;
+  const { era, version, nodes } = received;
   if (era === 0 && version > 0) return known.announced;
 
   // Another era may also have changed addresses.
@@ -121,11 +126,8 @@ export function addressesIn({ nodes, otherLinks = [] }: Pick<Announcement, "node
   return [...nodes.map(({ id, links }) => ({ node: id, links })), ...otherLinks];
 }
 
-/**
- * False if this node may have been added since, or is newly installed. A sender with quorum states no version, and only
- * a later era outranks it.
- */
-export function isRemovalBinding(known: RosterKnowledge, notice: Partial<RosterRank>): boolean {
+/** False if this node may have been added since, or is newly installed. Only a later era outranks a quorum. */
+export function isRemovalBinding(known: RosterKnowledge, notice: RemovalNotice): boolean {
   if (notice.version !== undefined && (known.roster === undefined || known.era === "restored")) return false;
   const rank = { version: Number.POSITIVE_INFINITY, ...notice };
   return compareRanks(rank, newerAnnouncement(known) ?? rankOf(known)) >= 0;

@@ -9,7 +9,7 @@ import { type Links, type NodeList, nodeEntrySchema, nodeListSchema } from "../.
 import { quorumModeSchema, quorumRulesSchema } from "../../model/records/quorum.ts";
 import { fingerprintSchema } from "../../model/records/roster.ts";
 import { closed } from "../../model/values/schema.ts";
-import type { Announcement, RosterRank } from "./announced.ts";
+import type { Announcement, RemovalNotice } from "./announced.ts";
 
 const id = Type.String({ minLength: 1, maxLength: 256 });
 const who = Type.String({ maxLength: 8_192 });
@@ -20,8 +20,7 @@ const routeSchema = closed({ node: entry.id, from: Type.String(), at: Type.Strin
 
 const filesSchema = closed({
   nodes: nodeListSchema,
-  /** Only between nodes of the feature level `recordedQuorum`, as is `rosterVersion`. */
-  quorum: Type.Optional(quorumRulesSchema),
+  quorum: quorumRulesSchema,
   /** No write for an earlier version of the roster is pending. */
   rosterVersion: Type.Optional(Type.Integer()),
   /** The sending key, and the second key that is accepted during a key change. */
@@ -116,7 +115,7 @@ export type RosterReport =
    * Another node reports that this one was removed. Outside a primary view it adds its roster version, which may be
    * outdated.
    */
-  | ({ readonly report: "removed"; readonly by: NodeId } & Partial<RosterRank>);
+  | ({ readonly report: "removed"; readonly by: NodeId } & RemovalNotice);
 
 /** To the host. `use-nodes`, `write-nodes` and `key` are answered by the report `files`. */
 export type RosterOrder =
@@ -133,7 +132,7 @@ export type RosterOrder =
   | { readonly order: "write-quorum"; readonly rules: QuorumRules }
   | { readonly order: "key"; readonly step: "use" | "forget" | "drop"; readonly fingerprint: string }
   | { readonly order: "use-votes"; readonly votes: ReadonlyMap<NodeId, number> }
-  | ({ readonly order: "notify-removed"; readonly node: NodeId } & Partial<RosterRank>)
+  | ({ readonly order: "notify-removed"; readonly node: NodeId } & RemovalNotice)
   | { readonly order: "announce"; readonly announcement: Announcement; readonly to: readonly NodeId[] };
 
 export type RosterHostInput = { readonly type: "roster" } & RosterReport;

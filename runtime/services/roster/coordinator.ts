@@ -68,9 +68,7 @@ function rosterOrKeyChange(situation: DecisionInput): Decision | undefined {
   const next = followFiles(roster, facts);
   if (next.version !== roster.version) return { edits: [rosterEdit(next)], why: describeFollowing(roster, next) };
 
-  // A coordinator of an earlier release, which reports no rules, would never clear a mark.
-  const mayMark = [...files.values()].every(({ quorum }) => quorum !== undefined);
-  const marked = next === roster && mayMark ? markDifferingLists(roster, facts.files) : next;
+  const marked = next === roster ? markDifferingLists(roster, facts.files) : next;
   if (marked !== roster)
     return { edits: [rosterEdit(marked)], why: "the cluster keeps its own records", isRoutine: true };
 

@@ -10,7 +10,6 @@ import { engineRemedy } from "../../kernel/quorum/backend-votes.ts";
 import { configuredVotes } from "../../kernel/quorum/effective.ts";
 import { refuseImpossible } from "../../kernel/quorum/settings-check.ts";
 import type { QuorumConfig, QuorumRules } from "../../kernel/quorum/types.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { votesOf } from "../../model/node-list.ts";
@@ -44,20 +43,18 @@ export interface ModeChoice {
   readonly force?: boolean | undefined;
 }
 
-/** The rules in each member's file. An earlier release reports none. */
-export type FileRules = ReadonlyMap<NodeId, { readonly quorum?: QuorumRules }>;
+/** The rules in each member's file. */
+export type FileRules = ReadonlyMap<NodeId, { readonly quorum: QuorumRules }>;
 
 /** The next change that needs no command, if any. */
 export function followRules(facts: ModeFacts, roster: Roster, files: FileRules): Decision | undefined {
   const { cib } = facts;
   const before = quorumRequestOf(cib);
-  const haveAllReported = [...files.values()].every(({ quorum }) => quorum !== undefined);
-  if (before === undefined && !haveAllReported) return undefined;
   // While the steps last, a report may be overtaken by a write for the previous command.
   if (before !== undefined && before.wanted?.mode !== recordedRules(cib)?.mode) return undefined;
 
   const request = before ?? { outdated: [], differing: [], unreported: roster.nodes.map(({ id }) => id) };
-  const proposed = haveAllReported ? proposedRules(request, roster, files) : undefined;
+  const proposed = proposedRules(request, roster, files);
   const next = withReports({ ...request, ...given({ wanted: proposed && rulesOf(proposed) }) }, roster, files);
   if (JSON.stringify(next) === JSON.stringify(before)) return endOfUnfencedMode(facts, request);
 
@@ -79,7 +76,7 @@ export function followRules(facts: ModeFacts, roster: Roster, files: FileRules):
 function proposedRules(request: QuorumRequest, roster: Roster, files: FileRules): QuorumRules | undefined {
   const members = [...files.keys()];
   const votes = votesIn(roster);
-  const candidates = [...files.values()].flatMap(({ quorum }) => quorum ?? []);
+  const candidates = [...files.values()].map(({ quorum }) => quorum);
   const holdersOf = (rules: QuorumRules) => members.filter((id) => isSameRules(rules, files.get(id)?.quorum));
   if (request.wanted === undefined) {
     // A disagreement does not end because one side is offline.
@@ -110,7 +107,7 @@ function withReports(request: QuorumRequest, roster: Roster, files: FileRules): 
 
   const outdated = ids.filter((id) => request.outdated.includes(id) && differs(id) !== false);
   const differing = ids.filter((id) => !outdated.includes(id) && (differs(id) ?? request.differing.includes(id)));
-  const unreported = ids.filter((id) => (files.has(id) ? differs(id) === undefined : request.unreported.includes(id)));
+  const unreported = ids.filter((id) => !files.has(id) && request.unreported.includes(id));
   return { ...request, outdated, differing, unreported };
 }
 
@@ -133,7 +130,7 @@ export function requestMode(choice: ModeChoice, facts: ModeFacts, files: FileRul
   const { mode } = choice;
   const refused = modeObstacle(choice, facts);
   if (refused !== undefined) return { refused };
-  if (mode === "arbiter" && [...files.values()].some((file) => file.quorum?.mode !== mode))
+  if (mode === "arbiter" && [...files.values()].some((file) => file.quorum.mode !== mode))
     return { refused: 'Not every node\'s file names an arbiter. Run "systole cluster quorum arbiter --arbiter URL".' };
 
   const edits = [
@@ -183,8 +180,7 @@ export function modeObstacle(choice: ModeChoice, facts: ModeFacts): string | und
   const { cib, quorum, view } = facts;
   const { mode } = choice;
   const request = quorumRequestOf(cib);
-  if (request === undefined || view.members.some(({ featureLevel }) => featureLevel < FEATURES.recordedQuorum))
-    return "A node of an earlier release counts votes by its own file. Upgrade all nodes first.";
+  if (request === undefined) return "The cluster has not recorded its quorum settings yet. Try again in a moment.";
 
   // This only rewrites files, or withdraws a change.
   const isInEffect = mode === (isUnfenced(cib) ? "unfenced" : recordedRules(cib)?.mode);

@@ -9,7 +9,6 @@ import type { NodeId, View } from "../../kernel/membership/view.ts";
 import type { ChangeOutcome, ChangeRequest, LogPosition, QuorumState } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
-import { FEATURES } from "../../kernel/release.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { entryOf, isSameList, type NodeList } from "../../model/node-list.ts";
 import { keyStateOf, type Roster, replacementOf, rosterOf } from "../../model/records/roster.ts";
@@ -339,12 +338,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
     if (sources.every((source, index) => source === this.#reportedIn[index])) return;
     this.#reportedIn = sources;
 
-    const { quorum: _, ...withoutRules } = files;
-    const level = view.members.find(({ id }) => id === coordinator)?.featureLevel ?? 0;
-    const report = {
-      ...(level < FEATURES.recordedQuorum ? withoutRules : { ...files, ...given({ rosterVersion }) }),
-      ...(routes.length > 0 && { routes }),
-    };
+    const report = { ...files, ...given({ rosterVersion }), ...(routes.length > 0 && { routes }) };
     this.#effects.push({ type: "send", to: coordinator, message: { type: "node-files", files: report } });
   }
 

@@ -38,7 +38,7 @@ export const remoteReportSchemas = [
     incarnation,
     version: Type.Optional(text),
     recorded: Type.Array(resourceSchema),
-    /** The machine has booted between the session's previous daemon and this one. Never sent to 0.2.0. */
+    /** The machine has booted between the session's previous daemon and this one. */
     hasRebooted: Type.Optional(Type.Literal(true)),
   }),
   /** The daemon obeys this later epoch. */

@@ -10,7 +10,7 @@ import { issueToken } from "../../../runtime/web/auth/token.ts";
 import { connectReadOnly } from "../../../runtime/web/feed/node-connection.ts";
 import { eventually } from "../../eventually.ts";
 import { Cluster, type ClusterNode, configuration, WAIT_MS } from "../../lab/cluster.ts";
-import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../../releases.ts";
+import { releaseMissing, releaseProgram } from "../../releases.ts";
 import { type Headers, logIn, openFeed, send, spawnWeb } from "./http-client.ts";
 
 const LIMIT = { timeout: 4 * WAIT_MS };
@@ -114,13 +114,13 @@ test("tokens and revocations belong to the cluster", LIMIT, async (t) => {
 
 test("beside release 7e4af94, its tokens work and can be revoked, and no hash is replicated", {
   ...LIMIT,
-  skip: releaseMissing("7e4af94", LATEST_RELEASE),
+  skip: releaseMissing("7e4af94", "83d274e"),
 }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 2 });
   const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
   const old = releaseProgram("7e4af94");
   cluster.start(n1, {}, old);
-  cluster.start(n2, {}, releaseProgram(LATEST_RELEASE));
+  cluster.start(n2, {}, releaseProgram("83d274e"));
   await cluster.together(n1, n2);
   const two = await consoleOn(t, cluster, n2);
   const create = `"${process.execPath}" "${old}" web token create carol --dir ${two.directory} --json`;

@@ -5,6 +5,7 @@ import { createKernel, type Kernel, type KernelConfig } from "../../../runtime/k
 import type { KernelEffect, KernelInput } from "../../../runtime/kernel/messages.ts";
 import { toPluginCall } from "../../../runtime/services/arbiter/call.ts";
 import type { NodeEffect, NodeInput } from "../../../runtime/services/messages.ts";
+import { eraRecords } from "../../../runtime/services/roster/eras.ts";
 import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
 import type { SimNode } from "../../../runtime/sim/environment.ts";
 import { quickHex } from "../../../runtime/sim/hashes.ts";
@@ -17,7 +18,7 @@ import type { Layer } from "../layer.ts";
 export const kernelLayer: Layer = {
   name: "kernel",
   createNode(_world, computer, _incarnation, initial) {
-    const config = { self: computer.id, ...kernelConfig(computer) };
+    const config = { self: computer.id, eras: eraRecords(() => []), ...kernelConfig(computer) };
     return new KernelAlone(createKernel(config, initial));
   },
   makeCheckers: () => kernelCheckers(membersMissing),
@@ -25,7 +26,7 @@ export const kernelLayer: Layer = {
 };
 
 /** The kernel configuration, derived from the node's file as in production. */
-export function kernelConfig(computer: Computer): Omit<KernelConfig, "self"> {
+export function kernelConfig(computer: Computer): Omit<KernelConfig, "self" | "eras"> {
   const settings = computer.settings.votes;
   return {
     quorum: (cib) => quorumUnder(cib, settings),

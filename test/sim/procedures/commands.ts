@@ -158,7 +158,7 @@ export function readdress(site: Site, node: Computer): Refusal {
   return undefined;
 }
 
-/** `systole cluster unfenced on`, which the last release has too. */
+/** `systole cluster unfenced on`. */
 export function enterUnfencedMode(site: Site, via: Computer): Refusal {
   const planned = unfencedEdits(via.life?.cib ?? site.cib, true);
   if ("refused" in planned) return planned.refused;
@@ -180,8 +180,6 @@ export function setMode(site: Site, mode: Mode): Refusal {
 function requestMode(site: Site, mode: Mode): Refusal {
   const via = site.console;
   if (via === undefined) return NO_NODE;
-  if (site.sideOf(via).some(({ settings }) => settings.isLastRelease))
-    return mode === "unfenced" ? enterUnfencedMode(site, via) : "The last release has no such command.";
 
   if (mode === "arbiter") {
     const obstacle = writeArbiterToFiles(site, via);

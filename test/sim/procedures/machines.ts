@@ -30,18 +30,8 @@ export function stop(site: Site, nodes: readonly Computer[]): void {
   for (const node of nodes) node.staysStopped = true;
   for (const process of processes) process.input({ type: "shutdown" });
 
-  if (site.wait(PATIENCE_MS, () => processes.every(({ ended }) => ended))) return;
-
-  const hung = nodes.filter(({ life }) => life !== undefined);
-  if (!hung.every((node) => isStuckInLastRelease(site, node)))
-    throw new Violation("stop-hangs", `${names(hung)} does not stop`);
-  unplug(hung);
-}
-
-/** That release never lets a node go if files disagree or all stores are empty. The operator cuts the power. */
-function isStuckInLastRelease(site: Site, { life, settings }: Computer): boolean {
-  if (!settings.isLastRelease || life?.standing?.primary !== false) return false;
-  return site.node(life.standing.coordinator).settings.isLastRelease || life.brain.stored.position.empty;
+  if (!site.wait(PATIENCE_MS, () => processes.every(({ ended }) => ended)))
+    throw new Violation("stop-hangs", `${names(nodes.filter(({ life }) => life !== undefined))} does not stop`);
 }
 
 /** One after the other. A node that is not running only gets the change. */
@@ -73,21 +63,11 @@ export function mayStart(site: Site, node: Computer): boolean {
   const isCurrent = (other: Computer) => !site.superseded.has(other);
   const isReached = (other: Computer) => site.network.reaches(node.id, other.id);
   if (isCurrent(node)) return true;
-  if (needsUpgradeToReturn(site, node)) return false;
 
   // A node with an empty store knows of no era. It will do only if no store does.
   const current = site.installed.filter(isCurrent);
   const holders = current.filter((other) => changesOn(other).length > 0);
   return (holders.length > 0 ? holders : current).some((other) => other.life !== undefined && isReached(other));
-}
-
-/**
- * The manual demands this release on all nodes before one returns. The operator obeys only if that node does not know
- * all members: the last release neither announces an era nor listens for one, so it could not join.
- */
-export function needsUpgradeToReturn(site: Site, { settings: { file = [] } }: Computer): boolean {
-  const knowsAll = site.members.every(({ id }) => file.some((entry) => entry.id === id));
-  return !knowsAll && site.installed.some(({ settings }) => settings.isLastRelease);
 }
 
 export function storeOf({ disk }: Computer): KernelInitial {

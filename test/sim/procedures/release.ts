@@ -13,23 +13,20 @@ const ENTRY = `
   import { createMessageCodec } from "./runtime/protocol/codec-message.ts";
   import { createNode as create } from "./runtime/services/node.ts";
   import { schedule } from "./runtime/services/scheduler/schedule.ts";
-  import { createValidator, quorumUnder, wantedVoters } from "./runtime/services/validation.ts";
+  import { createValidator, quorumUnder } from "./runtime/services/validation.ts";
 
   export { restoredSnapshot } from "./runtime/model/restore.ts";
   export { DaemonProcess } from "./runtime/sim/daemon-process.ts";
   export { Process } from "./runtime/sim/process.ts";
   export const codec = createMessageCodec();
 
-  export function createNode(config, { mode, ...rules }, initial) {
-    const twoNode = mode === "fence";
-    const settings = { ...rules, nodes: config.nodes, twoNode, waitForAll: twoNode, autoTieBreaker: mode === "lowest-id" };
+  export function createNode(config, settings, initial) {
     const kernel = {
       hash: config.kernel.hash,
       quorum: (cib) => quorumUnder(cib, settings),
       validateConfiguration: createValidator(settings),
     };
-    const voters = wantedVoters(settings, mode === "arbiter" ? { cluster: "sim" } : undefined);
-    return create({ ...config, kernel, voters, schedule }, initial);
+    return create({ ...config, kernel, schedule }, initial);
   }
 `;
 

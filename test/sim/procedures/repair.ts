@@ -7,17 +7,7 @@ import { isPrimary } from "../operations/script.ts";
 import { adviceOf, statusText } from "./advice.ts";
 import { add, remove, replace } from "./commands.ts";
 import { changesIn } from "./ledger.ts";
-import {
-  changesOn,
-  heal,
-  needsUpgradeToReturn,
-  rebuild,
-  restartWith,
-  start,
-  uninstall,
-  unplug,
-  upgrade,
-} from "./machines.ts";
+import { changesOn, heal, rebuild, restartWith, start, uninstall, unplug, upgrade } from "./machines.ts";
 import { names, PATIENCE_MS, type Site, Violation } from "./site.ts";
 
 export type Ending = "return" | "gone";
@@ -82,7 +72,6 @@ function startAll(site: Site, nodes: readonly Computer[]): void {
   start(nodes.filter((node) => !late.includes(node)));
   site.settle();
 
-  if (late.some((node) => needsUpgradeToReturn(site, node))) upgrade(site, nodes);
   for (const node of late) {
     start([node]);
     site.settle();

@@ -5,13 +5,13 @@ import { emptyCib } from "../../../runtime/kernel/cib/version.ts";
 import type { KernelInitial } from "../../../runtime/kernel/kernel.ts";
 import type { Incarnation } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome, CibEdit, LogSnapshot, QuorumState } from "../../../runtime/kernel/messages.ts";
-import type { QuorumRules } from "../../../runtime/kernel/quorum/types.ts";
 import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { rosterOf } from "../../../runtime/model/records/roster.ts";
 import type { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import type { MessageCodec } from "../../../runtime/protocol/codec-message.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import type { NodeMachineConfig } from "../../../runtime/services/node-config.ts";
+import type { VoteSettings } from "../../../runtime/services/validation.ts";
 import type { DaemonProcess } from "../../../runtime/sim/daemon-process.ts";
 import type { Process } from "../../../runtime/sim/process.ts";
 import { Random } from "../../../runtime/sim/random.ts";
@@ -39,7 +39,7 @@ export interface Release {
   readonly DaemonProcess: typeof DaemonProcess;
   readonly codec: MessageCodec;
   readonly restoredSnapshot: typeof restoredSnapshot;
-  createNode(config: NodeMachineConfig, rules: QuorumRules, initial: KernelInitial): NodeMachine;
+  createNode(config: NodeMachineConfig, settings: VoteSettings, initial: KernelInitial): NodeMachine;
 }
 
 export interface SiteOptions {
@@ -156,7 +156,7 @@ export class Site extends World {
   override createNode(node: Computer, incarnation: Incarnation, initial: KernelInitial): NodeMachine {
     const config = machineConfig(this, node, incarnation);
     const machine =
-      this.releaseOf(node)?.createNode(config, node.settings.rules, initial) ?? createNode(config, initial);
+      this.releaseOf(node)?.createNode(config, node.settings.votes, initial) ?? createNode(config, initial);
     this.#machines.set(node, machine);
     return machine;
   }
@@ -290,9 +290,6 @@ export class Site extends World {
     const cib = this.machineOf(node)?.cib ?? emptyCib();
     const isOldSide = view.members.every(({ id }) => this.superseded.has(this.node(id)));
     if (isOldSide && this.ledger.missingFrom(changesIn(cib)).length > 0) {
-      // The last release does not listen for a later era. It must still lose when it meets one.
-      if (this.sideOf(node).some(({ settings }) => settings.isLastRelease)) return;
-
       this.stalePrimary ??= new Violation(
         "stale-primary",
         `${node.name} takes changes in an earlier era before it rejoins`,

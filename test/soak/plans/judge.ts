@@ -53,26 +53,11 @@ export function harmOfUpgrade(story: Story, release: typeof schedule, log?: Log)
     if (!settlesUnder(release, world, log)) return undefined;
 
     const { course } = planFor(world, log);
-    const allStops = course.changes.filter(({ operation }) => operation === "stop" || operation === "demote");
-    const handovers = allStops.filter((stop) => isHandover(course, stop));
-    const stops = allStops.filter((stop) => !handovers.includes(stop) && !isHeldRestart(stop, handovers));
+    const stops = course.changes.filter(({ operation }) => operation === "stop" || operation === "demote");
     if (stops.length > 0 && !stops.some((stop) => breaksConstraint(course, stop, "before")))
       return `upgrade-moves: ${stops.map(textOf).join(", ")}`;
   }
   return undefined;
-}
-
-/** A connection migrates off a member in maintenance, where the release has left its remote node without failover. */
-function isHandover({ changes }: Course, { unit, node }: Change): boolean {
-  const migrates = changes.some((change) => change.unit === unit && change.operation === "migrate_from");
-  return unit.primitive.connectsTo !== undefined && node.maintenance && migrates;
-}
-
-/** The release has held back a changed parameter, because the remote node shared the maintenance of its owner. */
-function isHeldRestart({ unit, node }: Change, handovers: readonly Change[]): boolean {
-  const facts = unit.instances.flatMap(({ active }) => active);
-  const isChanged = facts.some((fact) => fact.node === node && fact.changed !== undefined);
-  return isChanged && handovers.some((handover) => handover.unit.primitive.connectsTo === node.name);
 }
 
 function settlesUnder(release: typeof schedule, world: World, log?: Log): boolean {

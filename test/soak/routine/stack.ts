@@ -97,11 +97,7 @@ export async function startStack(
 
   const first = cluster.node("n1");
   for (const node of allNodes(cluster)) await cluster.sh(node, ON_EVERY_NODE);
-  // The release does not know that parameter.
-  const adapt = (script: string) => (fromRelease ? script.replace(" --param relayConnections=true", "") : script);
-  await (remotes === undefined
-    ? followRecipe(cluster, POSTGRESQL.page, adapt)
-    : followRecipeOn(cluster, remotes.nodes, adapt));
+  await (remotes === undefined ? followRecipe(cluster, POSTGRESQL.page) : followRecipeOn(cluster, remotes.nodes));
   await cluster.sh(first, webScript(disk));
   if (remotes !== undefined) await cluster.sh(first, remoteScript(remotes.nodes));
 
@@ -133,17 +129,13 @@ function remoteScript(remotes: readonly ClusterNode[]): string {
 }
 
 /** The database's recipe for remote nodes. Its `systole` commands still run on a member. */
-async function followRecipeOn(
-  cluster: Cluster,
-  remotes: readonly ClusterNode[],
-  adapt: (script: string) => string,
-): Promise<void> {
+async function followRecipeOn(cluster: Cluster, remotes: readonly ClusterNode[]): Promise<void> {
   const { blocks } = readPage(POSTGRESQL.page);
   const script = (place: string) => blocks.find(({ note }) => note?.value === `recipe, on ${place}`)?.text ?? "false";
   for (const node of allNodes(cluster)) await cluster.sh(node, script("every node"));
 
   const addresses = remotes.map(({ id, name }) => `${name}=192.0.2.${id}`).join(" ");
-  const [seed = "", ...commands] = adapt(script("one node"))
+  const [seed = "", ...commands] = script("one node")
     .replace(/addresses=[^"]*/, `addresses=${addresses}`)
     .replace("systole resource start", `${keepOffMembers("db-clone")}\n$&`)
     .split(/^(?=systole )/m);

@@ -5,7 +5,6 @@ import { test } from "node:test";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { stateFindings } from "../../../runtime/client/upgrade/cluster.ts";
 import { planFindings, verifyFindings } from "../../../runtime/client/upgrade/configuration.ts";
-import { agentFindings } from "../../../runtime/client/upgrade/release-changes.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
 import { pairs } from "../../lab/configuration.ts";
@@ -14,35 +13,11 @@ import { location, lose, service, setAttribute, setPair, settledCluster, snapsho
 
 const cibOf = (lines: string) => cibFromLines(lines.replaceAll(";", "\n"));
 const codesOf = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
-const device = (name: string) => `class="stonith" type="systole:${name}"`;
-const agent = (name: string) => `class="ocf" provider="systole" type="${name}"`;
 
 function cibWith(resources: string) {
   return parseXml(`<cib validate-with="pacemaker-3.9" epoch="1" admin_epoch="0" num_updates="0"><configuration><crm_config/>
     <nodes><node id="1" uname="n1"/></nodes><resources>${resources}</resources><constraints/></configuration><status/></cib>`);
 }
-
-const USES: [agent: string, parameters: Record<string, string>, codes: string[]][] = [
-  [device("ec2"), { pcmk_host_map: "n1:i-0123abcd;n2:i-4567abcd" }, []],
-  [device("ec2"), { pcmk_host_map: "n1:i-0123abcd;n2:db" }, ["instance-name"]],
-  [device("ec2"), { pcmk_host_list: "n1 n2" }, ["instance-name"]],
-  [device("shelly"), {}, ["shared-meter"]],
-  [device("pdu"), { maxOffWatts: "20" }, []],
-  [agent("redis"), {}, ["stray-server"]],
-  [agent("redis"), { aclUser: "cluster" }, ["stray-server", "acl-user"]],
-  [agent("process"), {}, []],
-  [agent("process"), { readyUrl: "http://127.0.0.1/" }, ["stray-server"]],
-  [agent("virtual-machine"), {}, ["guest-uuid"]],
-];
-
-test("a change of an agent is named only where it can apply", () => {
-  for (const [type, parameters, codes] of USES) {
-    const cib = cibWith(
-      `<primitive id="a" ${type}><instance_attributes id="p">${pairs("p", parameters)}</instance_attributes></primitive>`,
-    );
-    assert.deepEqual(codesOf(agentFindings(cib, "n1", ["n1", "n2"])), codes, type);
-  }
-});
 
 test("a stop blocks the upgrade, a start does not, and maintenance hides both", () => {
   const base = "property stonith-enabled=false; nodes n1; primitive db";

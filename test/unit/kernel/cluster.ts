@@ -20,6 +20,7 @@ import type {
 } from "../../../runtime/kernel/messages.ts";
 import type { QuorumConfig } from "../../../runtime/kernel/quorum/types.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import { eraRecords } from "../../../runtime/services/roster/eras.ts";
 
 export const EMPTY: LogPosition = {
   primaryNumber: 0,
@@ -155,6 +156,7 @@ export class Cluster {
     return {
       self,
       quorum: () => quorum,
+      eras: eraRecords(() => []),
       hash: sha256,
       validateConfiguration: () => [],
       ...this.#options.config,

@@ -1,11 +1,10 @@
-// Tests the choice between eras, and the formation of views whose members differ in release or settings.
+// Tests the choice between eras, and the formation of views whose members differ in their settings.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { snapshotOf } from "../../../runtime/kernel/cib/log.ts";
 import { chooseEra, type MemberStore } from "../../../runtime/kernel/quorum/era-choice.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
-import { eraRecords } from "../../../runtime/services/roster/eras.ts";
 import { Cluster, type ClusterOptions, EMPTY, property } from "./cluster.ts";
 
 function store(id: number, adoptedPrimary: number, report: Partial<MemberStore> = {}): MemberStore {
@@ -58,7 +57,7 @@ test("of two eras that have both just started, neither continues", () => {
 });
 
 function running(options: Partial<ClusterOptions> = {}): Cluster {
-  const cluster = new Cluster({ nodes: 3, config: { eras: eraRecords(() => []) }, ...options });
+  const cluster = new Cluster({ nodes: 3, ...options });
   cluster.view([1, 2, 3]);
   cluster.run(20);
   cluster.ask(1, { id: "a", edits: [property("x")] });
@@ -72,19 +71,11 @@ function restore(cluster: Cluster, id: number): void {
   cluster.start(id);
 }
 
-/** Node 3 has the previous feature level. */
-function installMixedView(cluster: Cluster): void {
-  const view = cluster.view([1, 2, 3], { install: [] });
-  const members = view.members.map((member) => (member.id === 3 ? { ...member, featureLevel: 6 } : member));
-  for (const { id } of members) cluster.install(id, { ...view, members });
-  cluster.run(20);
-}
-
-test("beside the previous release a restore is dropped, and no message has a new member", () => {
+test("a restore on a minority is dropped", () => {
   const cluster = running();
   restore(cluster, 1);
-  cluster.onEffect = (_, effect) => assert.ok(effect.type !== "send" || !("era" in effect.message));
-  installMixedView(cluster);
+  cluster.view([1, 2, 3]);
+  cluster.run(20);
 
   assert.equal(cluster.node(1).kernel.standing?.primaryNumber, 2);
   assert.match(cluster.node(1).notes.join(), /^restore-dropped/);
@@ -119,20 +110,6 @@ test("a member that counts differently follows its coordinator", () => {
 
   assert.equal(cluster.node(2).kernel.standing?.primary, true);
   assert.match(cluster.node(2).notes.join(), /^verdict-differs/);
-});
-
-test("a member of the previous release that never accepts the offer is evicted", () => {
-  let isRefusing = false;
-  const cluster = running({ wire: (message) => (isRefusing && message.type === "synced" ? undefined : message) });
-  const evicted: number[] = [];
-  cluster.onEffect = (_, effect) => effect.type === "exclude" && evicted.push(effect.node);
-  isRefusing = true;
-  installMixedView(cluster);
-  assert.equal(evicted.length, 0);
-
-  cluster.nowMs += 30_000;
-  cluster.run(20);
-  assert.deepEqual(evicted, [3]);
 });
 
 /** Nodes 1 and 2 restart without node 3. */

@@ -63,14 +63,19 @@ test("a subset of nodes with empty stores does not bootstrap, and the reason nam
   assert.deepEqual(answersOf(cluster, 1, "a"), ["refused no-quorum"]);
 });
 
-test("the operator's override starts a cluster from the available state, in the same view", () => {
+test("the operator's override starts a cluster from the available state, in a new view", () => {
   const cluster = new Cluster({ nodes: 3 });
   cluster.view([1, 2]);
   cluster.run(20);
+  const renewals: number[] = [];
+  cluster.onEffect = (_, effect) => effect.type === "exclude" && renewals.push(effect.node);
   cluster.input(2, { type: "start-override" });
-  cluster.run(20);
+  assert.deepEqual(renewals, [2]);
+
+  cluster.view([1, 2]);
+  cluster.run(1_100);
   assert.equal(cluster.node(1).kernel.standing?.primary, true);
-  assert.equal(cluster.node(2).kernel.standing?.primaryNumber, 300_000);
+  assert.equal(cluster.node(2).kernel.standing?.primaryNumber, 10_200_000);
   cluster.ask(1, { id: "a", edits: [property("x")] });
   cluster.run(10);
   assert.deepEqual(answersOf(cluster, 1, "a"), ["done"]);
@@ -323,7 +328,8 @@ test("a long tail that was never acknowledged does not win over a short log that
   for (const id of [2, 3, 4, 5]) cluster.crash(id);
   for (const id of [1, 2, 3]) cluster.start(id);
   cluster.view([1, 2, 3]);
-  cluster.run(50);
+  // A partial start listens for a second.
+  cluster.run(1_100);
   assert.equal(cluster.node(1).kernel.standing?.primary, true);
   assert.equal(settingOf(cluster, 1, "y"), "y");
   assert.equal(settingOf(cluster, 1, "t1"), undefined);

@@ -34,7 +34,7 @@ const NODES = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `1
 for (const command of ["replace", "remove"] as const) {
   test(`The lock ends with "member ${command}" of its node`, () => {
     const cluster = locked();
-    const files = { nodes: NODES, key: "000000000000" };
+    const files = { nodes: NODES, quorum: { mode: "majority", acceptLoss: false } as const, key: "000000000000" };
     for (const id of [1, 3]) cluster.input(id, { type: "roster", report: "files", files, takesPeers: true });
     assert.deepEqual(cluster.pass().where("web"), []);
 

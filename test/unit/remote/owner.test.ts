@@ -36,24 +36,21 @@ function openCluster() {
   return { owner, cluster: new RemoteCluster("r1", owner) };
 }
 
-test("a read goes to the next owner, and a write of a record through an older one is not repeated", async () => {
+test("a read goes to the next owner", async () => {
   const { owner, cluster } = openCluster();
-  let asked = 0;
+  let isAsked = false;
   const hang = () => {
-    asked += 1;
+    isAsked = true;
     return never();
   };
-  const first = connect({ secret: hang, "replace-record": hang });
+  const first = connect({ secret: hang });
   const secret = cluster.readSecret("token", "web");
-  const replaced = assert.rejects(cluster.replaceRecord("web", undefined, "new"));
   owner.use(first.link);
-  await eventually(() => asked === 2, "the first owner has both requests");
+  await eventually(() => isAsked, "the first owner has the request");
 
   first.near.destroy();
-  owner.use(connect({ secret: () => ({ secret: "kiwi" }), "replace-record": () => ({ isReplaced: true }) }).link);
-
+  owner.use(connect({ secret: () => ({ secret: "kiwi" }) }).link);
   assert.deepEqual(await secret, { secret: "kiwi" });
-  await replaced;
 });
 
 for (const isSameOwner of [true, false]) {

@@ -54,8 +54,6 @@ export interface Line {
 
 export class Cluster implements PluginWorld {
   nowMs = 0;
-  /** Of all members in the views from now on. */
-  featureLevel = FEATURE_LEVEL;
   /** From now on, plans are computed in the background and take this long. */
   planMs: number | undefined;
   synchronousPlans = 0;
@@ -176,7 +174,7 @@ export class Cluster implements PluginWorld {
     this.#viewNumber += 1;
     const members = ids.map((id) => {
       const { machine, incarnation } = this.node(id);
-      return { id, incarnation, featureLevel: this.featureLevel, ...machine.chain };
+      return { id, incarnation, featureLevel: FEATURE_LEVEL, ...machine.chain };
     });
     const before = this.nodes.filter((node) => node.incarnation > 0 && !ids.includes(node.id));
     for (const { id, incarnation } of before) {

@@ -165,8 +165,13 @@ test("a lone node that learns of its replacement stops its services before it ex
   assert.deepEqual([cluster.node(2).machine.standing?.unfenced, [...cluster.node(2).services.keys()]], [true, ["web"]]);
 
   const nodes = NODES.map(({ id, name }) => ({ id, name, votes: 1, links: [`10.0.0.${id}:7405`] }));
-  cluster.input(2, { type: "roster", report: "files", files: { nodes, key: "000000000000" }, takesPeers: true });
-  cluster.input(2, { type: "roster", report: "removed", by: 1 });
+  cluster.input(2, {
+    type: "roster",
+    report: "files",
+    files: { nodes, quorum: { mode: "majority", acceptLoss: false }, key: "000000000000" },
+    takesPeers: true,
+  });
+  cluster.input(2, { type: "roster", report: "removed", by: 1, era: 0 });
   cluster.pass();
   assert.deepEqual([cluster.node(2).exit?.code, cluster.nodesOf("stop", "web").at(-1)], [78, "n2"]);
 });

@@ -5,8 +5,6 @@
 // committed (write-ahead.ts). So nothing has been started there while a record exists.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import type { View } from "../../../kernel/membership/view.ts";
-import { FEATURES } from "../../../kernel/release.ts";
 import { isLost, isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { erasOf } from "../../../model/records/eras.ts";
 import { type RemoteStop, remoteStopOf } from "../../../model/records/kept-state.ts";
@@ -21,7 +19,7 @@ import { awaitDaemon } from "./absence.ts";
 import { DOWN } from "./sessions.ts";
 
 /** Restores a lost state from its record, and otherwise makes the record follow the state. */
-export function reconcileCleanStops({ members }: View, context: ControllerContext): void {
+export function reconcileCleanStops(context: ControllerContext): void {
   const { writer, primary } = context;
   if (!primary) return;
 
@@ -30,11 +28,9 @@ export function reconcileCleanStops({ members }: View, context: ControllerContex
     records.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]),
   );
   const nodes = remoteNodes(writer.working);
-  // An older coordinator would connect the node and leave its record in place.
-  const isSupported = members.every(({ featureLevel }) => featureLevel >= FEATURES.remoteStops);
 
   for (const name of new Set([...texts.keys(), ...nodes.keys()])) {
-    const isKept = isSupported && nodes.get(name)?.kind === "remote";
+    const isKept = nodes.get(name)?.kind === "remote";
     if (isKept && texts.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
 
     const stop = isKept ? cleanStopOf(writer.working, name, texts.has(name)) : undefined;

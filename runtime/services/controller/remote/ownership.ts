@@ -6,12 +6,11 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
-import type { NodeId, View } from "../../../kernel/membership/view.ts";
-import type { QuorumState } from "../../../kernel/messages.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
 import { isLost, isSeen } from "../../../model/cib/remote-nodes.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import type { Session } from "../../remote/messages.ts";
-import { DEFAULT_DETECTION_MS, EPOCH_META, isConnection, joinsSearches } from "../../remote/messages.ts";
+import { DEFAULT_DETECTION_MS, EPOCH_META, isConnection } from "../../remote/messages.ts";
 import {
   ISSUED_EPOCH,
   isConnected,
@@ -20,7 +19,6 @@ import {
   remoteState,
   SILENCE,
   stateEdit,
-  unreachedBy,
 } from "../../remote/node-state.ts";
 import type { OwnershipTerms } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
@@ -34,8 +32,6 @@ import { liveOwner, release, sendToSession, setUnreached, updateState } from "./
 const CHECK_INTERVAL_MS = 250;
 /** For an attempt whose failure fences nothing, but which a plan waits for. It allows for two lost packets. */
 const MAX_OPTIONAL_ATTEMPT_MS = 5000;
-/** A member of 0.2.0 does not report that it reaches a node again, so it gets another try after this time. */
-const OLDER_MEMBER_RETRY_MS = 30_000;
 
 /** A start or arrival of a connection that is in progress. */
 interface Attempt extends Session {
@@ -49,10 +45,8 @@ export class Ownership {
   /** Those of the last plan, by node. */
   #terms: ReadonlyMap<string, OwnershipTerms> = new Map();
   readonly #searches = new Map<string, Search>();
-  readonly #retriesAtMs = new Map<string, number>();
   /** When each node that was in use lost its owner. A search may begin much later. */
   readonly #ownerlessSinceMs = new Map<string, number>();
-  #view: View | undefined;
   #checkAtMs: number | undefined;
 
   constructor(pending: PendingOperations) {
@@ -71,8 +65,7 @@ export class Ownership {
   }
 
   /** The count rests while a view forms. */
-  setQuorumState({ view }: QuorumState, nowMs: number): void {
-    this.#view = view;
+  pauseSearches(nowMs: number): void {
     for (const search of this.#searches.values()) search.step(undefined, nowMs);
   }
 
@@ -104,7 +97,7 @@ export class Ownership {
     if ((this.#checkAtMs ?? Number.POSITIVE_INFINITY) > context.nowMs) return;
 
     this.#checkAtMs = undefined;
-    if (this.#view?.members.every(({ id }) => this.#searchesToo(id))) this.#addresses.reconcile(context);
+    this.#addresses.reconcile(context);
 
     const attempts = this.#attempts();
     if (attempts.length > 0) this.#checkBy(context.nowMs + CHECK_INTERVAL_MS);
@@ -117,7 +110,6 @@ export class Ownership {
 
       if (isInformed && search !== undefined) this.#decide(terms, search, attempt, context);
       else if (isInformed && attempt !== undefined) this.#limitMove(terms, attempt, context);
-      this.#retryOlderMembers(name, context);
       this.#noteAbsence(name, attempt, context);
     }
 
@@ -171,11 +163,8 @@ export class Ownership {
       return;
     }
 
-    const marked = unreachedBy(remoteState(context.writer.working, name));
     const others = members.filter((id) => id !== (owner ?? attempt)?.member && context.incarnationOf(id) !== undefined);
-    const reaching = others.filter((id) => search.reaches(id, context.nowMs));
-    const untried = owner === undefined ? others.filter((id) => !this.#searchesToo(id) && !marked.includes(id)) : [];
-    const successors = reaching.length > 0 ? reaching : untried;
+    const successors = others.filter((id) => search.reaches(id, context.nowMs));
     if (successors.length === 0 || !search.isTurnOver(context.nowMs) || context.isFencingRemote(name)) return;
 
     setUnreached(name, context, (id) => context.incarnationOf(id) !== undefined && !successors.includes(id));
@@ -193,16 +182,6 @@ export class Ownership {
     const owner = liveOwner(name, context);
     const isOverdue = context.nowMs - sinceMs >= Math.min(detectionMs, MAX_OPTIONAL_ATTEMPT_MS);
     if (owner !== undefined && owner.epoch !== epoch && isOverdue) revoke(name, context);
-  }
-
-  #retryOlderMembers(name: string, context: ControllerContext): void {
-    const atMs = this.#retriesAtMs.get(name) ?? context.nowMs + OLDER_MEMBER_RETRY_MS;
-    this.#retriesAtMs.delete(name);
-    if (atMs <= context.nowMs) setUnreached(name, context, (id, isMarked) => isMarked && this.#searchesToo(id));
-    if (unreachedBy(remoteState(context.writer.working, name)).every((id) => this.#searchesToo(id))) return;
-
-    this.#retriesAtMs.set(name, atMs);
-    this.#checkBy(atMs);
   }
 
   #noteAbsence(name: string, attempt: Attempt | undefined, context: ControllerContext): void {
@@ -239,10 +218,6 @@ export class Ownership {
 
   detectionMs(name: string): number {
     return this.#terms.get(name)?.detectionMs ?? DEFAULT_DETECTION_MS;
-  }
-
-  #searchesToo(member: NodeId): boolean {
-    return this.#view !== undefined && joinsSearches(this.#view, member);
   }
 
   #checkBy(atMs: number): void {

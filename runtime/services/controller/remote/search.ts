@@ -90,9 +90,9 @@ export class Search {
     return nowMs - (this.#answers.get(member) ?? Number.NEGATIVE_INFINITY) <= ANSWER_VALID_MS;
   }
 
-  /** The present member has had its chance. That is longer if it reaches the node too, or if nobody does. */
+  /** The present member has had its chance against one that reaches the node. That is longer if it does so too. */
   isTurnOver(nowMs: number): boolean {
-    const isOutdone = this.#answers.size > 0 && this.#member !== undefined && !this.reaches(this.#member, nowMs);
+    const isOutdone = this.#member !== undefined && !this.reaches(this.#member, nowMs);
     return this.#triedMs >= (isOutdone ? Math.min(ATTACH_MS, this.allowedMs / 4) : this.allowedMs / 2);
   }
 }

@@ -41,7 +41,7 @@ export function hasMigrationMark(resource: string, context: ControllerContext): 
   });
 }
 
-/** It does not wait for the fence, which would kill a service that arrives meanwhile. Release 0.2.0 ignores the order. */
+/** It does not wait for the fence, which would kill a service that arrives meanwhile. */
 export function abortIfTargetLost(pending: PendingOperation, context: ControllerContext): void {
   const { action, resource, meta, transitionKey, operationKey } = pending.operation;
   if (action !== "migrate_to" || pending.isAborted || isConnection(resource)) return;

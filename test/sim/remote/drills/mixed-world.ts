@@ -30,7 +30,7 @@ export class MixedWorld extends World {
 
   override createNode(node: Computer, incarnation: Incarnation, initial: KernelInitial): SimNode {
     if (!node.settings.isLastRelease) return super.createNode(node, incarnation, initial);
-    return this.#release.createNode(machineConfig(this, node, incarnation), node.settings.rules, initial);
+    return this.#release.createNode(machineConfig(this, node, incarnation), node.settings.votes, initial);
   }
 
   override createDaemon(node: RemoteComputer, incarnation: Incarnation): DaemonProcess {

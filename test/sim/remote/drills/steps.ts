@@ -83,18 +83,8 @@ const stop: Action = ({ world, member }) => stopNode(world, member);
 const add: Action = ({ world, random }) => addMember(world, random);
 const remove: Action = ({ world, random, member }) => command(world, random, { command: "remove", node: member.name });
 
-/** Under a coordinator of the last release, the command first bans the member's connections by a fail count. */
 function* keepServices({ world, member }: Scene): Script {
-  const coordinator = world.members.find(({ id }) => id === member.life?.standing?.coordinator);
-  const owned = coordinator?.settings.isLastRelease ? world.remotes.filter(({ owner }) => owner === member) : [];
-  const bans = owned.map(({ name }) => `fail-count-${name}#handover_0`);
-
-  for (const ban of bans) yield* setAttribute(world, member, ban, "INFINITY");
-  if (bans.length > 0) yield* pause();
-  const isAnnounced = yield* setAttribute(world, member, "maintenance", "true");
-  for (const ban of bans) yield* setAttribute(world, member, ban, null);
-
-  return isAnnounced && (yield* stopNode(world, member));
+  return (yield* setAttribute(world, member, "maintenance", "true")) && (yield* stopNode(world, member));
 }
 
 function start({ world, member }: Scene): Script {
@@ -172,13 +162,13 @@ function upgradeOthers(count: number): Action {
   };
 }
 
-/** For three members of the last release. It restarts its count in each view, so nodes die only after these steps. */
+/** For three members of the last release. */
 export const UPGRADE_STEPS: Readonly<Record<string, Step>> = Object.fromEntries(
   ["first", "second", "last"].flatMap((place, upgraded): [string, Step][] => {
-    const common = { prepare: upgradeOthers(upgraded), suspendsFailover: true } as const;
+    const prepare = upgradeOthers(upgraded);
     return [
-      [`keep-services-${place}`, { ...common, act: keepServices, undo: start }],
-      [`upgrade-${place}`, { ...common, act: upgrade }],
+      [`keep-services-${place}`, { prepare, act: keepServices, undo: start }],
+      [`upgrade-${place}`, { prepare, act: upgrade }],
     ];
   }),
 );

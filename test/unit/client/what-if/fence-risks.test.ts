@@ -3,17 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fencingRisksOf } from "../../../../runtime/client/diagnostics/fencing-readiness.ts";
-import { FEATURE_LEVEL, MIN_MEMBER_LEVEL } from "../../../../runtime/kernel/release.ts";
 import { device, lossOf, type Setup, settledCluster, snapshotOf } from "./fixtures.ts";
 
 const driver = (type: string, parameters = {}) => device(type, parameters).replace("dummy", type);
 
 /** The codes, which what-if and doctor must agree on. */
-function risksOf(setup: Omit<Setup, "resources">, featureLevel = FEATURE_LEVEL): string {
-  const cluster = settledCluster({ resources: "", ...setup });
-  const { standing } = snapshotOf(cluster).report;
-  const members = standing.view.members.map((member) => ({ ...member, featureLevel }));
-  const snapshot = snapshotOf(cluster, { standing: { ...standing, view: { ...standing.view, members } } });
+function risksOf(setup: Omit<Setup, "resources">): string {
+  const snapshot = snapshotOf(settledCluster({ resources: "", ...setup }));
 
   const { warnings } = lossOf(snapshot, "n2");
   assert.deepEqual(fencingRisksOf(snapshot.report), warnings);
@@ -43,7 +39,6 @@ test("a configured head start must cover the switch", () => {
   for (const parameters of [{ pcmk_delay_base: "n1:15s" }, { pcmk_delay_base: "60s" }, { pcmk_delay_max: "40s" }])
     assert.equal(risksOf(pair(parameters)), "short-head-start");
   assert.equal(risksOf(pair({}, { "priority-fencing-delay": "15s" })), "short-head-start");
-  assert.equal(risksOf(pair({}), MIN_MEMBER_LEVEL), "short-head-start");
   assert.equal(risksOf({ ...pair({ pcmk_delay_base: "1s" }), count: 3 }), "");
 });
 

@@ -17,8 +17,8 @@ interface Scenario {
   readonly order: (typeof ORDERS)[number];
   /** Nodes that count one vote for each, until they share a view, and thus the log, with another node. */
   readonly misinformed: readonly number[];
-  /** They run the previous release, and never learn the votes. */
-  readonly isMixed?: boolean;
+  /** They keep counting that way. */
+  readonly neverLearn?: boolean;
 }
 
 function subsets<Item>(items: readonly Item[]): Item[][] {
@@ -40,7 +40,7 @@ function directed(pairs: readonly Pair[], random: Random): Pair[] {
   });
 }
 
-function netOf({ votes, misinformed, isMixed }: Omit<Scenario, "cuts" | "order">): MembershipNet {
+function netOf({ votes, misinformed, neverLearn }: Omit<Scenario, "cuts" | "order">): MembershipNet {
   const known = new Map(votes.map((count, index) => [index + 1, count]));
   const net = new MembershipNet({
     nodes: votes.length,
@@ -49,7 +49,7 @@ function netOf({ votes, misinformed, isMixed }: Omit<Scenario, "cuts" | "order">
   });
 
   net.onEvent = ({ node, effect }) => {
-    if (!isMixed && effect.type === "view" && effect.view.members.some(({ id }) => !misinformed.includes(id)))
+    if (!neverLearn && effect.type === "view" && effect.view.members.some(({ id }) => !misinformed.includes(id)))
       net.at(net.nowMs + 100, () => net.input(node, { type: "votes", votes: known }));
   };
   return net;
@@ -88,7 +88,7 @@ function settled(scenario: Scenario): MembershipNet {
   return net;
 }
 
-/** No voter ever loses another. They all meet, unless a member of the previous release refuses that. */
+/** No voter ever loses another, and they all meet. */
 function assertVotersStay(scenario: Scenario): void {
   const net = settled(scenario);
   const isVoter = (id: number) => scenario.votes[id - 1] !== 0;
@@ -99,10 +99,7 @@ function assertVotersStay(scenario: Scenario): void {
       node === voter && effect.type === "view" ? [effect.view.members.filter(({ id }) => isVoter(id)).length] : [],
     );
     const neverFalls = counts.every((count, index) => count >= (counts[index - 1] ?? 0));
-    assert.ok(
-      neverFalls && (scenario.isMixed || counts.at(-1) === voters.length),
-      `${counts}: ${JSON.stringify(scenario)}`,
-    );
+    assert.ok(neverFalls && counts.at(-1) === voters.length, `${counts}: ${JSON.stringify(scenario)}`);
   }
 }
 
@@ -130,11 +127,6 @@ test("voters that reach each other stay together, on graphs of five nodes", () =
   for (const scenario of sample([...withLinkedVoters([1, 2, 3, 4, 5])], 500)) assertVotersStay(scenario);
 });
 
-test("nodes of the previous release without a vote displace no voter", () => {
-  const scenarios = [...withLinkedVoters([1, 2, 3, 4, 5])].filter(({ misinformed }) => misinformed.length > 0);
-  for (const scenario of sample(scenarios, 300)) assertVotersStay({ ...scenario, isMixed: true });
-});
-
 test("with any weights, the clique with the most votes forms, and views rest even if voters count differently", () => {
   const ids = [1, 2, 3, 4];
   const random = new Random("weights");
@@ -151,7 +143,7 @@ test("with any weights, the clique with the most votes forms, and views rest eve
     const views = cliques.filter((nodes) => net.agree(nodes));
     assert.equal(Math.max(...views.map(weigh)), Math.max(...cliques.map(weigh)), JSON.stringify(scenario));
 
-    settled({ ...scenario, isMixed: true, misinformed: ids.filter(() => random.chance(0.5)) });
+    settled({ ...scenario, neverLearn: true, misinformed: ids.filter(() => random.chance(0.5)) });
   }
 });
 

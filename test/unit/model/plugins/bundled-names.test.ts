@@ -12,7 +12,6 @@ import { ROOT } from "../../../docs/pages.ts";
 const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(config\/known|model\/plugins\/bundled-traits)\.ts$/, "generated from the plugins"],
   [/^model\/plugins\/foreign-agents\.ts$/, "foreign agents of the same names, and their replacements"],
-  [/^model\/plugins\/changed-agents\.ts$/, "the plugins' release notes, which decide nothing"],
   [/^(cli\/(import|demo)\/|launcher\/sample-node\.ts$)/, "generate configurations"],
   [/^cli\/(commands\/([\w-]+\/command|project)|selection)\.ts$|\/stonith_admin\.ts$/, "examples in the help"],
   [/^cli\/failover-choices\.ts$/, "advises cheap fence devices"],

@@ -8,9 +8,9 @@ const nodes = [1, 2, 3].map((id) => ({ id, name: `n${id}`, links: [{ address: `1
 
 test("fragments of one version are reassembled over lossy rounds, and never mixed with those of another", () => {
   const assembler = new AnnouncementAssembler();
-  const [first, second, third] = splitAnnouncement({ version: 7, nodes }, 1);
-  const [newer] = splitAnnouncement({ version: 8, nodes }, 1);
+  const [first, second, third] = splitAnnouncement({ era: 0, version: 7, nodes }, 1);
+  const [newer] = splitAnnouncement({ era: 0, version: 8, nodes }, 1);
   assert.ok(first && second && third && newer);
   for (const piece of [second, third, newer, third, first]) assert.equal(assembler.add(piece), undefined);
-  assert.deepEqual(assembler.add(second), { version: 7, nodes, otherLinks: [], generations: [] });
+  assert.deepEqual(assembler.add(second), { era: 0, version: 7, nodes, otherLinks: [], generations: [] });
 });

@@ -54,13 +54,3 @@ test("an unknown sender cannot stop a node", () => {
     [undefined],
   );
 });
-
-test("a node of the previous release gets no member that it would reject", () => {
-  const { outsiders, sent } = nodeOf(2);
-  outsiders.heard({ from: 1, incarnation: 1, featureLevel: 6, bytes: new Uint8Array() });
-  outsiders.announce({ announcement, to: [1] });
-  outsiders.receivedFromRemoved(1, 1, 0);
-  outsiders.notifyRemoved({ node: 1, era: 4 });
-
-  assert.deepEqual([...new Set(sent.flatMap(Object.keys))], ["type", "incarnation", "of", "index", "node", "version"]);
-});

@@ -7,14 +7,13 @@ import type { RpcMessage } from "../../../../runtime/protocol/peer/rpc.ts";
 interface NetworkOptions {
   /** These nodes receive nothing. */
   readonly dead?: readonly number[];
-  readonly levelOf?: (id: number) => number;
   readonly onDeliver?: () => void;
 }
 
 /** Nodes 1 to `count`. An invalid message is dropped, as by a node. */
-export function rpcNetwork(count: number, { dead = [], levelOf = () => 5, onDeliver }: NetworkOptions = {}) {
+export function rpcNetwork(count: number, { dead = [], onDeliver }: NetworkOptions = {}) {
   const codec = createMessageCodec();
-  const members = Array.from({ length: count }, (_, at) => ({ id: count - at, featureLevel: levelOf(count - at) }));
+  const members = Array.from({ length: count }, (_, at) => ({ id: count - at }));
   const sent: { readonly from: number; readonly to: number; readonly message: RpcMessage }[] = [];
   const failed: string[] = [];
   const nodes = new Map<number, PeerRpc>();

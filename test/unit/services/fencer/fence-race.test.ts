@@ -32,9 +32,9 @@ function cibWith(...nodes: readonly (readonly string[])[]): Element {
 const ON_LOWER = cibWith(["start"], ["stop"]);
 const ON_HIGHER = cibWith(["stop"], ["start"]);
 
-function standing(ids: readonly number[], { incarnation = 1, featureLevel = 7 } = {}): QuorumState {
+function standing(ids: readonly number[], { incarnation = 1 } = {}): QuorumState {
   const chain = { incarnation, primaryNumber: 1, seniority: 1 };
-  const members = ids.map((id) => ({ id, featureLevel, ...chain }));
+  const members = ids.map((id) => ({ id, featureLevel: 7, ...chain }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
   return { ...initialQuorumState(view, 1), established: true, primary: ids.length === 2 };
 }
@@ -84,9 +84,9 @@ function withDevices(cib: Element, ...types: readonly string[]): Element {
 }
 
 /** The delay of a node that is cut off so long after it has seen this CIB. */
-function delayAfter(self: number, cib: Element, elapsedMs: number, featureLevel = 7): number {
+function delayAfter(self: number, cib: Element, elapsedMs: number): number {
   const race = raceOn(self);
-  race.observe(cib, standing([1, 2], { featureLevel }), 0);
+  race.observe(cib, standing([1, 2]), 0);
   race.observe(cib, standing([self]), elapsedMs);
 
   const { lowerMs, higherMs } = race.delays(cib, elapsedMs) ?? assert.fail();
@@ -101,14 +101,6 @@ test("the second node waits for the switch of the first level, and the timeout c
   assert.deepEqual(delays(withDevices(ON_LOWER, "ipmi", "proxmox")), [1_000, 6_000]);
   assert.deepEqual(delays(added), [1_000, 92_000]);
   assert.equal(deviceTimeoutMs(readDevices(added)[0] ?? assert.fail(), "off", 60_000), 180_000);
-});
-
-test("beside a node that ignores switch times, the head start is never less than the usual one", () => {
-  for (const [self, older] of [[1, 2] as const, [2, 1] as const])
-    for (const elapsedMs of [0, 2_000, 7_000, 12_000]) {
-      const delayMs = delayAfter(self, withDevices(ON_HIGHER, "vcenter"), elapsedMs, 6);
-      assert.ok(Math.abs(delayMs - delayAfter(older, ON_HIGHER, elapsedMs)) >= TURN_MS, `n${self} at ${elapsedMs}`);
-    }
 });
 
 test("a swap survives a new view of the same incarnations, and begins again when the peer has restarted", () => {

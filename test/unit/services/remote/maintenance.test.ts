@@ -13,6 +13,7 @@ import { maintenanceEdits, standbyEdits } from "../../../../runtime/model/edits/
 import { findResource } from "../../../../runtime/model/edits/plan.ts";
 import { isRestartDue, restartEdits } from "../../../../runtime/model/edits/restart.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
+import { erasEdit } from "../../../../runtime/model/records/eras.ts";
 import { nodeLabel } from "../../../../runtime/model/status/format.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
@@ -241,19 +242,25 @@ for (const isInMaintenance of [false, true]) {
   });
 }
 
-test("with members of 0.2.0, the fence of a disconnected node after their restart is announced", async () => {
-  const cluster = remote();
+function withKey(cluster: RemoteCluster): RemoteCluster {
   const key = secretRecordEdit(cibOf(cluster), remoteKeyName("r1"), { revision: "0".repeat(32), changedEpochMs: 0 });
   change(cluster, [key], `${SECRET_REQUEST}1`);
+  return cluster;
+}
+
+test("the stop of the last member is a danger only for a disconnected node without a valid record", () => {
+  const cluster = withKey(remote());
   assert.deepEqual(restartDangers(cibOf(cluster)), []);
   change(cluster, option(cluster, "r1", "target-role", "Stopped"));
   assert.deepEqual(restartDangers(cibOf(cluster)), []);
 
-  cluster.featureLevel = 6;
-  cluster.form();
-  assert.equal(restartDangers(cibOf(cluster)).length, 1);
+  assert.equal(restartDangers(preview(cluster, [erasEdit(cibOf(cluster), ["later"])]).after).length, 1);
+});
 
+test("the fence of a node that was disabled in maintenance is announced after a restart of all members", async () => {
+  const cluster = withKey(remote());
   change(cluster, maintenance(cluster, true));
+  change(cluster, option(cluster, "r1", "target-role", "Stopped"));
   restart(cluster, ...MEMBERS);
   assert.equal((await dangersOf(preview(cluster, maintenance(cluster, false)), undefined)).length, 1);
   change(cluster, maintenance(cluster, false));
@@ -330,11 +337,9 @@ const REBOOTS: Record<string, [() => RemoteCluster, ...Hold[]]> = {
 };
 
 for (const [name, [create, ...holds]] of Object.entries(REBOOTS)) {
-  for (const way of ["cleanly", "after a long power cut", "under an owner of 0.2.0"]) {
+  for (const way of ["cleanly", "after a long power cut"]) {
     test(`${name} boots ${way} with its service, and nothing is started or stopped`, () => {
       const cluster = create();
-      const isOlder = way.endsWith("0.2.0");
-      if (isOlder) cluster.featureLevel = 6;
       cluster.form();
       for (const hold of holds) change(cluster, hold(cluster, true));
       const sinceMs = cluster.nowMs;
@@ -347,10 +352,8 @@ for (const [name, [create, ...holds]] of Object.entries(REBOOTS)) {
       cluster.node(4).services.set("web", service);
       cluster.run(2 * SETTLE_MS);
       assert.deepEqual(cluster.where("web"), ["r1"]);
-      if (!isOlder) {
-        assert.equal(shown(cluster, "r1")?.state, "online");
-        assert.notEqual(cluster.whenEvent({ code: "remote-connected" }, sinceMs), undefined);
-      }
+      assert.equal(shown(cluster, "r1")?.state, "online");
+      assert.notEqual(cluster.whenEvent({ code: "remote-connected" }, sinceMs), undefined);
 
       for (const hold of holds) change(cluster, hold(cluster, false));
       cluster.run(LONG_MS);

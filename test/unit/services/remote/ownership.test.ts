@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { movableConnections } from "../../../../runtime/client/nodes/handover.ts";
 import type { NodeId } from "../../../../runtime/kernel/membership/view.ts";
 import { keptAddress, LAST_HEARD } from "../../../../runtime/model/cib/remote-nodes.ts";
 import { RESOURCES } from "../../../../runtime/model/cib/sections.ts";
@@ -255,23 +254,5 @@ describe("a guest", () => {
     cluster.startDaemon({ boots: true });
     cluster.run(3 * SETTLE_MS);
     assert.deepEqual([stops(cluster), cluster.where("web"), cluster.doubles], [1, ["r1"], []]);
-  });
-});
-
-describe("beside members of 0.2.0", () => {
-  test("the owner judges a silence alone", () => {
-    const cluster = new RemoteCluster(configuration());
-    cluster.featureLevel = 6;
-    cluster.form().silence(4);
-    assertFencedWithin(cluster, FAILOVER_MS);
-  });
-
-  test("a connection is handed over only if another member can take it", () => {
-    const movable = (cluster: RemoteCluster) => movableConnections(cibOf(cluster), { id: 1, name: "n1" }, 0);
-    const cluster = running();
-    assert.deepEqual(movable(cluster), ["r1"]);
-
-    set(cluster, "standby", 2, 3);
-    assert.deepEqual([movable(cluster), movable(running({ constraints: ownedOnlyBy("n1") }))], [[], []]);
   });
 });

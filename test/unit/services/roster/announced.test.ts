@@ -65,7 +65,7 @@ test("a later era outranks any version", () => {
   assert.deepEqual(portsOf(after(NODE, { era: 0, version: 9, nodes: list(1, 12) })), ["1", "2"]);
   assert.deepEqual(contactsOf(late, ownNodes(late)), [{ node: 2, others: [at(2)] }]);
 
-  const notices = [{ era: 0 }, { era: 0, version: 9 }, { era: 4 }, { era: 6, version: 1 }, { version: 5 }];
+  const notices = [{ era: 0 }, { era: 0, version: 9 }, { era: 4 }, { era: 6, version: 1 }, { era: 4, version: 5 }];
   assert.deepEqual(
     notices.map((notice) => isRemovalBinding(NODE, notice)),
     [false, false, true, true, true],
@@ -93,7 +93,7 @@ test("restored nodes find each other, redirect no other node, and are stopped on
 });
 
 test("a possible rival with a lower number only adds its new nodes and addresses", () => {
-  const announcement = { version: 9, nodes: list(1, 12, 3) };
+  const announcement = { era: 4, version: 9, nodes: list(1, 12, 3) };
 
   assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 2 })), ["1", "2 12", "3"]);
   assert.deepEqual(portsOf(after(NODE, { ...announcement, era: 0 })), ["1", "2"]);

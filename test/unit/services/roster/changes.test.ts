@@ -152,9 +152,9 @@ test("a node talks to the nodes of file, roster and announcement, and drops one 
   const moved = { ...node(2), links: node(9).links };
   const nodes = [moved, node(5)];
   assert.deepEqual(idsOf(ownNodes(behind)), ALL);
-  assert.deepEqual(idsOf(ownNodes({ ...behind, takesPeers: false, announced: { version: 2, nodes } })), ALL);
-  assert.deepEqual(ownNodes({ ...behind, announced: { version: 2, nodes } })[1]?.links, moved.links);
-  assert.deepEqual(ownNodes({ ...behind, announced: { version: 1, nodes } })[1]?.links, node(2).links);
+  assert.deepEqual(idsOf(ownNodes({ ...behind, takesPeers: false, announced: { era: 0, version: 2, nodes } })), ALL);
+  assert.deepEqual(ownNodes({ ...behind, announced: { era: 0, version: 2, nodes } })[1]?.links, moved.links);
+  assert.deepEqual(ownNodes({ ...behind, announced: { era: 0, version: 1, nodes } })[1]?.links, node(2).links);
 });
 
 test("the controller plans nothing for a removed node, and nothing on a new one before the log says that it has started", () => {
@@ -171,8 +171,11 @@ test("the controller plans nothing for a removed node, and nothing on a new one 
 });
 
 const [OLD, NEW] = ["000000000000", "111111111111"];
+const RULES = { mode: "majority", acceptLoss: false } as const;
 const keysOf = (...keys: [string, string?][]) =>
-  new Map(keys.map(([key, otherKey], at) => [at + 1, { nodes: [], key, ...(otherKey && { otherKey }) }]));
+  new Map(
+    keys.map(([key, otherKey], at) => [at + 1, { nodes: [], quorum: RULES, key, ...(otherKey && { otherKey }) }]),
+  );
 const changeIn = (phase: KeyChange["phase"], generated = true) => ({ fingerprint: NEW, phase, generated });
 
 test("a key change advances only when every node is through the phase, and rolls back only before any node may use the key", () => {
@@ -190,7 +193,7 @@ test("a key change advances only when every node is through the phase, and rolls
 });
 
 test("a rollback deletes a generated key, never one that an administrator brought", () => {
-  const files = { nodes: [], key: OLD, otherKey: NEW };
+  const files = { nodes: [], quorum: RULES, key: OLD, otherKey: NEW };
   assert.deepEqual(keyOrder(changeIn("dropped"), files), { order: "key", step: "drop", fingerprint: NEW });
   assert.equal(keyOrder(changeIn("dropped", false), files), undefined);
   const command = { command: "change-key", fingerprint: "222222222222", generated: true } as const;
@@ -229,7 +232,10 @@ test("every member announces the list to a node outside of the view, which may n
   const service = new RosterService(config, edited(cibOf(ALL), [rosterEdit(FOUR)]));
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
-  service.step({ type: "roster", report: "files", files: { nodes: list(...ALL), key: OLD }, takesPeers: true }, 0);
+  service.step(
+    { type: "roster", report: "files", files: { nodes: list(...ALL), quorum: RULES, key: OLD }, takesPeers: true },
+    0,
+  );
   service.step({ type: "standing", standing: { ...initialQuorumState(view, 1), established: true } }, 0);
   assert.deepEqual(service.step({ type: "tick" }, RETRY_MS), [
     { type: "roster", order: "announce", announcement: { era: 0, version: 1, nodes: FOUR.nodes }, to: [4] },

@@ -87,11 +87,11 @@ function settled(cib: Element, present: Ids): Element {
   return statesFrom(cib, present).at(-1) ?? cib;
 }
 
-function viewOf(ids: Ids, isRunning = true, featureLevel = 7): View {
+function viewOf(ids: Ids, isRunning = true): View {
   const chain = { primaryNumber: 1, seniority: Number(isRunning) };
   return {
     id: { number: 2, proposer: 1 },
-    members: ids.map((id) => ({ id, incarnation: 1, featureLevel, ...chain })),
+    members: ids.map((id) => ({ id, incarnation: 1, featureLevel: 7, ...chain })),
     departures: [],
   };
 }
@@ -173,9 +173,9 @@ test("after a recovery, votes and expected votes return with the nodes", () => {
   }
 });
 
-/** After nodes 1 and up have reported these files; undefined for a node of an earlier release. */
-function reported(cib: Element, ...files: readonly (QuorumRules | undefined)[]): Element {
-  const reports = new Map(files.map((quorum, at) => [at + 1, quorum ? { quorum } : {}]));
+/** After nodes 1 and up have reported these files. */
+function reported(cib: Element, ...files: readonly QuorumRules[]): Element {
+  const reports = new Map(files.map((quorum, at) => [at + 1, { quorum }]));
   const facts = { cib, quorum: quorumUnder(cib, FILE), view: viewOf([...reports.keys()]) };
   return edited(cib, followRules(facts, rosterOf(cib) ?? assert.fail(), reports)?.edits ?? []);
 }
@@ -186,7 +186,6 @@ const isRefused = (cib: Element, mode: QuorumMode, view: View) =>
   modeObstacle({ mode }, { cib, quorum: quorumUnder(cib, FILE), view }) !== undefined;
 
 test("an upgrade records the rules of most files, and none if there are no such rules", () => {
-  assert.equal(recordedRules(reported(cibOf([1, 2]), FENCE, undefined)), undefined);
   assert.deepEqual(recordedRules(reported(cibOf([1, 2]), FENCE)), FENCE);
 
   const outvoted = reported(cibOf([1, 2, 3]), { ...MAJORITY, expectedVotes: 4 }, MAJORITY, MAJORITY);
@@ -223,14 +222,13 @@ test("the file of a lone node counts only with acceptLoss, and not if the cluste
   assert.deepEqual(recordedRules(settled(reported(cib, lossy), [1])), lossy);
 });
 
-test("a command is refused without a device, a majority, or certainty about every voter's release", () => {
+test("a command is refused without a device, a majority, or a report of every voter", () => {
   const pair = cibOf([1, 2], MAJORITY);
   assert.ok(!isRefused(pair, "fence", viewOf([1, 2])));
   assert.ok(!isRefused(cibOf([1, 2, 3], MAJORITY), "lowest-id", viewOf([1, 2])));
 
   assert.ok(isRefused(cibOf([1, 2], MAJORITY, ""), "fence", viewOf([1, 2])));
   assert.ok(isRefused(pair, "fence", viewOf([1])));
-  assert.ok(isRefused(pair, "fence", viewOf([1, 2], true, 6)));
   assert.ok(isRefused(pair, "fence", { ...viewOf([1, 2]), backendVotes: { expected: 2, twoNode: false } }));
   assert.ok(isRefused(reported(cibOf([1, 2, 3]), MAJORITY, MAJORITY), "lowest-id", viewOf([1, 2])));
 });

@@ -13,11 +13,16 @@ test("refused addresses are ordered again until the host takes them, and reporte
   const quorum = () => assert.fail("only a coordinator with quorum asks for that");
   const config = { self: 1, nodes, runId: "r", quorum, workingCib: () => undefined, isFencing: () => false };
   const service = new RosterService(config, emptyCib());
-  const files = { type: "roster", report: "files", files: { nodes, key: "000000000000" }, takesPeers: true } as const;
+  const files = {
+    type: "roster",
+    report: "files",
+    files: { nodes, quorum: { mode: "majority", acceptLoss: false }, key: "000000000000" },
+    takesPeers: true,
+  } as const;
   const orders = (effects) => effects.filter(({ order }) => order === "use-nodes");
   service.step(files, 0);
 
-  const announcement = { version: 2, nodes: list(1, 2, 3) };
+  const announcement = { era: 0, version: 2, nodes: list(1, 2, 3) };
   const first = orders(service.step({ type: "roster", report: "announcement", announcement }, 0));
   assert.equal(first.length, 1);
 

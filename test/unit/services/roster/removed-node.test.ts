@@ -28,12 +28,16 @@ function loneNode(self: number, file: number[], roster: Roster | undefined, { pr
   const members = [{ id: self, incarnation: 1, featureLevel: 5, primaryNumber: 1, seniority: 1 }];
   const view = { id: { number: 1, proposer: self }, members, departures: [] };
   const report = (input: RosterReport) => service.step({ type: "roster", ...input }, 0);
-  report({ report: "files", files: { nodes, key: "000000000000" }, takesPeers: true });
+  report({
+    report: "files",
+    files: { nodes, quorum: { mode: "majority", acceptLoss: false }, key: "000000000000" },
+    takesPeers: true,
+  });
   service.step({ type: "standing", standing: { ...initialQuorumState(view, self), established: true, primary } }, 0);
   return report;
 }
 
-const NOTICE = { report: "removed", by: 1, version: REMOVED.version } as const;
+const NOTICE = { report: "removed", by: 1, era: 0, version: REMOVED.version } as const;
 const ends = (effects: readonly { type: string }[]) => effects.some(({ type }) => type === "self-terminate");
 
 test("a node without quorum notifies a removed node, with the version of its roster", () => {
@@ -53,14 +57,14 @@ test("a node that may have been added again ignores it", () => {
   assert.ok(!ends(loneNode(4, [1, 2, 3, 4], { ...BEFORE, version: 3 })(NOTICE)), "its roster is newer");
   assert.ok(!ends(loneNode(4, [1, 2, 3, 4], undefined)(NOTICE)), "it is newly installed");
   const report = loneNode(4, [1, 2, 3, 4], BEFORE);
-  report({ report: "announcement", announcement: { version: 3, nodes: BEFORE.nodes } });
+  report({ report: "announcement", announcement: { era: 0, version: 3, nodes: BEFORE.nodes } });
   assert.ok(!ends(report(NOTICE)), "a newer roster was announced");
 });
 
 test("a node outside the cluster reports once that it has learnt of other nodes", () => {
   const report = loneNode(1, [1, 2, 3, 4], BEFORE);
   const codes = (version: number, ...ids: number[]) =>
-    report({ report: "announcement", announcement: { version, nodes: list(...ids) } }).flatMap((effect) =>
+    report({ report: "announcement", announcement: { era: 0, version, nodes: list(...ids) } }).flatMap((effect) =>
       effect.type === "event" ? [effect.event.code] : [],
     );
 

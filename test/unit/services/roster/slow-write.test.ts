@@ -6,6 +6,7 @@ import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { initialQuorumState } from "../../../../runtime/kernel/cib/formation.ts";
 import { emptyCib } from "../../../../runtime/kernel/cib/version.ts";
 import { FEATURE_LEVEL } from "../../../../runtime/kernel/release.ts";
+import { quorumRequestEdit, rulesEdit } from "../../../../runtime/model/records/quorum.ts";
 import { rosterEdit, rosterOf } from "../../../../runtime/model/records/roster.ts";
 import { RosterService } from "../../../../runtime/services/roster/roster.ts";
 
@@ -14,8 +15,11 @@ const OUTDATED = { lastId: 3, unstarted: [], outdated: [{ node: 2, entries: [3] 
 const REMOVED = { ...OUTDATED, version: 2, nodes: list(1, 2), removed: list(3) };
 const ADDED = { ...OUTDATED, version: 3, nodes: list(1, 2, 3), removed: [] };
 
-const cibOf = (roster) => applyEdits(emptyCib(), [rosterEdit(roster)]).cib;
-const filesOf = (...ids) => ({ nodes: list(...ids), key: "000000000000" });
+const RULES = { mode: "majority", acceptLoss: false } as const;
+const RECORDS = [rulesEdit(RULES), quorumRequestEdit({ wanted: RULES, outdated: [], differing: [], unreported: [] })];
+
+const cibOf = (roster) => applyEdits(emptyCib(), [rosterEdit(roster), ...RECORDS]).cib;
+const filesOf = (...ids) => ({ nodes: list(...ids), quorum: RULES, key: "000000000000" });
 
 /** A member of the primary view of n1, the coordinator, and n2. */
 function member(self) {
