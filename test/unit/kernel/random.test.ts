@@ -8,6 +8,7 @@ import { createDigest } from "../../../runtime/kernel/cib/digest.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { elementAt, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import type { View } from "../../../runtime/kernel/membership/view.ts";
+import { hasRunningMember } from "../../../runtime/kernel/quorum/effective.ts";
 import { runs } from "../../runs.ts";
 import { Cluster, type FakeNode, nodeState, property, seeded, sha256 } from "./cluster.ts";
 
@@ -129,6 +130,8 @@ class Scenario {
     const node = this.cluster.node(id);
     const member = view.members.find((other) => other.id === id);
     if (member?.incarnation === node.incarnation) this.cluster.install(id, view);
+    // A partial start listens for a second, and the next fault would nearly always come first.
+    if (!hasRunningMember(view)) this.cluster.nowMs += 1_000;
   }
 
   ask(): void {

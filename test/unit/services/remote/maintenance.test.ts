@@ -13,7 +13,7 @@ import { maintenanceEdits, standbyEdits } from "../../../../runtime/model/edits/
 import { findResource } from "../../../../runtime/model/edits/plan.ts";
 import { isRestartDue, restartEdits } from "../../../../runtime/model/edits/restart.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
-import { erasEdit } from "../../../../runtime/model/records/eras.ts";
+import { clusterRecordEdit, REMOTE_STOP } from "../../../../runtime/model/records/safety-state.ts";
 import { nodeLabel } from "../../../../runtime/model/status/format.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
@@ -248,13 +248,14 @@ function withKey(cluster: RemoteCluster): RemoteCluster {
   return cluster;
 }
 
-test("the stop of the last member is a danger only for a disconnected node without a valid record", () => {
+test("the stop of the last member is a danger only for a disconnected node without a record", () => {
   const cluster = withKey(remote());
   assert.deepEqual(restartDangers(cibOf(cluster)), []);
   change(cluster, option(cluster, "r1", "target-role", "Stopped"));
   assert.deepEqual(restartDangers(cibOf(cluster)), []);
 
-  assert.equal(restartDangers(preview(cluster, [erasEdit(cibOf(cluster), ["later"])]).after).length, 1);
+  const removal = clusterRecordEdit(cibOf(cluster), `${REMOTE_STOP.name}r1`, undefined);
+  assert.equal(restartDangers(preview(cluster, [removal]).after).length, 1);
 });
 
 test("the fence of a node that was disabled in maintenance is announced after a restart of all members", async () => {
