@@ -15,6 +15,8 @@ import type { Rig } from "./rig.ts";
 export const REACTION_MS = 75_000;
 /** By then, the cluster has rewound or copied a small database. */
 const LATEST_CUT_MS = 15_000;
+/** A node boots and regains its quorum within this time. */
+const REFUSAL_MS = 30_000;
 const ROWS = 20;
 
 export interface Step {
@@ -90,14 +92,14 @@ export class Administrator {
   }
 
   /** Repeats a command of the cluster until it succeeds, because a node may be booting or without quorum. */
-  async command(command: string): Promise<void> {
+  async command(command: string, timeoutMs = REACTION_MS): Promise<void> {
     const { rig } = this.site;
     const succeeds = async () => {
       const { code, out, err } = await rig.operate(`timeout 60 ${command}`);
       rig.journal.note(`administrator: ${command}: exit ${code} ${code === 0 ? "" : out + err}`);
       return code === 0;
     };
-    await eventually(succeeds, command, { timeoutMs: REACTION_MS });
+    await eventually(succeeds, command, { timeoutMs });
   }
 
   async beginMaintenance(): Promise<void> {
@@ -108,7 +110,11 @@ export class Administrator {
   async endMaintenance(): Promise<void> {
     if (this.#cut === "in maintenance") await this.#cutPower();
 
-    await this.command("systole maintenance off --yes");
+    // The error of a veto advises --force. No procedure may need that, but the run can then continue.
+    await this.command("systole maintenance off --yes", REFUSAL_MS).catch(() => {
+      this.site.rig.journal.finding("the maintenance ends only with --force");
+      return this.command("systole maintenance off --yes --force");
+    });
     this.#isInMaintenance = false;
     this.site.direct.close();
   }
