@@ -23,6 +23,7 @@ export const PROCEDURES = {
     [PAGES.replication, "manual promotion"],
     [PAGES.replication, "accepted loss"],
     [PAGES.replication, "kept copy"],
+    [PAGES.replication, "kept copy removal"],
   ],
   "database-operations": [
     [PAGES.postgresql, "recipe"],
@@ -36,6 +37,7 @@ export const PROCEDURES = {
   "redis-procedures": [
     [PAGES.redis, "recipe"],
     [PAGES.redis, "new copy"],
+    [PAGES.redis, "kept snapshot"],
     [PAGES.redis, "restore"],
     [PAGES.redis, "password change"],
   ],

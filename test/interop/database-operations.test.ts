@@ -6,14 +6,17 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { PAGES } from "../docs/database-procedures.ts";
+import { readPage } from "../docs/pages.ts";
 import { openingScript, overlayScript, shareDirectory } from "../lab/mounts.ts";
 import { recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
-import { POSTGRESQL, POSTGRESQL_BIN, requestScript, VIRTUAL_IP } from "../soak/databases/database.ts";
+import { PGDATA, POSTGRESQL, POSTGRESQL_BIN, requestScript, VIRTUAL_IP } from "../soak/databases/database.ts";
+import { POSTGRESQL_TOOLS } from "../soak/databases/tools.ts";
 import { DatabaseSite, sql } from "./database-site.ts";
 
 /** `.ci/install` creates it. */
 const NEW_POSTGRESQL = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "systole/postgresql-18.6");
+const EXAMPLE_TIME = "2026-03-01 09:30:00+00";
 
 const skip = requires("namespaces", "overlays", {
   pg_ctlcluster: "postgresql",
@@ -87,13 +90,44 @@ async function backUpAndRestore(site: DatabaseSite): Promise<void> {
   const firstLost = await writer.served();
   await sql(cluster, primary, "DROP TABLE patients");
 
-  await follow(site, "restore", (script) => script.replace("2026-03-01 09:30:00+00", target));
+  await follow(site, "restore", (script) => script.replace(EXAMPLE_TIME, target));
 
   const lost = await site.newlyLost();
   assert.ok(lost.includes(firstLost.number));
   assert.ok(Math.min(...lost) > lastKept.number);
   for (const node of cluster.nodes) assert.equal(await sql(cluster, node, "SELECT id FROM patients"), "1");
   await cluster.sh(await site.whole(), "runuser -u postgres -- pgbackrest --stanza=db check");
+}
+
+/** The page describes this variant in words, and shares the block that restores the backup. */
+async function restoreInMaintenance(site: DatabaseSite): Promise<void> {
+  const { cluster, writer } = site;
+  const block = readPage(PAGES.operations).blocks.find(({ text }) => text.includes("restore --type=time"));
+  assert.ok(block);
+  const primary = await site.whole();
+  const [node, other] = cluster.nodes.filter((replica) => replica !== primary);
+  assert.ok(node && other);
+
+  const lastKept = await writer.served();
+  const target = await sql(cluster, primary, "SELECT now()");
+  const firstLost = await writer.served();
+
+  await cluster.sh(node, "systole maintenance on --yes --wait");
+  for (const stopped of [primary, node, other]) await cluster.sh(stopped, POSTGRESQL_TOOLS.stop);
+  await cluster.sh(node, `rm -r ${PGDATA}\n${block.text.replace(EXAMPLE_TIME, target)}`);
+  await cluster.sh(node, "systole maintenance off --yes");
+
+  const lost = await site.newlyLost();
+  assert.equal(await site.whole(), node);
+  assert.ok(lost.includes(firstLost.number));
+  assert.ok(Math.min(...lost) > lastKept.number);
+
+  const path = await cluster.sh(primary, `ls -d ${POSTGRESQL_TOOLS.keptCopies} | tail -1`);
+  const kept = (await cluster.sh(primary, POSTGRESQL_TOOLS.readKept(path))).split("\n");
+  assert.deepEqual(
+    lost.filter((number) => !kept.includes(`${number}`)),
+    [],
+  );
 }
 
 async function upgradeMajor(site: DatabaseSite): Promise<void> {
@@ -117,6 +151,7 @@ test("the procedures of PostgreSQL's operations page", { skip }, async (t) => {
   await t.test("a new password restarts no server", () => changePassword(site));
   await t.test("a minor upgrade restarts every server, and loses no commit", () => upgradeMinor(site));
   await t.test("a restore has every commit before its target, and none after it", () => backUpAndRestore(site));
+  await t.test("a restore in maintenance is adopted, and the later commits are kept", () => restoreInMaintenance(site));
   await t.test("a major upgrade loses no commit", { skip: skipMajor }, () => upgradeMajor(site));
 
   if (skipMajor) site.markFollowed([PAGES.operations, "major upgrade"]);

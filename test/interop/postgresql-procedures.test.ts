@@ -97,13 +97,18 @@ async function readKeptCopy(site: DatabaseSite, lost: readonly number[]): Promis
   const path = await cluster.sh(first, `ls -d ${POSTGRESQL_TOOLS.keptCopies}`);
   await site.statusShows(path);
 
-  const output = await site.follow([PAGES.replication, "kept copy"]);
+  const adapt = (script: string) => script.replace(`${PGDATA}.kept-TIME`, path);
+  await site.follow([PAGES.replication, "kept copy"], { adapt });
 
-  const numbers = new Set(output.match(/\d+/g)?.map(Number));
+  const numbers = (await cluster.sh(first, "cat /var/lib/postgresql/salvage.sql")).split("\n");
   assert.deepEqual(
-    lost.filter((number) => !numbers.has(number)),
+    lost.filter((number) => !numbers.includes(`${number}`)),
     [],
   );
+
+  await site.follow([PAGES.replication, "kept copy removal"], { adapt });
+
+  await cluster.sh(first, `test ! -e ${path}`);
   await site.assertNothingLost();
 }
 

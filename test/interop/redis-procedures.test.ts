@@ -43,6 +43,19 @@ async function copyAgain(site: DatabaseSite): Promise<void> {
   await site.statusShows(path);
 }
 
+async function readKeptSnapshot(site: DatabaseSite): Promise<void> {
+  const { cluster } = site;
+  const third = cluster.node("n3");
+  const name = await cluster.sh(third, `cd ${REDIS.disk}; ls dump.rdb.kept-*`);
+
+  const adapt = (script: string) => script.replaceAll("dump.rdb.kept-TIME", name);
+  const output = await site.follow([PAGES.redis, "kept snapshot"], { adapt });
+
+  assert.match(output, /^1$/m, "DBSIZE counts the client's key");
+  await cluster.sh(third, `test ! -e ${REDIS.disk}/${name}`);
+  await site.assertNothingLost();
+}
+
 async function restore(site: DatabaseSite): Promise<void> {
   const { cluster, writer } = site;
   await shareDirectory(cluster, "/srv/backup", "redis");
@@ -92,6 +105,7 @@ test("the procedures of Redis", { skip }, async (t) => {
   await site.install(t);
 
   await t.test("a new copy keeps the keys that only the replica had", () => copyAgain(site));
+  await t.test("a second server reads the kept snapshot", () => readKeptSnapshot(site));
   await t.test("a restore has every write before the backup, and none after it", () => restore(site));
   await t.test("a new password fails no request", (subtest) => changePassword(subtest, site));
 
