@@ -150,6 +150,17 @@ test("the agents' small schema checker agrees with TypeBox", () => {
   assert.ok(matchesSchema(schema, { role: "a", nodes: ["n1"] }));
 });
 
+test("once commits wait, the floor rises at once if no replica is in sync, and otherwise when one has reached it", () => {
+  const sample = { position: at(9), links: [{ node: "a", offset: 5, isAcknowledging: true }], acks: 1 };
+  const after = (inSync: string[]) => {
+    const measurement = { first: sample, last: sample, caughtUp: [] };
+    const { acks, floor } = withFollowers({ ...RECORD, acks: 0, inSync }, measurement, ["a"]);
+    return { acks, floor };
+  };
+  assert.deepEqual(after([]), { acks: 1, floor: 9 });
+  assert.deepEqual(after(["a"]), { acks: 0, floor: 0 });
+});
+
 test("a follower leaves only when another has caught up, and the floor rises with it", () => {
   const sample = { position: at(9), links: [{ node: "a", offset: 9, isAcknowledging: true }], acks: 1 };
   const after = (caughtUp: readonly string[]) => {

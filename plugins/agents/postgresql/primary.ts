@@ -16,7 +16,7 @@ import { confirmPromotion } from "./promotion.ts";
 import { type Reading, read, replayedPosition, sampleOf } from "./reading.ts";
 import { serverNotice } from "./server.ts";
 import { sql } from "./session.ts";
-import { reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
+import { isConfigured, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { standbySenders, stopServer } from "./shutdown.ts";
 import { dropSlotsBeyondSql } from "./slots.ts";
 import { recordForks } from "./timelines.ts";
@@ -26,6 +26,7 @@ import { recordForks } from "./timelines.ts";
  * bind the slots of backups.
  */
 const MAX_HELD_BYTES = 4 * 1024 ** 3;
+const CONFIRMATION_MS = 100;
 
 /** An outside consumer of WAL may confirm only every few seconds, so it counts only if commits wait for it. */
 export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {
@@ -48,6 +49,19 @@ async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promi
   await sql(ctx, dropSlotsBeyondSql(limitBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
 }
 
+async function applySynchronous(ctx: Ctx, waits: boolean): Promise<void> {
+  const settings = await synchronousSettings(ctx, waits);
+  if (await isConfigured(ctx, settings)) return;
+
+  try {
+    await reconfigure(ctx, settings);
+    // A failover can rely on the waiting only from the position at which a monitor has first seen it.
+    await ctx.schedule.recheck(CONFIRMATION_MS);
+  } catch (error) {
+    if ((await freeBytes(ctx)) >= FULL_BELOW_BYTES) throw error;
+  }
+}
+
 export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<ResourceReport | ResourceState> {
   // The call that promoted it may have been interrupted.
   const claimed = await readRecord(ctx.record);
@@ -63,11 +77,8 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   await recordForks(ctx, reading);
   await releaseWal(ctx, reading);
 
-  // Commits may stop waiting only after the record says so. The file cannot be written on a full disk.
-  const settings = await synchronousSettings(ctx, waitsFor(ctx, hasReceiver));
-  await reconfigure(ctx, settings).catch(async (error: unknown) => {
-    if ((await freeBytes(ctx)) >= FULL_BELOW_BYTES) throw error;
-  });
+  // Commits may stop waiting only after the record says so.
+  await applySynchronous(ctx, waitsFor(ctx, hasReceiver));
   await recordHighWater(ctx, replayedPosition(reading));
   const problems = [report.degraded, await superviseArchive(ctx, reading), raisedLimitsProblem(ctx, reading)];
   const degraded = problems.filter((problem) => problem !== undefined).join(" ");

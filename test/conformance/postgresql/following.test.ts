@@ -175,17 +175,20 @@ test("with preferred, commits wait while a standby keeps receiving, however far 
   await promote();
   addPeer("node2", "running");
 
+  let report = {};
   const measure = async (offset: number, received: number) => {
     advanceClock(10);
     const waits = () => /ANY 1/.test(world.files.get("/data/postgresql.auto.conf") ?? "");
     const links = [{ node: "node2", offset: received, isAcknowledging: waits() }];
     changeReading({ offset, links, standbyNames: waits() ? "ANY 1 (node2)" : "" });
-    await monitor();
+    report = await monitor();
     return [waits(), stored().acks, stored().inSync];
   };
   assert.deepEqual(await measure(9e9, 500), [false, 0, []], "not for a standby that has yet to catch up");
   assert.deepEqual(await measure(9e9, 9e9), [true, 0, ["node2"]]);
+  assert.equal(world.rechecks.at(-1), 100);
   assert.deepEqual(await measure(9e9, 9e9), [true, 1, ["node2"]]);
   for (const step of [1, 2, 3]) assert.deepEqual(await measure(9e10, 9e9 + step), [true, 1, []]);
+  assert.doesNotMatch(JSON.stringify(report), /unavailable/);
   assert.deepEqual(await measure(9e10, 9e9 + 3), [false, 0, []], "it has stopped receiving");
 });

@@ -39,8 +39,9 @@ export function withFollowers(
   if (acks === 0) return { ...record, acks, followers };
   const isNarrower = acks > record.acks || followers.length < all.length;
   // Everything acknowledged under the old conditions lies before the new floor. Until enough followers have it, the old
-  // conditions stay.
-  if (isNarrower && caughtUp.filter((node) => acknowledging.includes(node)).length >= acks)
+  // conditions stay, unless they admit nobody.
+  const isReached = caughtUp.filter((node) => acknowledging.includes(node)).length >= acks;
+  if (isNarrower && (isReached || (record.acks === 0 && record.inSync.length === 0)))
     return { ...record, acks, followers, floor: first.position.offset };
   return { ...record, acks: Math.min(acks, record.acks), followers: all };
 }
@@ -129,6 +130,13 @@ function failoverOf(
   return candidates.length === 0 && election.candidates.length > 0 ? {} : { failover: { ...election, candidates } };
 }
 
+/** `isDelayed`: commits wait for replicas that have not caught up. `isBlocked`: too few of those still receive. */
+function problemOf(behind: readonly string[], isDelayed: boolean, isBlocked: boolean): string | undefined {
+  if (isBlocked) return "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back.";
+  if (isDelayed) return "Commits are slow, because the synchronous replicas are still receiving earlier writes.";
+  return behind.length > 0 ? `Replication to ${behind.join(", ")} is broken or behind.` : undefined;
+}
+
 export interface Supervision {
   /** Whether commits keep waiting, given whether a replica still receives. */
   readonly mayWait: (hasReceiver: boolean) => boolean;
@@ -204,14 +212,12 @@ export async function supervise(
   await publish(ctx, { role: "primary", lags, ...notice });
   await ctx.promotionScore(SCORES.primary);
 
-  const isBlocked = confirmingNodes(measurement).length < last.acks;
-  if (behind.length > 0 || isBlocked || record === undefined) await ctx.schedule.recheck(RECHECK_MS);
+  const isDelayed = confirmingNodes(measurement).length < last.acks;
+  const isBlocked =
+    isDelayed && last.links.filter((link) => link.isAcknowledging && receivers.includes(link.node)).length < last.acks;
+  if (behind.length > 0 || isDelayed || record === undefined) await ctx.schedule.recheck(RECHECK_MS);
 
-  const degraded = isBlocked
-    ? "Commits are waiting, because too few synchronous replicas confirm them. Bring a replica back."
-    : behind.length > 0
-      ? `Replication to ${behind.join(", ")} is broken or behind.`
-      : undefined;
+  const degraded = problemOf(behind, isDelayed, isBlocked);
   const detail = last.acks > 0 ? "synchronous" : "asynchronous";
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
