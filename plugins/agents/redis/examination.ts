@@ -22,7 +22,7 @@ import { hasBeenMember, ownPosition, read } from "./server.ts";
 const STOPPED_AT = "stopped-at";
 /** The commands of agents, monitoring and replicas. Any other may come from a client that writes. */
 const ADMINISTRATIVE =
-  /^(auth|bgsave|client|command|config|dbsize|function\|list|hello|info|latency|ping|psync|replconf|role|save|select|slowlog)\b/;
+  /^(auth|bgsave|client|command|config|dbsize|echo|function\|list|hello|info|lastsave|latency|memory|ping|psync|quit|replconf|role|save|select|slowlog|time)\b/;
 
 export async function recordStop({ state }: Ctx): Promise<void> {
   await state.set(STOPPED_AT, `${Math.ceil(Date.now() / 1_000)}`);
