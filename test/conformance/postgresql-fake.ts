@@ -30,6 +30,7 @@ const READING = {
   isStreaming: false,
   silenceMs: 0,
   hasTarget: false,
+  isPinned: false,
   standbyNames: "",
   hasSlotLimit: false,
   hasSlots: false,

@@ -11,7 +11,7 @@ import { promotedOn } from "./replicated.ts";
 const skip = requires("namespaces", "overlays", { arping: "iputils-arping" });
 const TWO_NODES = { quorum: { twoNode: true } };
 
-test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the operator without; no commit is discarded", {
+test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the operator outside of it; no commit is discarded", {
   skip: skip || requires({ pg_ctlcluster: "postgresql" }),
 }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
@@ -36,11 +36,13 @@ test("PostgreSQL: a failover by hand is adopted after a cleanup, and left to the
   await promotedOn(cluster, one, 2, (node) => node === "n2");
   await cluster.sh(one, findOnOld);
 
-  await cluster.sh(one, "systole maintenance on --yes --wait");
-  await pgCtl(two, "stop");
+  const byHand = (verb: string) => cluster.sh(one, `pg_ctlcluster --skip-systemctl-redirect 15 main ${verb}`);
+  await cluster.sh(one, "systole resource stop db-clone --yes --wait");
+  await byHand("start");
   await pgCtl(one, "promote");
   const findOnRival = await commit(one, "rival");
-  await cluster.sh(one, "systole maintenance off --yes");
+  await byHand("stop");
+  await cluster.sh(one, "systole resource start db-clone");
   const choice = "systole resource action db accept-loss --node n2";
   const status = async () => (await cluster.sh(one, "systole status")).replace(/\s+/g, " ");
   await eventually(async () => (await status()).includes(choice), "the advice", { state: status });

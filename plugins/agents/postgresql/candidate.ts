@@ -10,7 +10,7 @@ import {
   SCORES,
   standForElection,
 } from "../shared/replication/election.ts";
-import type { Position } from "../shared/replication/record.ts";
+import { type Position, readRecord } from "../shared/replication/record.ts";
 import { freeBytes } from "./files.ts";
 import { conditionOf } from "./health/condition.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
@@ -50,6 +50,10 @@ export async function monitorCandidate(
   reading: Reading | undefined,
   isImminent: boolean,
 ): Promise<ResourceReport> {
+  // The last primary may return with other data. A standby must not connect to that before it has compared its WAL.
+  const record = await readRecord(ctx.record);
+  if (record?.rival !== undefined) await reconfigure(ctx, await upstreamSettings(ctx, undefined));
+
   const own = reading?.isSettled === true ? await withAncestors(ctx, positionOf(reading)) : undefined;
   if (reading === undefined || own === undefined || !(await mayStand(ctx, own))) {
     await ctx.schedule.recheck(RECHECK_MS);

@@ -4,10 +4,13 @@
 import { AgentError } from "systole/sdk";
 import { type Peer, publish } from "../shared/replication/peers.ts";
 import { provenanceOf } from "../shared/replication/provenance.ts";
+import { readRecord } from "../shared/replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Reading, replayedPosition } from "./reading.ts";
+import { sql } from "./session.ts";
 import { reconfigure, upstreamSettings } from "./settings.ts";
 import { findChildren } from "./shutdown.ts";
+import { createSlotsSql, slotOf } from "./slots.ts";
 import { diagnose, follow } from "./upstream.ts";
 
 /** A process that replays sleeps only briefly, on a lock. While it reads its disk, its state is D. */
@@ -45,10 +48,18 @@ async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<
   }
 }
 
+/** A promotion by the cluster creates the slots of its followers. If this fails, the repair tries again. */
+async function ensureSlot(ctx: Ctx, { node }: Peer): Promise<void> {
+  const record = await readRecord(ctx.record);
+  if (record?.primary === node && record.followers.includes(ctx.node)) return;
+  await sql(ctx, createSlotsSql([slotOf(ctx.node)]), node).catch(() => undefined);
+}
+
 /** For a standby that does not follow this primary yet. `reading`: undefined until it accepts connections. */
 export async function connect(ctx: Ctx, primary: Peer, reading: Reading | undefined) {
   const isReplaying = !(await awaitsWal(ctx, reading));
   if (!isReplaying && (reading === undefined || (await isCompatible(ctx, primary, reading)))) {
+    await ensureSlot(ctx, primary);
     await follow(ctx, primary);
     return "connected";
   }

@@ -65,6 +65,8 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   const obstacle = await rewindObstacle(ctx, entries);
   if (obstacle !== undefined) return await replaceData(ctx, obstacle);
 
+  // It retains the WAL that the rewound server needs.
+  await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary);
   await ensureCheckpoint(ctx, primary);
   await saveLocalFiles(ctx);
   const slots = await sql(ctx, `SELECT string_agg(slot_name, ', ') FROM ${USER_SLOTS}`);

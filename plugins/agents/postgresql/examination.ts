@@ -28,7 +28,8 @@ async function lastStart({ fs, params }: Ctx): Promise<string> {
 
 /** Called when the running server is the cluster's primary, or is about to be. */
 export async function recordPrimaryStart(ctx: Ctx): Promise<void> {
-  await ctx.state.set(PRIMARY_START, await lastStart(ctx));
+  const start = await lastStart(ctx);
+  if (start !== (await ctx.state.get(PRIMARY_START))) await ctx.state.set(PRIMARY_START, start);
 }
 
 /** Notes a control file that has been replaced. Resolves with its birth time, or 0 if the file system does not tell. */
@@ -40,7 +41,7 @@ async function checkControlFile(ctx: Ctx): Promise<number> {
   const known = await ctx.state.get(CONTROL_FILE);
   const isReplaced = known !== undefined && known !== identity;
   if (isReplaced && (await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
-  await ctx.state.set(CONTROL_FILE, identity);
+  if (known !== identity) await ctx.state.set(CONTROL_FILE, identity);
   return 1_000 * Number(identity.split(":")[1]) || 0;
 }
 

@@ -14,6 +14,7 @@ import { absentLocation, linkedPaths } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { hasWrittenControl } from "./server.ts";
 import { bringUp, NEEDED_DIRECTORY } from "./startup.ts";
+import { isLeftBehind } from "./timelines.ts";
 import { diagnose } from "./upstream.ts";
 
 /**
@@ -32,6 +33,7 @@ async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefin
 
   // The recovery has not begun. An invalid configuration looks the same, so it takes evidence against the data.
   const { database, checkpoint, needed } = control;
+  if (await isLeftBehind(ctx, control)) return true;
   if (!(await hasFile(ctx, "backup_label")) && (await readRecordEnd(ctx, checkpoint, control)) === undefined)
     return true;
   const own = { database, ...(needed.offset === 0 ? checkpoint : needed) };

@@ -53,6 +53,8 @@ const Reading = Type.Object({
    * recovery target.
    */
   hasTarget: Type.Boolean(),
+  /** It was started in a fixed timeline, and follows no other. */
+  isPinned: Type.Boolean(),
   /** `synchronous_standby_names`; empty if no role's `synchronous_commit` waits for standbys. */
   standbyNames: Type.String(),
   /** `max_slot_wal_keep_size` is set, if only to -1. */
@@ -114,6 +116,7 @@ SELECT json_strip_nulls(json_build_object('isPrimary', NOT r, 'database', (pg_co
 'isStreaming', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming' AND latest_end_lsn >= pg_last_wal_replay_lsn()),
 'silenceMs', coalesce((SELECT round(1000 * extract(epoch FROM now() - last_msg_receipt_time)) FROM pg_stat_wal_receiver), 0),
 'hasTarget', EXISTS (SELECT FROM settings WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> ''),
+'isPinned', current_setting('recovery_target_timeline') <> 'latest',
 'standbyNames', CASE WHEN EXISTS (SELECT FROM (${COMMIT_LEVELS}) levels (level) WHERE lower(level) NOT IN ('local', 'off', 'false', 'no', '0'))
   THEN current_setting('synchronous_standby_names') ELSE '' END,
 'hasSlotLimit', (SELECT source <> 'default' FROM settings WHERE name = 'max_slot_wal_keep_size'),

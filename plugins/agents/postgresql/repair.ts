@@ -3,7 +3,7 @@
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAdmitted } from "../shared/replication/follower.ts";
-import { endOf } from "../shared/replication/histories.ts";
+import { isFailedPrimary } from "../shared/replication/histories.ts";
 import type { Peer } from "../shared/replication/peers.ts";
 import { noteSuperseded, provenanceOf } from "../shared/replication/provenance.ts";
 import { type Position, type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
@@ -21,7 +21,7 @@ import { advanceWal, type Diagnosis, diagnose } from "./upstream.ts";
 async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primary: Peer, { history }: Position) {
   // A rewind would also discard the files that a damaged primary has lost.
   if (record === undefined || primary.notice?.condition === "damaged") return false;
-  return endOf(record, history)?.failedPrimary === ctx.node && (await provenanceOf(ctx)) === undefined;
+  return isFailedPrimary(record, ctx.node, history) && (await provenanceOf(ctx)) === undefined;
 }
 
 /** A server that is not consistent lacks the WAL before its position, so that cannot be compared. */
@@ -46,10 +46,11 @@ export async function repair(
     if (diagnosis === "foreign") return await waitAsForeign(ctx);
 
     const record = await readRecord(ctx.record);
-    await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
-    if (diagnosis === "compatible" && isReady && replayed.history !== record?.history)
-      await advanceWal(ctx, primary.node, received);
-    if (diagnosis === "compatible" || (!isReady && (await mayStillGetWal(ctx, diagnosis))))
+    const isCompatible = diagnosis === "compatible" || (!isReady && (await mayStillGetWal(ctx, diagnosis)));
+    // A missing slot is all that keeps a standby from a primary that was restored from a backup.
+    if (isCompatible) await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary.node);
+    if (isCompatible && isReady && replayed.history !== record?.history) await advanceWal(ctx, primary.node, received);
+    if (isCompatible)
       return `It is not streaming from ${primary.node} yet. If this lasts, see the server's log, or copy the data again: ${reinitCommand(ctx)}`;
 
     if (!isAdmitted(record, primary))

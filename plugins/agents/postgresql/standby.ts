@@ -13,6 +13,7 @@ import { connect } from "./connection.ts";
 import { UNPROVEN } from "./copy.ts";
 import { trustData } from "./examination.ts";
 import { RESTARTED } from "./failed-replay.ts";
+import { readControl } from "./files.ts";
 import { conditionOf, scanIfDue } from "./health/condition.ts";
 import { RECHECK_MS, RECOVERING } from "./jobs.ts";
 import { canLowerLimits, raisedLimitsProblem } from "./limits.ts";
@@ -24,6 +25,7 @@ import { unblockReplay } from "./replay.ts";
 import { sql } from "./session.ts";
 import { DROP_SLOTS, dropSlotsSql } from "./slots.ts";
 import { bringUp } from "./startup.ts";
+import { isLeftBehind } from "./timelines.ts";
 import { isFollowing } from "./upstream.ts";
 
 /** Twice the `wal_retrieve_retry_interval` that the agent sets. */
@@ -133,6 +135,11 @@ export async function monitorFollower(
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
   const record = await readRecord(ctx.record);
+  // A pinned standby reaches the primary's timeline only by a restart.
+  const isLeftOut = reading.isPinned && record?.primary === primary.node && record.history !== reading.history;
+  if (mayRepair && isLeftOut && !(await isLeftBehind(ctx, await readControl(ctx))))
+    return (await bringUp(ctx)) ?? RECOVERING;
+
   // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
   const isInSync = record?.inSync.includes(ctx.node) === true;
   // Only its replay can make it connect again, and commits may be waiting for that.

@@ -16,7 +16,8 @@ import { awaitsTargetedRecovery, configuredValue, querySetting, raisedLimits, st
 import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { finishLocalFiles } from "./site/local-files.ts";
-import { removeUnusedHistories } from "./timelines.ts";
+import { isLeftBehind, laterHistory, removeUnusedHistories } from "./timelines.ts";
+import { timelineOf } from "./wal.ts";
 
 /** State key for the directory of a new tablespace, without which the replay cannot continue. */
 export const NEEDED_DIRECTORY = "needed-directory";
@@ -85,8 +86,13 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   const upstream = await upstreamSettings(ctx, undefined);
   await stopServer(ctx);
   // Concurrently, because clients wait for the restart of a demoted primary.
-  const [limits] = await Promise.all([raisedLimits(ctx), configure(ctx, upstream), removeUnusedHistories(ctx)]);
-  await startStandby(ctx, limits);
+  const [limits, isPinned] = await Promise.all([
+    raisedLimits(ctx),
+    removeUnusedHistories(ctx).then(() => isLeftBehind(ctx, control)),
+    configure(ctx, upstream),
+  ]);
+  const timeline = timelineOf(laterHistory(control.checkpoint.history, control.needed.history));
+  await startStandby(ctx, [...limits, ...(isPinned ? [`--recovery_target_timeline=${timeline}`] : [])]);
   await clearJob(ctx);
   return undefined;
 }

@@ -16,10 +16,10 @@ import {
   readRecord,
   updateRecord,
 } from "../shared/replication/record.ts";
-import { listWalFiles } from "./files.ts";
+import { type Control, listWalFiles } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql, walFileSql } from "./session.ts";
-import { FIRST_HISTORY, formatHistory, historyOf, parseHistory, timelineOf } from "./wal.ts";
+import { FIRST_HISTORY, formatHistory, historyOf, type Point, parseHistory, timelineOf } from "./wal.ts";
 
 /** State key: the timelines whose files were written for a promotion that may not have happened. */
 const RESTORED_HISTORIES = "restored-histories";
@@ -37,6 +37,21 @@ export function laterHistory(one: string, other: string): string {
 /** The newest timeline that has a history file here. */
 export async function newestHistory(ctx: Ctx): Promise<string> {
   return [...(await listWalFiles(ctx, "", ".history")).keys()].at(-1) ?? FIRST_HISTORY;
+}
+
+/**
+ * Whether the newest history file here has left the data behind, as when `restore_command` has fetched that of a
+ * point-in-time recovery. PostgreSQL then refuses to start, unless it is pinned to its own timeline.
+ */
+export async function isLeftBehind(ctx: Ctx, { database, checkpoint, needed }: Control): Promise<boolean> {
+  const history = await newestHistory(ctx);
+  const points = [checkpoint, ...(needed.offset > 0 ? [needed] : [])].filter((point) => point.history < history);
+  if (points.length === 0) return false;
+
+  const { ancestors } = await withAncestors(ctx, { database, history, offset: 0 });
+  const isAncestor = (point: Point) =>
+    ancestors?.some((end) => end.history === point.history && end.offset >= point.offset);
+  return ancestors !== undefined && !points.every(isAncestor);
 }
 
 /** Adds what the timeline's history file says. */

@@ -1,7 +1,7 @@
 // Keeps a snapshot of a replica's data before a full copy replaces it, if it may have writes that the primary lacks.
 
 import { AgentError, pollUntil } from "systole/sdk";
-import { endOf } from "../shared/replication/histories.ts";
+import { endOf, isFailedPrimary } from "../shared/replication/histories.ts";
 import { highWaterOf, provenanceOf } from "../shared/replication/provenance.ts";
 import type { Position, ReplicationRecord } from "../shared/replication/record.ts";
 import type { Connection } from "./client.ts";
@@ -24,10 +24,10 @@ export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, read
 
   // A restarted server without a marker has no position.
   const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;
-  if (history === record.history) return false;
+  if (history === record.history || isFailedPrimary(record, ctx.node, history)) return false;
   const end = endOf(record, history);
   if (end === undefined) return true;
-  if (end.isLossless || end.failedPrimary === ctx.node) return false;
+  if (end.isLossless) return false;
 
   // After a restart, the offset is a lower bound. Only an election has compared it with the others.
   return offset > end.offset || (!isHistoryOf(reading, history) && end.failedPrimary === undefined);

@@ -47,6 +47,18 @@ const SITUATIONS = [
     LATER,
     "rewound",
   ],
+  [
+    "a failed primary whose timeline its successor never saw",
+    { ...FAILOVER, parent: { history: "00000000", offset: 0, failedPrimary: "node1", failedHistory: "00000001" } },
+    {},
+    "rewound",
+  ],
+  [
+    "a replica whose node was the failed primary of another timeline",
+    { ...FAILOVER, parent: { ...FAILOVER.parent, failedHistory: "00000005" } },
+    {},
+    "kept",
+  ],
   ["a replica that was ahead in a failover", { ...FAILOVER, parent: { ...FORK, failedPrimary: "node3" } }, {}, "kept"],
   ["a primary whose loss the operator has accepted", { ...FAILOVER, parent: FORK }, {}, "kept"],
   [
@@ -102,6 +114,43 @@ test("a standby follows only if its last WAL is the primary's, whatever the time
     standby.answers.set("-vtx1 -N2 -j242 /data/pg_wal/000000010000000000000001", { stdout: bytes });
     assert.equal(await outcomeOf(standby), expected);
   }
+});
+
+test("a standby compares its WAL again if its primary returns with restored data, and gets no slot there", async () => {
+  const standby = standbyOf({ inSync: [] }, { history: "00000001", forks: "" });
+  assert.equal(await outcomeOf(standby), "follows");
+
+  standby.world.record.value = JSON.stringify({ ...standby.stored(), rival: "node2" });
+  standby.world.instances.length = 0;
+  standby.addPeer("node2", "running");
+  await standby.monitor();
+  assert.equal(isConnected(standby), false);
+
+  standby.world.commands.length = 0;
+  standby.addPeer("node2", "promoted");
+  standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, forks: "1\t0/300", tails: ["abcd"] }) });
+  standby.answers.set("-vtx1", { stdout: " ab 00\n" });
+  assert.equal(await outcomeOf(standby), "kept");
+  assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot")], [false, []]);
+});
+
+test("a standby whose data the newest history file excludes starts in its own timeline, until a later one includes it", async () => {
+  const standby = standbyOf({ history: "00000003", inSync: [] }, { history: "00000003", forks: "1\t0/300" });
+  const lastOption = () => standby.world.daemon()?.args.at(-1);
+  standby.world.files.set("/data/pg_wal/00000002.history", "1\t0/80\n");
+  assert.equal(await outcomeOf(standby), "follows");
+  assert.equal(lastOption(), "--recovery_target_timeline=1");
+
+  standby.changeReading({ isPinned: true });
+  standby.world.files.set("/data/pg_wal/00000003.history", "1\t0/300\n");
+  await standby.monitor();
+  assert.equal(lastOption(), "--hot_standby=on");
+});
+
+test("a standby creates its slot on a primary that was promoted by hand, before it follows", async () => {
+  const standby = standbyOf({ primary: "node3", followers: ["node1"] }, { forks: "1\t0/200" });
+  await spec.start(standby.context());
+  assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot").length], [true, 1]);
 });
 
 test("a standby does not connect until the record has it as a follower", async () => {

@@ -253,13 +253,18 @@ function inSyncAfter(ctx: Instance, record: ReplicationRecord, own: Position, pe
 }
 
 /** What this election proves about the writes that the new primary lacks. The operator's choice proves nothing. */
-async function proofOf(ctx: Instance, record: ReplicationRecord | undefined): Promise<Partial<HistoryEnd>> {
+async function proofOf(
+  ctx: Instance,
+  record: ReplicationRecord | undefined,
+  own: Position,
+): Promise<Partial<HistoryEnd>> {
   if (record === undefined || (await isAccepted(ctx, record))) return {};
-  if (record.isClosed) return { isLossless: true };
+  if (record.isClosed) return own.history === record.history ? { isLossless: true } : {};
 
   // A primary that ran at the end of a maintenance has not failed: the cluster has stopped it.
   const hasFailed = record.primary === ctx.node || !record.primaries?.includes(record.primary);
-  return hasFailed ? { failedPrimary: record.primary } : {};
+  if (!hasFailed) return {};
+  return { failedPrimary: record.primary, ...(own.history !== record.history && { failedHistory: record.history }) };
 }
 
 /** Records this node as the primary, before it accepts a write. Rejects if it may not be promoted. */
@@ -283,7 +288,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       primary: ctx.node,
       database: own.database,
       history: terms.nextHistory(used.sort().at(-1)),
-      parent: { history: own.history, offset: floor, ...(await proofOf(ctx, record)) },
+      parent: { history: own.history, offset: floor, ...(await proofOf(ctx, record, own)) },
       forks: forksOf(record, own.database),
       floor,
       isClosed: false,

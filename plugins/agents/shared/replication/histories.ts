@@ -39,13 +39,20 @@ export function contains(copy: Position, other: Position): boolean {
   return ancestors?.some((end) => end.history === other.history && end.offset >= other.offset) === true;
 }
 
+/** Where each ancestor of the primary's history ends, newest first, as far as the record knows. */
+function ancestryOf(record: ReplicationRecord): HistoryEnd[] {
+  const ends: HistoryEnd[] = [];
+  for (const { history, parent } of forksOf(record, record.database).toReversed())
+    if (history === (ends.at(-1) ?? record).history) ends.push(parent);
+  return ends;
+}
+
 /** Where the primary's history has left an earlier one. Undefined if the record does not show it as a descendant. */
 export function endOf(record: ReplicationRecord, earlier: string): HistoryEnd | undefined {
-  let history = record.history;
-  for (const fork of forksOf(record, record.database).toReversed()) {
-    if (fork.history !== history) continue;
-    if (fork.parent.history === earlier) return fork.parent;
-    history = fork.parent.history;
-  }
-  return undefined;
+  return ancestryOf(record).find(({ history }) => history === earlier);
+}
+
+/** Whether an automatic failover has given up what this node wrote last in that history. */
+export function isFailedPrimary(record: ReplicationRecord, node: string, history: string): boolean {
+  return ancestryOf(record).some((end) => end.failedPrimary === node && (end.failedHistory ?? end.history) === history);
 }

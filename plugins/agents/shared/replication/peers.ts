@@ -105,9 +105,14 @@ export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
   return (await Promise.all(peers)).flat();
 }
 
-/** The notice covers the moments in which the cluster has no operation history of the primary, as after a cleanup. */
+/**
+ * A server that was promoted by hand has no primary's notice until it is adopted. The notice alone covers the moments in
+ * which the cluster has no operation history of the primary, as after a cleanup.
+ */
 export function primaryOf(peers: readonly Peer[]): Peer | undefined {
-  return peers.find(({ isPromoted }) => isPromoted) ?? peers.find(({ notice }) => notice?.role === "primary");
+  const promoted = peers.filter(({ isPromoted }) => isPromoted);
+  const announced = peers.filter(({ notice }) => notice?.role === "primary");
+  return promoted.find((peer) => announced.includes(peer)) ?? promoted[0] ?? announced[0];
 }
 
 /** Whether it may be connected to a primary, or connect at any moment. */

@@ -27,6 +27,8 @@ const HistoryEnd = Type.Object({
   isLossless: Type.Optional(Type.Boolean()),
   /** The primary whose last writes an automatic failover has given up. */
   failedPrimary: Type.Optional(Type.String()),
+  /** That primary's history, if its successor never saw it. */
+  failedHistory: Type.Optional(Type.String()),
 });
 export type HistoryEnd = Static<typeof HistoryEnd>;
 
