@@ -26,11 +26,17 @@ const PAUSE_MS = 100;
 /** The client writes only positive numbers, and never gets this far. */
 const STRAY_NUMBER = "999999999";
 
+const OTHER_DATABASE = `cd ${REDIS.disk}; rm -r ./*
+timeout 60 runuser -u redis -- redis-server --port 0 --unixsocket other.sock &
+until redis-cli -e -s other.sock ZADD writes 0 ${STRAY_NUMBER}; do sleep 0.1; done
+redis-cli -s other.sock SHUTDOWN SAVE; wait`;
+
 async function copyAgain(site: DatabaseSite): Promise<void> {
   const { cluster } = site;
   const third = cluster.node("n3");
   await site.moveToFirstNode();
-  await cluster.sh(third, `${CLI} REPLICAOF NO ONE; ${CLI} ZADD writes 0 ${STRAY_NUMBER}`);
+  await eventually(() => cluster.sh(third, "systole standby n3 --yes --wait"), "n3 in standby");
+  await cluster.sh(third, `${OTHER_DATABASE}\nsystole online n3`);
   await site.statusShows("systole resource reinit kv --node n3");
 
   await site.follow([PAGES.redis, "new copy"]);
@@ -104,7 +110,7 @@ test("the procedures of Redis", { skip }, async (t) => {
   await site.onEveryNode(`echo 'user application on >${PASSWORD} ~* &* +@all' >> ${REDIS.configuration}`);
   await site.install(t);
 
-  await t.test("a new copy keeps the keys that only the replica had", () => copyAgain(site));
+  await t.test("a new copy keeps the other database that the replica held", () => copyAgain(site));
   await t.test("a second server reads the kept snapshot", () => readKeptSnapshot(site));
   await t.test("a restore has every write before the backup, and none after it", () => restore(site));
   await t.test("a new password fails no request", (subtest) => changePassword(subtest, site));

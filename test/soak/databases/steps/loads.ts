@@ -38,6 +38,15 @@ async function losePrimary(administrator: Administrator): Promise<void> {
   });
 }
 
+/** With `preferred`, commits wait for a replica only from the first monitor after its return. */
+async function awaitSynchronousReplicas({ site }: Administrator): Promise<void> {
+  if (site.kind.isAsynchronous) return;
+
+  const query = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum';";
+  const areAll = async () => Number((await site.rig.request(query)).out) === site.rig.machines.length - 1;
+  await eventually(areAll, "commits wait for the replicas", { timeoutMs: REACTION_MS });
+}
+
 export async function bulkLoad(administrator: Administrator): Promise<void> {
   const load = () => administrator.run(administrator.primary, "load a table", LOAD);
   await (administrator.random.chance(0.5) ? onSlowLink(administrator, load) : load());
@@ -46,6 +55,8 @@ export async function bulkLoad(administrator: Administrator): Promise<void> {
 
 export async function bulkLoadWithFailover(administrator: Administrator): Promise<void> {
   const { primary, random } = administrator;
+  await awaitSynchronousReplicas(administrator);
+
   await onSlowLink(administrator, async () => {
     // The power cut does not reach the administrator's client.
     const load = administrator.run(primary, "load a table", LOAD).catch(() => {});
