@@ -36,6 +36,9 @@ test("a replica that was detached by hand follows again, and is kept first if it
     await spec.promotion?.demote(two.context());
     await two.restart();
     assert.deepEqual([two.redis.upstream, two.hasKeptData()], [NODE1, bytes > 0]);
+
+    await two.restart();
+    assert.equal(two.redis.commands.filter((name) => name === "BGSAVE").length, Math.min(bytes, 1), "it is kept once");
   }
 });
 

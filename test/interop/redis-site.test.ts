@@ -110,6 +110,7 @@ test("a start loads the newest data", { skip }, async (t) => {
     const { cli, resource } = await serve("moved", "");
     cli(`CONFIG SET dir ${root}\nSET key new\nSAVE`);
     await resource.does("stop");
-    assert.ok((await resource.call("start")).reason?.includes(`"dir ${root}"`));
+    await resource.does("start");
+    assert.deepEqual([await resource.state(), cli("PING")], ["running", ""], "it waits for a primary");
   });
 });

@@ -18,7 +18,7 @@ import type { Ctx } from "./parameters.ts";
 
 /** State key: inode and birth time of the control file. A restore replaces that file. */
 const CONTROL_FILE = "control-file";
-/** State key: the start of the last server that the cluster has made its primary. */
+/** State key: the start of the cluster's last server, if that has become the primary. */
 const PRIMARY_START = "primary-start";
 
 /** Every start of a server rewrites this file, whoever causes it. */
@@ -30,6 +30,11 @@ async function lastStart({ fs, params }: Ctx): Promise<string> {
 export async function recordPrimaryStart(ctx: Ctx): Promise<void> {
   const start = await lastStart(ctx);
   if (start !== (await ctx.state.get(PRIMARY_START))) await ctx.state.set(PRIMARY_START, start);
+}
+
+/** Called when the cluster starts another server. */
+export async function forgetPrimaryStart({ state }: Ctx): Promise<void> {
+  await state.remove(PRIMARY_START);
 }
 
 /** Notes a control file that has been replaced. Resolves with its birth time, or 0 if the file system does not tell. */
@@ -45,9 +50,10 @@ async function checkControlFile(ctx: Ctx): Promise<number> {
   return 1_000 * Number(identity.split(":")[1]) || 0;
 }
 
-/** Called when the data is a new copy, has a catch-up target, or was promoted. */
+/** Called when the data is a new copy, or has a catch-up target. */
 export async function trustData(ctx: Ctx): Promise<void> {
   await checkControlFile(ctx);
+  await forgetPrimaryStart(ctx);
   await setProvenance(ctx, undefined);
 }
 
@@ -55,6 +61,13 @@ export async function trustData(ctx: Ctx): Promise<void> {
 async function hasRunAsOtherPrimary(ctx: Ctx, control: Control, restoredAtMs: number): Promise<boolean> {
   if (!control.isPrimary || control.writtenAtMs <= restoredAtMs || (await hasFile(ctx, "backup_label"))) return false;
   return (await ctx.state.get(PRIMARY_START)) !== (await lastStart(ctx));
+}
+
+/** A former primary that someone has started since may have taken writes, even if it is a standby now. */
+async function checkForOtherStart(ctx: Ctx): Promise<void> {
+  const start = await ctx.state.get(PRIMARY_START);
+  if (start === undefined || start === (await lastStart(ctx))) return;
+  if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
 }
 
 /** Whether this is the data of the record's primary, as after a restart by hand. */
@@ -76,7 +89,7 @@ export async function examineData(ctx: Ctx, control: Control, isRunning = false)
 
   if (isRunning && !control.isPrimary) await noteNoPrimary(ctx);
   if (isRunning && control.isPrimary && wasUnmanaged(ctx)) await noteRunningPrimary(ctx, true);
-  if (!(await hasRunAsOtherPrimary(ctx, control, restoredAtMs))) return;
+  if (!(await hasRunAsOtherPrimary(ctx, control, restoredAtMs))) return await checkForOtherStart(ctx);
   if (!(await continuesRecord(ctx, record, control))) return await noteUnknownWrites(ctx);
 
   const { history, offset } = control.checkpoint;

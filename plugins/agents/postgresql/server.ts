@@ -3,6 +3,7 @@
 import { AgentError, pollUntil, type RunResult } from "systole/sdk";
 import { recordRestart } from "../shared/replication/contact.ts";
 import type { Notice } from "../shared/replication/peers.ts";
+import { forgetPrimaryStart } from "./examination.ts";
 import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
 import { isDamaged } from "./health/condition.ts";
 import type { Ctx } from "./parameters.ts";
@@ -74,6 +75,7 @@ async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { binaries, configuration, dataDirectory, port, socket, user } = ctx.params;
   await ctx.state.set(LAUNCHED_WITH, JSON.stringify({ binaries, configuration, port, socket }));
   await ctx.state.set(CONTROL_TIME, await controlTime(ctx));
+  await forgetPrimaryStart(ctx);
   await recordRestart(ctx);
 
   const args = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];

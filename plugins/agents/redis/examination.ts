@@ -29,7 +29,7 @@ export async function recordStop({ state }: Ctx): Promise<void> {
 }
 
 async function noteUnexplained(ctx: Ctx): Promise<void> {
-  if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
+  if ((await provenanceOf(ctx)) !== "written") await setProvenance(ctx, "unexplained");
 }
 
 /** Called before a start: notes files that were written after the cluster had stopped their server. */

@@ -20,7 +20,8 @@ const RETRY_MS = 15_000;
 
 /** `position`: that of a copy of the record's database. */
 export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, reading: Reading, position: Position) {
-  if ((await provenanceOf(ctx)) !== undefined) return true;
+  const provenance = await provenanceOf(ctx);
+  if (provenance !== undefined) return provenance !== "kept";
 
   // A restarted server without a marker has no position.
   const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;

@@ -16,13 +16,7 @@ import {
 import { isAdmitted, registerFollower, reportFollower } from "../shared/replication/follower.ts";
 import { addressOf } from "../shared/replication/parameters.ts";
 import { type Peer, publish, readPeers, resourceId } from "../shared/replication/peers.ts";
-import {
-  hasRegressed,
-  noteSuperseded,
-  provenanceOf,
-  recordHighWater,
-  setProvenance,
-} from "../shared/replication/provenance.ts";
+import { hasRegressed, noteSuperseded, recordHighWater, setProvenance } from "../shared/replication/provenance.ts";
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import type { Refusal } from "../shared/replication/rules.ts";
 import { type Command, type Connection, expectSuccess } from "./client.ts";
@@ -52,7 +46,7 @@ export async function copyFrom(ctx: Ctx, redis: Connection, primary: Peer): Prom
   // This gives it a new replication id, which rules out a partial resynchronization.
   await follow(ctx, redis, primary, ["REPLICAOF", "NO", "ONE"]);
   await recordHighWater(ctx, undefined);
-  if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
+  await setProvenance(ctx, "kept");
 }
 
 export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<ResourceReport> {
@@ -149,7 +143,6 @@ export async function monitorFollower(
     return await reportFollower(ctx, primary, `It is not streaming from ${primary.node}. ${advice}`, notice);
   }
 
-  if ((await provenanceOf(ctx)) === "written") await noteSuperseded(ctx);
   const report = await reportFollower(ctx, primary, `It is receiving a full copy from ${primary.node}.`, notice);
   return { ...report, detail: "copying", figures: { ...report.figures, copiedBytes } };
 }

@@ -105,6 +105,17 @@ test("a failed primary that was started by hand after the failover is kept", asy
   assert.equal(standby.stored().rival, undefined, "it stops no election, since the primary runs");
 });
 
+test("a failed primary is kept if anyone has started it since, even as a standby", async () => {
+  for (const [start, expected] of [
+    ["undefined", "rewound"],
+    ["1000", "kept"],
+  ] as const) {
+    const standby = standbyOf(FAILOVER);
+    await standby.context().state.set("primary-start", start);
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
+
 test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
   for (const [bytes, expected] of [
     [" ab cd\n", "follows"],

@@ -7,29 +7,29 @@ import { NotCommitted, nodeSet, type Position, type ReplicationRecord, updateRec
 /**
  * - `written`: it may have taken writes that the record does not know. It stops elections until the operator chooses.
  * - `unexplained`: the record does not describe it, as after a restore from a backup. It is merely not elected.
- *
- * Neither is rewound or overwritten before it is kept.
+ * - `kept`: it was one of these, and a snapshot of it is kept. It is not elected either, but may be overwritten.
  */
-export type Provenance = "written" | "unexplained";
+export type Provenance = "written" | "unexplained" | "kept";
 
 /** State keys. */
-const KEYS: Readonly<Record<Provenance, string>> = { written: "rival", unexplained: "restored" };
+const KEYS: Readonly<Record<Provenance, string>> = { written: "rival", unexplained: "restored", kept: "kept" };
 /** State key for a position that the data has reached. */
 const HIGH_WATER = "high-water";
 
 /** Undefined for a copy that only the cluster has had. */
 export async function provenanceOf({ state }: Instance): Promise<Provenance | undefined> {
-  if ((await state.get(KEYS.written)) !== undefined) return "written";
-  return (await state.get(KEYS.unexplained)) === undefined ? undefined : "unexplained";
+  for (const provenance of ["written", "unexplained", "kept"] as const)
+    if ((await state.get(KEYS[provenance])) !== undefined) return provenance;
+  return undefined;
 }
 
 /** Undefined once the data is the primary's. */
 export async function setProvenance(ctx: Instance, provenance: Provenance | undefined): Promise<void> {
   if (provenance === (await provenanceOf(ctx))) return;
 
-  const kept = provenance && KEYS[provenance];
-  if (kept !== undefined) await ctx.state.set(kept, "yes");
-  for (const key of Object.values(KEYS)) if (key !== kept) await ctx.state.remove(key);
+  const wanted = provenance && KEYS[provenance];
+  if (wanted !== undefined) await ctx.state.set(wanted, "yes");
+  for (const key of Object.values(KEYS)) if (key !== wanted) await ctx.state.remove(key);
 }
 
 /** Stops elections. Rejects without quorum. */
