@@ -71,6 +71,7 @@ const LONG = [
   "interop/arm64-package.test.ts",
   "conformance/templates.test.ts",
   "interop/database-operations.test.ts",
+  "interop/postgresql-procedures.test.ts",
   "interop/postgresql.test.ts",
   "interop/ocf-tester.test.ts",
   "interop/ocf-agents.test.ts",
