@@ -16,6 +16,7 @@ import { configuredValue } from "./server.ts";
 import { sql } from "./session.ts";
 import { findChildren } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
+import { recordAbandonedTimeline } from "./timelines.ts";
 import { advanceWal, type Diagnosis, diagnose } from "./upstream.ts";
 
 async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primary: Peer, { history }: Position) {
@@ -58,6 +59,7 @@ export async function repair(
     if (diagnosis === "diverged" && isReady && (await mayRewind(ctx, record, primary, replayed)))
       return await beginRewind(ctx, primary.node);
 
+    await recordAbandonedTimeline(ctx, replayed);
     const isBehind = diagnosis === "wal-removed";
     if (!isBehind || (await provenanceOf(ctx)) !== undefined) await noteSuperseded(ctx);
     const why = isBehind ? "has removed WAL that this standby needs" : "has another history";

@@ -95,6 +95,21 @@ export async function recordForks(ctx: Ctx, { database, history }: Pick<Position
   });
 }
 
+/**
+ * Called before data is set aside. If a promotion by hand has begun its timeline, the archive may have that timeline's
+ * files, so no later promotion may take the number.
+ */
+export async function recordAbandonedTimeline(ctx: Ctx, position: Position): Promise<void> {
+  const { history } = position;
+  const parent = (await withAncestors(ctx, position)).ancestors?.at(-1);
+
+  await updateRecord(ctx.record, (record) => {
+    if (parent === undefined || record === undefined || history <= record.history) return undefined;
+    const others = (record.forks ?? []).filter((fork) => fork.history !== history);
+    return { ...record, forks: [...others, { history, parent }].slice(-MAX_FORKS) };
+  });
+}
+
 function isSameFork({ history, parent }: Fork, other: Fork): boolean {
   return history === other.history && parent.history === other.parent.history && parent.offset === other.parent.offset;
 }

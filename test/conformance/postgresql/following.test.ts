@@ -116,6 +116,18 @@ test("a failed primary is kept if anyone has started it since, even as a standby
   }
 });
 
+test("the timeline of a copy that is set aside is never used again, since the archive may have it", async () => {
+  const rival = standbyOf({}, { history: "00000001", forks: "" });
+  rival.world.server.timeline = 2;
+  rival.world.files.set("/data/pg_wal/00000002.history", "1\t0/100\tno recovery target specified\n");
+  assert.equal(await outcomeOf(rival), "kept");
+
+  const successor = instance(rival.stored());
+  await successor.promote();
+  assert.equal(successor.stored().history, "00000003");
+  assert.match(successor.world.files.get("/data/pg_wal/00000002.history") ?? "", /^1\t0\/100\t/);
+});
+
 test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
   for (const [bytes, expected] of [
     [" ab cd\n", "follows"],

@@ -3,7 +3,7 @@
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
-import { isUnknownHistory } from "./histories.ts";
+import { isUnknownHistory, recordedHistories } from "./histories.ts";
 import {
   type Condition,
   type Instance,
@@ -38,12 +38,12 @@ import {
 } from "./rules.ts";
 
 /**
- * `stranger` is for a primary that the record does not name: it keeps its role only if it is the only one. `never` is
- * -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`.
+ * `recorded` is for the record's primary when a probe finds it during maintenance: it beats one that was promoted by hand.
+ * `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`.
  */
 export const SCORES = {
+  recorded: 1_001,
   primary: 1_000,
-  stranger: 999,
   lastPrimary: 101,
   replica: 100,
   older: 10,
@@ -278,16 +278,19 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
     const followers = nodeSet(peers.filter(mayFollow).map(({ node }) => node));
     const inSync = record === undefined ? [] : inSyncAfter(ctx, record, own, peers);
     const { floor = own.offset } = terms.details ?? {};
-    // A manual promotion has used a history that the record does not know.
-    const used = [record, ...peers.map(({ notice }) => notice?.position)].flatMap((one) =>
-      one?.database === own.database ? [one.history] : [],
-    );
+    // A manual promotion may have used a history that the record does not know.
+    const used = [
+      ...(record?.database === own.database ? recordedHistories(record) : []),
+      ...peers.flatMap(({ notice }) => (notice?.position?.database === own.database ? notice.position.history : [])),
+    ];
+    const history = terms.nextHistory(used.sort().at(-1));
+    const manualHistory = record !== undefined && (await isAccepted(ctx, record)) ? history : record?.manualHistory;
 
     return {
       term: termOf(record) + 1,
       primary: ctx.node,
       database: own.database,
-      history: terms.nextHistory(used.sort().at(-1)),
+      history,
       parent: { history: own.history, offset: floor, ...(await proofOf(ctx, record, own)) },
       forks: forksOf(record, own.database),
       floor,
@@ -297,7 +300,7 @@ export async function claimPrimary(ctx: Instance, own: Position, terms: Promotio
       followers,
       joins: 0,
       ...terms.details,
-      ...(record?.manualHistory === undefined ? {} : { manualHistory: record.manualHistory }),
+      ...(manualHistory === undefined ? {} : { manualHistory }),
       ...(ctx.params.takeDataOf === undefined ? {} : { taken: ctx.params.takeDataOf }),
     };
   });

@@ -15,6 +15,11 @@ function differ(left: Point | undefined, right: Point | undefined): boolean {
   return left !== undefined && right !== undefined && (left.history !== right.history || left.offset !== right.offset);
 }
 
+/** With those that were abandoned, whose names may sort after the primary's. */
+export function recordedHistories(record: ReplicationRecord): string[] {
+  return [record.history, ...(record.forks ?? []).map(({ history }) => history)];
+}
+
 /** Whether the record has a history of this name that begins elsewhere. */
 export function isNamesake(record: ReplicationRecord, { database, history, ancestors }: Position): boolean {
   if (record.isUnverified && history === record.history) return false;
@@ -25,7 +30,8 @@ export function isNamesake(record: ReplicationRecord, { database, history, ances
 /** Whether a copy of this database has a history that the cluster has not begun, and that is not merely old. */
 export function isUnknownHistory(record: ReplicationRecord, position: Position): boolean {
   if (position.database !== record.database) return false;
-  const isLater = position.history !== record.history && numberOf(position.history) >= numberOf(record.history);
+  const isRecorded = recordedHistories(record).includes(position.history);
+  const isLater = !isRecorded && numberOf(position.history) >= numberOf(record.history);
   return isLater || isNamesake(record, position);
 }
 

@@ -3,6 +3,7 @@
 import type { ResourceReport } from "systole/sdk";
 import { SCORES, termOf } from "./election.ts";
 import { forecastElection } from "./forecast.ts";
+import { recordedHistories } from "./histories.ts";
 import { MEASURE_TIMEOUT_MS, type Measurement, receivingNodes, recordCaughtUp } from "./measurement.ts";
 import { type Instance, mayFollow, type Notice, type Peer, publish, readNotice, readPeers, withdraw } from "./peers.ts";
 import { noteNoPrimary, noteRunningPrimary, setProvenance, wasUnmanaged } from "./provenance.ts";
@@ -51,7 +52,7 @@ export async function notePrimary(ctx: Instance): Promise<void> {
   const isProbe = (await ctx.schedule.intervalMs()) === 0;
   const record = await readRecord(ctx.record);
   const isNamed = record === undefined || record.primary === ctx.node;
-  if (isProbe) await ctx.promotionScore(isNamed ? SCORES.primary : SCORES.stranger);
+  if (isProbe) await ctx.promotionScore(isNamed && wasUnmanaged(ctx) ? SCORES.recorded : SCORES.primary);
 
   // Under Pacemaker, only the probe after a cleanup shows that an administrator has been at work.
   const isHandedBack = ctx.placement === undefined ? isProbe && !isNamed : wasUnmanaged(ctx);
@@ -87,7 +88,8 @@ async function adopted(
 ): Promise<ReplicationRecord | undefined> {
   if ((await promotedNodes(ctx)).join() !== ctx.node) return undefined;
   const isSuccessor = record !== undefined && record.primary !== ctx.node;
-  if (isSuccessor && (chosenNode(record) !== ctx.node || history <= record.history)) return undefined;
+  const isUsed = record !== undefined && recordedHistories(record).some((recorded) => recorded >= history);
+  if (isSuccessor && (chosenNode(record) !== ctx.node || isUsed)) return undefined;
 
   const parent = record && parentIn?.(record);
   const forks = [...forksOf(record, database), ...(parent ? [{ history, parent }] : [])].slice(-MAX_FORKS);

@@ -78,7 +78,7 @@ const ReplicationRecord = Type.Object({
   rival: Type.Optional(Type.String()),
   /** The nodes on which a primary ran when the maintenance ended. */
   primaries: Type.Optional(Nodes),
-  /** The last history that was adopted. Only agents of 0.3.0 read it, and then keep older copies. */
+  /** The last history that an operator has chosen. Only agents of 0.3.0 read it, and then keep older copies. */
   manualHistory: Type.Optional(Type.String()),
   /** The node whose data an operator has accepted despite a loss. */
   accepted: Type.Optional(Type.String()),
