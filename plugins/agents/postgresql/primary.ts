@@ -5,8 +5,8 @@ import { FULL_BELOW_BYTES } from "../shared/disks.ts";
 import { type Measurement, measure } from "../shared/replication/measurement.ts";
 import { closeRecord, supervise } from "../shared/replication/primary.ts";
 import { recordHighWater } from "../shared/replication/provenance.ts";
-import { readRecord } from "../shared/replication/record.ts";
-import { currentBacklog, finalBacklog, superviseArchive } from "./archive/backlog.ts";
+import { type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
+import { currentBacklog, finalBacklog, inheritBacklog, superviseArchive } from "./archive/backlog.ts";
 import { recordPrimaryStart } from "./examination.ts";
 import { freeBytes, isStandby, readControl } from "./files.ts";
 import { isServing } from "./jobs.ts";
@@ -19,7 +19,7 @@ import { sql } from "./session.ts";
 import { isConfigured, reconfigure, synchronousSettings, waitsFor } from "./settings.ts";
 import { standbySenders, stopServer } from "./shutdown.ts";
 import { dropSlotsBeyondSql } from "./slots.ts";
-import { recordForks } from "./timelines.ts";
+import { recordForks, withAncestors } from "./timelines.ts";
 
 /**
  * WAL that a slot may retain for an absent standby, unless `max_slot_wal_keep_size` is set. That setting would also
@@ -49,6 +49,12 @@ async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promi
   await sql(ctx, dropSlotsBeyondSql(limitBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
 }
 
+/** A promotion by hand has left the last primary's unarchived WAL behind. */
+async function takeOverBacklog(ctx: Ctx, reading: Reading, last: ReplicationRecord): Promise<void> {
+  const fork = (await withAncestors(ctx, replayedPosition(reading))).ancestors?.at(-1);
+  if (fork !== undefined) await inheritBacklog(ctx, { ...reading, applied: fork.offset }, last);
+}
+
 async function applySynchronous(ctx: Ctx, waits: boolean): Promise<void> {
   const settings = await synchronousSettings(ctx, waits);
   if (await isConfigured(ctx, settings)) return;
@@ -73,6 +79,7 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   const { report, record, hasReceiver } = await supervise(ctx, await measurePrimary(ctx, reading), { mayWait, notice });
   if (record?.primary !== ctx.node || "failed" in report) return report;
 
+  if (claimed !== undefined && claimed.primary !== ctx.node) await takeOverBacklog(ctx, reading, claimed);
   await recordPrimaryStart(ctx);
   await recordForks(ctx, reading);
   await releaseWal(ctx, reading);

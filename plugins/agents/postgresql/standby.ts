@@ -151,5 +151,6 @@ export async function monitorFollower(
       ? await repair(ctx, primary, replayed, reading.offset)
       : `It is not connected to ${primary.node}.`;
   if (typeof outcome !== "string") return outcome;
-  return await reportFollower(ctx, primary, outcome, { condition: await conditionOf(ctx, reading) });
+  const problem = reading.replay === "paused" ? `It cannot follow ${primary.node}. ${PAUSED}` : outcome;
+  return await reportFollower(ctx, primary, problem, { condition: await conditionOf(ctx, reading) });
 }

@@ -150,6 +150,14 @@ test("a standby keeps following a primary whose node has left with its services 
   assert.deepEqual([world.files.get("/data/postgresql.auto.conf"), stored().inSync], [settings, []]);
 });
 
+test("a standby whose paused replay keeps it from a new primary says so", async () => {
+  const { context, monitor, addPeer, changeReading } = instance({ history: "00000002", inSync: [] });
+  addPeer("node2", "promoted");
+  await spec.start(context());
+  changeReading({ replay: "paused" });
+  assert.match((await monitor()).degraded ?? "", /pg_wal_replay_resume/);
+});
+
 test("a standby that streams but does not replay is degraded", async () => {
   const { context, addPeer, changeReading } = instance();
   addPeer("node2", "promoted");

@@ -76,6 +76,38 @@ test("after a clean stop the backlog is exact, so a refusal is reported and noth
   assert.deepEqual(queue(), [segment(4)]);
 });
 
+test("the unfinished segment of an earlier timeline does not block the archiver", async () => {
+  const { world, queue, archive } = await successor({ isClosed: true, backlog: { ...BACKLOG, offset: END } });
+  await archive([]);
+  world.files.set(`${STATUS}${segment(5)}.ready`, "");
+  assert.deepEqual([(await archive([], segment(5))).degraded, queue()], [undefined, []]);
+});
+
+test("a primary that was promoted by hand archives the backlog of its predecessor once it is adopted", async () => {
+  const { world, context, addPeer, monitor, changeReading } = instance({ primaries: ["node1"] });
+  for (const number of [3, 4, 5]) world.files.set(`/data/pg_wal/${segment(number)}`, "");
+  addPeer("node2", "promoted", { lags: [], backlog: BACKLOG });
+  await spec.start(context());
+  changeReading({
+    isStreaming: true,
+    offset: END,
+    applied: END,
+    archiver: { segmentBytes: SEGMENT_BYTES, waiting: [] },
+  });
+  await monitor();
+
+  world.others.clear();
+  world.instances.splice(0, 1, { instance: "resource1", node: "node1", role: "promoted" });
+  world.files.delete("/data/standby.signal");
+  world.files.set("/data/pg_wal/00000002.history", "1\t0/5001F4\n");
+  world.server.timeline = 2;
+  await monitor();
+  assert.deepEqual(
+    [3, 4, 5].map((number) => world.files.has(`${STATUS}${segment(number)}.ready`)),
+    [true, true, false],
+  );
+});
+
 test("a switchover is refused if its target lacks the backlog", async () => {
   const { answers, context, archive, addPeer, changeReading } = await successor();
   await archive([]);

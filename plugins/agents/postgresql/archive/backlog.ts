@@ -16,6 +16,7 @@ import { enqueue, isHistoryFile, markArchived, readQueue } from "./queue.ts";
 const BACKLOG = "archive-backlog";
 /** State key: the backlog of earlier primaries, until this one has archived it. */
 const INHERITED = "archive-inherited";
+const SEGMENT_NAME = /^[0-9A-F]{24}$/;
 const RECHECK_MS = 1_000;
 const SWITCH_SEGMENT = "SET synchronous_commit = local; SELECT pg_current_xact_id(), pg_switch_wal()";
 
@@ -53,7 +54,7 @@ export async function forgetBacklog(ctx: Ctx): Promise<void> {
 
 /** `offset`: the end of the WAL. Its segment is not complete, so it is not queued yet. */
 function backlogOf(queue: readonly string[], offset: number, segmentBytes: number): ArchiveBacklog {
-  const segments = queue.filter((file) => /^[0-9A-F]{24}$/.test(file));
+  const segments = queue.filter((file) => SEGMENT_NAME.test(file));
   const starts = segments.map((segment) => startOf(segment, segmentBytes));
   return {
     offset: starts.reduce((one, other) => Math.min(one, other), offset - (offset % segmentBytes)),
@@ -120,7 +121,7 @@ export async function followBacklog(ctx: Ctx, reading: Reading, { notice }: Peer
   await clearOwnQueue(ctx, reading);
 }
 
-/** Called before a promotion at `reading.applied`. A primary that returns still has its own queue. */
+/** Called before a promotion at `reading.applied`, or after its adoption. A primary that returns still has its own queue. */
 export async function inheritBacklog(ctx: Ctx, reading: Reading, last: ReplicationRecord | undefined): Promise<void> {
   if (reading.archiver === undefined || last?.database !== reading.database) return await forgetBacklog(ctx);
   if (last.primary === ctx.node) return;
@@ -134,7 +135,7 @@ export async function inheritBacklog(ctx: Ctx, reading: Reading, last: Replicati
   const backlog = { ...known, histories: [...known.histories, ...(isYoung ? [`${last.history}.history`] : [])] };
   const inherited = { backlog, end: reading.applied, isExact: exact !== undefined, rounds: 0, refused: [] };
   await store(ctx, INHERITED, inherited satisfies Inherited);
-  await clearOwnQueue(ctx, reading);
+  if (!reading.isPrimary) await clearOwnQueue(ctx, reading);
 }
 
 /** Adds the history files of promotions that this node has not seen. Their primaries may have archived them. */
@@ -147,10 +148,25 @@ export async function inheritHistories(ctx: Ctx, reading: Reading, files: readon
   await store(ctx, INHERITED, inherited satisfies Inherited);
 }
 
+async function ancestorsOf(ctx: Ctx, history: string) {
+  return parseHistory(await sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`));
+}
+
+/**
+ * Whether a segment is the unfinished rest of an earlier timeline. PostgreSQL queues such a file too, although no recovery
+ * of this timeline reads it, and the archive may have another node's version.
+ */
+async function isLeftover(ctx: Ctx, file: string, history: string, segmentBytes: number): Promise<boolean> {
+  if (!SEGMENT_NAME.test(file) || file.startsWith(history)) return false;
+
+  const start = startOf(file, segmentBytes);
+  const ancestors = await ancestorsOf(ctx, history);
+  return ancestors.length > 0 && !segmentsBetween(start, start + segmentBytes, ancestors, segmentBytes).includes(file);
+}
+
 /** The files of an inherited backlog that this server has. */
 async function filesOf(ctx: Ctx, { backlog, end }: Inherited, history: string, segmentBytes: number) {
-  const ancestors = parseHistory(await sql(ctx, `SELECT ${walFileSql(`'${history}.history'`)}`));
-  const segments = segmentsBetween(backlog.offset, end, ancestors, segmentBytes);
+  const segments = segmentsBetween(backlog.offset, end, await ancestorsOf(ctx, history), segmentBytes);
   const present = new Set((await sql(ctx, `SELECT name FROM ${SEGMENTS}`)).split("\n"));
   for (const [name, bytes] of await listWalFiles(ctx, "", ".history")) if (bytes > 0) present.add(`${name}.history`);
 
@@ -213,5 +229,10 @@ export async function superviseArchive(ctx: Ctx, reading: Reading): Promise<stri
 
   const { failing, waiting } = archiver;
   if (failing === undefined || waiting.length === 0 || next?.refused.includes(failing)) return undefined;
-  return `WAL is not archived: the archiver fails on ${failing}. See the server's log.`;
+  if (!(await isLeftover(ctx, failing, history, archiver.segmentBytes)))
+    return `WAL is not archived: the archiver fails on ${failing}. See the server's log.`;
+
+  await markArchived(ctx, [failing]);
+  await ctx.daemon.signal("SIGHUP");
+  return undefined;
 }
