@@ -249,7 +249,7 @@ export default defineResourceAgent({
       // A restart in place hands nothing over.
       if (target === ctx.node) return undefined;
       return await withServer(ctx, async (redis) =>
-        switchoverProblem(await measurePrimary(ctx, redis, await read(redis)), target),
+        switchoverProblem(ctx, await measurePrimary(ctx, redis, await read(redis)), target),
       );
     }),
     vetoStop: withDefaults(vetoStop),

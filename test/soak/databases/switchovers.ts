@@ -40,6 +40,8 @@ export class Switchovers {
 
   /** Returns false if the database has not recovered. */
   async play(count: number, campaign: Campaign): Promise<boolean> {
+    // Without the relay, a client also waits until its kernel repeats the connection request.
+    await this.#setRelay(true);
     const stopClients = this.#startClients();
     try {
       for (let done = 0; done < count; done += 1) {
@@ -50,6 +52,7 @@ export class Switchovers {
       await stopClients();
     }
 
+    await this.#setRelay(false);
     await this.#cleanUp(await this.#primary());
     await campaign.audit();
     return true;
@@ -57,6 +60,12 @@ export class Switchovers {
 
   figures(): string[] {
     return this.#clients.flatMap(({ name, gapsMs }) => (gapsMs.length === 0 ? [] : `${name} ${gapsMs.join("/")} ms`));
+  }
+
+  async #setRelay(isOn: boolean): Promise<void> {
+    const { cluster, database } = this.#rig;
+    const command = `systole resource update ${database.resource}-ip --param relayConnections=${isOn} --yes --wait`;
+    await cluster.sh((await this.#primary()).node, command);
   }
 
   #startClients(): () => Promise<unknown> {

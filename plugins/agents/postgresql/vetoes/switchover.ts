@@ -95,7 +95,7 @@ export async function vetoSwitchover(ctx: Ctx, { target, isPreview }: Switchover
 
   const reading = await read(ctx);
   const measurement = await measurePrimary(ctx, reading);
-  const lag = switchoverProblem(measurement, target);
+  const lag = await switchoverProblem(ctx, measurement, target);
   if (lag !== undefined || target === undefined) return lag;
 
   const problem = (await replicationProblem(ctx, measurement, target)) ?? (await holdingsProblem(ctx, reading, target));

@@ -1,7 +1,7 @@
 // Measures the replicas of a primary: which have caught up, and which still receive.
 
 import { backoff, matchesSchema, parseJson, pollUntil, Type } from "systole/sdk";
-import type { Instance } from "./peers.ts";
+import { type Instance, readPeers, resourceId } from "./peers.ts";
 import type { Position } from "./record.ts";
 
 export interface Link {
@@ -88,9 +88,20 @@ export async function receivingNodes({ state }: Instance, { first, last, caughtU
   return progress.filter(({ advancedMs }) => Math.abs(nowMs - advancedMs) <= STALL_MS).map(({ node }) => node);
 }
 
+/** Why a demotion without a successor is refused. Only the administrator can choose between two primaries. */
+async function demotionProblem(ctx: Instance): Promise<string> {
+  const rival = (await readPeers(ctx)).find(({ isPromoted }) => isPromoted);
+  if (rival === undefined) return "No replica can take over. `systole status` shows the state of each.";
+  return `${rival.node} runs as a primary too. Stop one of the two servers, then run \`systole resource cleanup ${resourceId(ctx)}\`.`;
+}
+
 /** Why a planned switchover would lose data or leave no primary. */
-export function switchoverProblem({ last, caughtUp }: Measurement, target: string | undefined): string | undefined {
-  if (target === undefined) return "No replica can take over. `systole status` shows the state of each.";
+export async function switchoverProblem(
+  ctx: Instance,
+  { last, caughtUp }: Measurement,
+  target: string | undefined,
+): Promise<string | undefined> {
+  if (target === undefined) return await demotionProblem(ctx);
   if (caughtUp.includes(target)) return undefined;
   const link = last.links.find(({ node }) => node === target);
   if (link === undefined) return `${target} is not replicating, so it lacks the latest writes.`;
