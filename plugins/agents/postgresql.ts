@@ -29,7 +29,7 @@ import { monitorPrimary, shutDown } from "./postgresql/primary.ts";
 import { promote, resume } from "./postgresql/promotion.ts";
 import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
 import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
-import { hasWrittenControl } from "./postgresql/server.ts";
+import { exitError, hasWrittenControl } from "./postgresql/server.ts";
 import { HUNG, Unavailable } from "./postgresql/session.ts";
 import { stopWithoutCheckpoint } from "./postgresql/shutdown.ts";
 import { withDefaults } from "./postgresql/site/defaults.ts";
@@ -69,11 +69,11 @@ async function untilSettled(ctx: Ctx): Promise<void> {
   const budgetMs = ctx.remainingMs();
   let connectedMs = 0;
   await pollUntil(ctx, { interval: POLL_MS, timeoutMs: SHORT_RECOVERY_MS }, async () => {
-    const { identity, ended = "PostgreSQL exited" } = await ctx.daemon.adopt();
+    const { identity, ended = "PostgreSQL exited", output } = await ctx.daemon.adopt();
     if (identity === undefined) {
       if ((await repairFailedReplay(ctx, ended)) !== undefined) return (await currentJob(ctx)) !== undefined;
       if (!(await hasWrittenControl(ctx))) await forgetResumption(ctx);
-      throw new AgentError("generic", `${ended}.`);
+      throw exitError(ended, output);
     }
 
     // If it does not answer because it is exiting, the next round sees that.

@@ -97,9 +97,15 @@ export async function startPrimary(ctx: Ctx): Promise<void> {
   await launch(ctx, []);
 }
 
+/** `ended` quotes only the server's last lines, which follow the cause. */
+export function exitError(ended: string, output = ""): AgentError {
+  const cause = output.includes("No space left on device") ? "Its disk is full. Free disk space. " : "";
+  return new AgentError("generic", `${cause}${ended}.`);
+}
+
 export async function rejectIfExited({ daemon }: Ctx): Promise<void> {
-  const { identity, ended = "PostgreSQL exited" } = await daemon.adopt();
-  if (identity === undefined) throw new AgentError("generic", `${ended}.`);
+  const { identity, ended = "PostgreSQL exited", output } = await daemon.adopt();
+  if (identity === undefined) throw exitError(ended, output);
 }
 
 /** Waits until the server accepts connections. */
