@@ -38,6 +38,7 @@ import { refuseForeignManager } from "./node/diagnostics/foreign-cluster-manager
 import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
 import type { collectNodeReport } from "./node/diagnostics/node-report.ts";
+import { trackingFindings } from "./node/diagnostics/own-unit.ts";
 import { Redactor } from "./node/diagnostics/redactor.ts";
 import {
   endIfOutdated,
@@ -452,7 +453,7 @@ async function assemble(
         reporting.refreshPreflights(),
         host.checkArbiter(),
       ]);
-      return [...findings, ...clusterSecrets.replica.findings, ...observerFindings(observers)];
+      return [...findings, ...trackingFindings(), ...clusterSecrets.replica.findings, ...observerFindings(observers)];
     },
     nodeReport: (cib) =>
       nodeReport({ config, plugins, redactor, cib, plans: reporting.recentPlans(), version: buildVersion() }),

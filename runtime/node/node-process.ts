@@ -10,6 +10,7 @@ import { isolateForeignFiles } from "../os/files/resource-files.ts";
 import { type Log, type ProcessLog, stackOf } from "../os/log.ts";
 import { exitImmediately, nativeProblem } from "../os/native.ts";
 import { adoptOrphans } from "../os/orphans.ts";
+import { useControlGroups } from "../os/processes/control-groups.ts";
 import { watchMarks } from "../os/processes/lost-marks.ts";
 import { claimNode } from "../os/processes/marks.ts";
 import { killInterruptedPrograms } from "../os/processes/running-programs.ts";
@@ -46,12 +47,15 @@ export function guardStart(): void {
  * Call before the start, which already looks at the log files of running services. Returns a function to call after it.
  */
 export async function prepareProcess(stateDirectory: string): Promise<(log: ProcessLog) => void> {
-  const interrupted = killInterruptedPrograms(stateDirectory);
+  useForklessSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
+  const hasDelegation = await isDelegated();
+  if (hasDelegation) useControlGroups();
+  const interrupted = await killInterruptedPrograms(stateDirectory);
+
   claimNode(stateDirectory);
   adoptOrphans();
   watchMarks();
-  useForklessSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
-  await prepareControlGroups(isDelegated);
+  await prepareControlGroups(async () => hasDelegation);
 
   let opened: ProcessLog | undefined;
   const callHelper = openFileHelper((text) => opened?.write("warn", text, { code: "file-helper" }));
@@ -60,7 +64,7 @@ export async function prepareProcess(stateDirectory: string): Promise<(log: Proc
   return (log) => {
     opened = log;
     for (const pid of interrupted) {
-      const text = `Process ${pid} and its group were killed: an agent was running it when the previous node process ended.`;
+      const text = `Process ${pid} and its descendants were killed: an agent was running it when the previous node process ended.`;
       log.write("warn", text, { code: "program-interrupted" });
     }
     handleBugs(log);

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts";
+import { hasControlGroups } from "../../os/processes/control-groups.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 
@@ -33,6 +34,15 @@ export async function isDelegated(): Promise<boolean> {
   const show = runTool(["systemctl", ...args], { timeoutMs: DELEGATION_TIMEOUT_MS });
   const { stdout } = await show.catch(() => ({ stdout: "" }));
   return propertyOf(stdout, "Delegate") === "yes" && propertyOf(stdout, "MainPID") === `${process.pid}`;
+}
+
+/** For the node's own process. Only root can run `su`, behind which the fallback can lose a process. */
+export function trackingFindings(): readonly Finding[] {
+  if (hasControlGroups() || process.geteuid?.() !== 0) return [];
+
+  const text =
+    "This node tracks the processes of its services by marks, because it has no delegated control group of version 2. A stop can miss a process that has detached behind su. Run the node in its systemd unit, with Delegate set.";
+  return [{ topic: "limits", text, command: "systemctl status systole" }];
 }
 
 /** The settings of this unit that endanger services. */

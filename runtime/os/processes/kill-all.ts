@@ -2,6 +2,8 @@
 // fenced.
 
 import { setTimeout as wait } from "node:timers/promises";
+import { tryOrUndefined } from "../best-effort.ts";
+import { allGroups, membersOf } from "./control-groups.ts";
 import { restoreMarks } from "./lost-marks.ts";
 import { markOf, nodeOf, nodesOf } from "./marks.ts";
 import { allPids, processFacts, trySignal } from "./proc.ts";
@@ -19,17 +21,24 @@ function processesOf(nodes: ReadonlySet<number>): number[] {
   });
 }
 
+/** Resolves when `find` returns no pid, or some cannot be killed. */
+export async function killUntilGone(find: () => readonly number[]): Promise<void> {
+  for (let scan = 0; scan < MAX_SCANS; scan += 1) {
+    const left = find();
+    if (left.length === 0) return;
+    for (const pid of left) trySignal(pid, "SIGKILL");
+    await wait(SCAN_INTERVAL_MS);
+  }
+}
+
 /**
  * Kills all descendants of the node with this state directory. Resolves when none is left, or some cannot be killed.
  * Processes that were started indirectly, as through systemd, are not affected.
  */
 export async function killNodeProcesses(stateDirectory: string): Promise<void> {
   const nodes = nodesOf(stateDirectory);
-  for (let scan = 0; scan < MAX_SCANS; scan += 1) {
+  await killUntilGone(() => {
     restoreMarks();
-    const left = processesOf(nodes);
-    if (left.length === 0) return;
-    for (const pid of left) trySignal(pid, "SIGKILL");
-    await wait(SCAN_INTERVAL_MS);
-  }
+    return [...allGroups().flatMap((group) => tryOrUndefined(() => membersOf(group)) ?? []), ...processesOf(nodes)];
+  });
 }

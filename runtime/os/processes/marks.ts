@@ -200,6 +200,13 @@ export function startMarked<Started>(mark: Mark | undefined, start: () => Starte
   }
 }
 
+/** Marks a process that has lost its mark, or has only that of the node. A nested node keeps its number. */
+export function restoreMark(pid: number, mark: Mark): void {
+  const current = markOf(pid);
+  const isLost = current === undefined || current === nodeOf(mark) * SERVICES || current === markOf("self");
+  if (isLost && current !== mark) markProcess(pid, mark);
+}
+
 export function markProcess(pid: number, mark: Mark): void {
   setResourceLimit(pid, RESOURCE.locks, BigInt(mark));
 }

@@ -1,5 +1,5 @@
-// Finds the processes of a service. This runs after each stop, and there may be thousands of services and processes, so
-// concurrent searches share one scan, and a scan skips the processes that the last one has ruled out.
+// Finds the processes of a service that no control group holds. This runs after each stop, and there may be thousands of
+// services and processes, so concurrent searches share one scan, and a scan skips what the last one has ruled out.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -7,7 +7,7 @@ import { concurrencyLimit } from "../concurrency.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { mayBeReused, mayHaveForked, type PidCursor, pidCursor } from "./pid-reuse.ts";
-import { allPids, bootId, isPidInUse, type ProcessFacts, processFacts } from "./proc.ts";
+import { allPids, bootId, isPidInUse, type ProcessFacts, processFacts, procLink } from "./proc.ts";
 
 /** The environment variable that holds a service's token. */
 export const TOKEN_NAME = "SYSTOLE_DAEMON";
@@ -140,14 +140,30 @@ export async function findService(tags: ServiceTags): Promise<ProcessIdentity | 
   return first === undefined ? undefined : { pid: first.pid, startTicks: first.startTicks, bootId: boot };
 }
 
-/** The remaining processes of a service whose leader has exited, found by token, mark, process group or session. */
-export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceTags): Promise<ProcessIdentity[]> {
+function writesTo(pid: number, file: string): boolean {
+  return [1, 2].some((descriptor) => procLink(`${pid}/fd/${descriptor}`) === file);
+}
+
+/** If its parent writes there too, it belongs to that parent, which may be an earlier service that was released. */
+function hasDetachedWith({ pid, parent }: ProcessFacts, output: string): boolean {
+  return writesTo(pid, output) && !writesTo(parent, output);
+}
+
+/**
+ * The processes of a service, found by token, mark, process group or session. `output`: a log file that is given to no
+ * other service. It identifies what `su -` has started in the background.
+ */
+export async function findLeftBehind(
+  leader: ProcessIdentity,
+  tags: ServiceTags & { readonly output: string },
+): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
   // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now,
   // nothing of the old group is left.
-  const isRelated = ({ group, session }: ProcessFacts): boolean =>
+  const isInSession = ({ group, session }: ProcessFacts): boolean =>
     (group === leader.pid || session === leader.pid) &&
     (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;
+  const isRelated = (facts: ProcessFacts): boolean => isInSession(facts) || hasDetachedWith(facts, tags.output);
   const left = await search({ tags, sinceTicks: leader.startTicks, isRelated });
   return left.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: leader.bootId })).sort((a, b) => a.pid - b.pid);
 }

@@ -1,24 +1,38 @@
-// Starts a program through a shell that changes the directory, opens the log file, and replaces itself with the
-// program. A spawn blocks its thread until the new process has loaded a program, so whatever may hang has to happen
-// after that.
+// Starts a program through a shell that enters its control group, opens the log file, changes the directory, and
+// replaces itself with the program. So the program cannot fork outside its group. And a spawn blocks its thread until
+// the new process has loaded a program, so whatever may hang has to happen after that.
 
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { readMemoryFile } from "../processes/memory-files.ts";
 import { processFacts } from "../processes/proc.ts";
 import type { ChildRequest } from "./child.ts";
 
 const SHELL = "/bin/sh";
-const ENTER = 'cd -P "$1" || exit 126; unset OLDPWD PWD; shift; exec "$@"';
+const BASH = "/bin/bash";
+const SHELL_NAME = /^[A-Za-z_]\w*$/;
+
 const REDIRECT = 'exec >>"$1" 2>&1; shift';
+const JOIN = 'echo 0 >"$1/cgroup.procs" || exit 126; shift';
+const ENTER = 'cd -P "$1" || exit 126; unset OLDPWD PWD; shift; exec "$@"';
+
+/** dash drops variables with names such as `node.name`. bash keeps them, and with these flags reads no startup file. */
+function shellFor({ env }: ChildRequest): readonly [string, ...string[]] {
+  const needsBash = Object.keys(env).some((name) => !SHELL_NAME.test(name)) && existsSync(BASH);
+  return needsBash ? [BASH, "--norc", "-p"] : [SHELL];
+}
 
 /** The program keeps the shell's pid, mark and session. */
-export function indirectStart(request: ChildRequest): ChildRequest {
-  const common = { file: SHELL, directory: "/" };
-  const command = [resolve(request.directory), request.file, ...request.args];
-  if (request.role === "program" || typeof request.output === "number")
-    return { ...request, ...common, args: ["-c", ENTER, "sh", ...command] };
+export function indirectStart(request: ChildRequest, group?: string): ChildRequest {
+  const steps: (readonly [script: string, argument: string])[] = [];
+  if (request.role === "service" && typeof request.output === "string") steps.push([REDIRECT, request.output]);
+  if (group !== undefined) steps.push([JOIN, group]);
+  steps.push([ENTER, resolve(request.directory)]);
 
-  return { ...request, ...common, args: ["-c", `${REDIRECT}; ${ENTER}`, "sh", request.output, ...command] };
+  const [file, ...flags] = shellFor(request);
+  const script = steps.map(([step]) => step).join("; ");
+  const words = [...steps.map(([, argument]) => argument), request.file, ...request.args];
+  return { ...request, file, directory: "/", args: [...flags, "-c", script, "sh", ...words] };
 }
 
 /**

@@ -7,6 +7,7 @@ import { unlessAborted, withDeadline } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
+import { followProgram, operationGroup } from "../processes/operation-groups.ts";
 import { registerProgram } from "../processes/running-programs.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
@@ -72,16 +73,18 @@ export function lostError(program: string): AgentError {
   return new AgentError("generic", `${program} has no result, because the node's spawner process has ended.`);
 }
 
+interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRepeatable"> {
+  /** The control group of a service. A program gets that of its resource's operation. */
+  readonly group?: string | undefined;
+}
+
 /**
  * Starts a process. Those of resources are queued; all others, such as fence agents, start at once. The caller must
  * check the signal afterwards. Rejects with the signal's reason, or with an AgentError whose cause is the system's
  * error.
  */
-export async function startChild(
-  program: string,
-  request: ChildRequest,
-  { signal, forResource: resource, isRepeatable }: Pick<RunContext, "signal" | "forResource" | "isRepeatable">,
-): Promise<Child> {
+export async function startChild(program: string, request: ChildRequest, context: StartContext): Promise<Child> {
+  const { signal, forResource: resource, isRepeatable } = context;
   signal.throwIfAborted();
   const search = { program, directory: request.directory, path: request.env["PATH"] };
   const { isForeign, executable, isBinary } = locateStart({ ...search, program: request.file });
@@ -90,17 +93,21 @@ export async function startChild(
   if (problem) throw new AgentError("not-installed", problem, { systemCode: "ENOENT" });
 
   try {
-    const isIndirect = (request.role === "service" && typeof request.output === "string") || isForeign;
+    // Only a monitor is repeatable, and it changes nothing.
+    const mayChange = request.role === "program" && resource !== undefined && !isRepeatable;
+    const group = mayChange ? operationGroup(resource) : context.group;
+    const opensOutput = request.role === "service" && typeof request.output === "string";
+    const isIndirect = group !== undefined || opensOutput || isForeign;
     // A shell, setpriv or prlimit would report a missing program on the program's own output.
     if (isIndirect || request.file !== program) await unlessAborted(checkStart(search), signal);
 
-    const start = isIndirect ? indirectStart(request) : { ...request, executable };
+    const start = isIndirect ? indirectStart(request, group) : { ...request, executable };
     const child = await (resource === undefined
       ? spawnChild(start)
       : resourceStarts.start(start, { resource, signal, isRepeatable }));
     if (request.role === "program") trackProgram(child);
-    // Only a monitor is repeatable, and it changes nothing.
-    if (request.role === "program" && resource !== undefined && !isRepeatable) registerProgram(child);
+    if (mayChange) registerProgram(child);
+    if (mayChange && group !== undefined) followProgram(group, child);
     return child;
   } catch (cause) {
     signal.throwIfAborted();

@@ -6,6 +6,7 @@ import { parseWatches, type Watch } from "../../../sdk/watch.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { linkWait } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
+import { asOperation } from "../../os/processes/operation-groups.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
@@ -109,7 +110,9 @@ export class AgentCalls {
         const describe: DescribeService = async () =>
           this.#scripts?.describe(id) ?? (await this.#deps.daemons.describe(id));
         diagnosis.watch(call, signal, describe, (cause) => this.#deps.onDiagnosis?.(call.id, cause));
-        return this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal, isRepeatable));
+        const run = () =>
+          this.#secrets.during(id, (values) => this.#perform(call, dispatch, values, signal, isRepeatable));
+        return call.verb === "monitor" ? run() : asOperation(id, run);
       },
       failed: failureOutcome,
       timedOut: (reason) => {

@@ -1,70 +1,36 @@
 // `ctx.daemon`: starts, adopts and stops the long-lived service processes of instances.
 //
 // A daemon outlives Systole: it has its own session and writes to a file. After a restart it is found by the recorded
-// identity, verified against the live process. Its descendants are found by SYSTOLE_DAEMON=TOKEN in the environment, by
-// a mark that they cannot lose (os/processes/marks.ts) and by the process group. Token and mark are recorded before the
-// start, so that a node that crashes meanwhile does not start the service twice.
+// identity, verified against the live process. daemon-processes.ts finds its descendants. Its control group, token and
+// mark are recorded before the start, so that a node that crashes meanwhile does not start the service twice.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as wait } from "node:timers/promises";
 import { isMainThread } from "node:worker_threads";
-import type { Static } from "typebox";
-import * as Type from "typebox";
-import { Compile } from "typebox/compile";
 import { AgentError } from "../../../sdk/errors.ts";
 import type { Daemon, DaemonOptions, DaemonState, DaemonStop, ProcessIdentity } from "../../../sdk/mod.ts";
-import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
-import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
-import { bootId, lives, signalProcess } from "../../os/processes/find.ts";
+import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
+import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
-import { startMemoryReader } from "../../os/processes/memory-files.ts";
-import { liveFacts, trySignal } from "../../os/processes/proc.ts";
-import { findLeftBehind, findService, registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
+import { liveFacts } from "../../os/processes/proc.ts";
+import { registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
-import { beginGracePeriod, type StopCall } from "./grace-period.ts";
+import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
+import { type DaemonRecord, type Intention, readRecord, removeRecord, writeRecord } from "./daemon-record.ts";
+import { signalLeader, stopDaemon } from "./daemon-stop.ts";
+import type { StopCall } from "./grace-period.ts";
 import { expireOutput, lastLogFile, managedOutput, numberedInstances, prepareOutput } from "./output-directory.ts";
 import { lastOutput, type OutputPage, type PageRequest, readPage } from "./output-reader.ts";
 import type { InstanceState, StateStore } from "./state.ts";
-
-const RECORD_KEY = "host:daemon";
-/** Cap of the backoff with which a stopping daemon is polled. */
-const MAX_POLL_MS = 20;
-/** A thread starts within this time, unless the machine is overloaded. */
-const READER_START_MS = 200;
-
-const recordMembers = {
-  token: Type.String(),
-  /** Absent where the system allows none, and in records of feature level 1. */
-  mark: Type.Optional(Type.Integer()),
-  program: Type.String(),
-  logFile: Type.String(),
-  /** Device and inode of the log file. */
-  output: Type.Optional(Type.String()),
-  /** Where the output of this run begins in it. Earlier releases emptied their own file instead. */
-  outputStart: Type.Optional(Type.Integer()),
-};
-
-const recordSchema = Type.Object({
-  identity: Type.Object({ pid: Type.Integer(), startTicks: Type.Integer(), bootId: Type.String() }),
-  ...recordMembers,
-});
-type DaemonRecord = Static<typeof recordSchema>;
-const record = Compile(recordSchema);
-
-/** Written before the start: the daemon may run, but its pid is unknown. */
-const intentionSchema = Type.Object({ bootId: Type.String(), ...recordMembers });
-type Intention = Static<typeof intentionSchema>;
-const intention = Compile(intentionSchema);
 
 type Redact = (text: string) => string;
 
@@ -132,48 +98,49 @@ const lastWords = new WeakMap<DaemonRecord, Promise<string>>();
 /** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */
 const launches = new WeakMap<InstanceState, Promise<unknown>>();
 
-/** Cached, because every monitor reads the record. */
-const lastRead = new WeakMap<InstanceState, { readonly written: string; readonly read: DaemonRecord | Intention }>();
-
-function readRecord(state: InstanceState): DaemonRecord | Intention | undefined {
-  const written = state.get(RECORD_KEY);
-  if (written === undefined) return undefined;
-  const last = lastRead.get(state);
-  if (last?.written === written) return last.read;
-  const read: unknown = JSON.parse(written);
-  if (!record.Check(read) && !intention.Check(read)) return undefined;
-  lastRead.set(state, { written, read });
-  return read;
+function processesOf(record: DaemonRecord, instance: string, { states, outputFolder }: DaemonDeps): DaemonProcesses {
+  return new DaemonProcesses(states.of(instance), record, managedOutput(outputFolder, instance));
 }
 
-/** The daemon that was started and not stopped. If only the intent was recorded, all processes are searched. */
-async function knownDaemon(state: InstanceState): Promise<DaemonRecord | undefined> {
+/** Frees what has identified the processes of a daemon that is gone. */
+function freeTracking({ mark, group }: Pick<Intention, "mark" | "group"> = {}): void {
+  freeMark(mark);
+  if (group !== undefined) releaseGroup(group);
+}
+
+/** The daemon that was started and not stopped. If only the intent was recorded, its process is searched. */
+async function knownDaemon(instance: string, deps: DaemonDeps): Promise<DaemonRecord | undefined> {
+  const state = deps.states.of(instance);
   while (launches.has(state)) await launches.get(state);
   const written = readRecord(state);
   if (written === undefined) return undefined;
-  if ("identity" in written) return written.mark === undefined ? await withMark(state, written) : written;
-  const { bootId: boot, ...members } = written;
-  const identity = boot === bootId() ? await findService(written) : undefined;
+  if ("identity" in written)
+    return (written.group ?? written.mark) === undefined ? await withMark(written, instance, deps) : written;
+
+  const identity = await findUnrecorded(written);
   // Another call has changed the record during the search.
-  if (readRecord(state) !== written) return await knownDaemon(state);
+  if (readRecord(state) !== written) return await knownDaemon(instance, deps);
   // It never started, or has exited without descendants.
   if (identity === undefined) {
-    freeMark(written.mark);
-    state.remove(RECORD_KEY);
+    freeTracking(written);
+    removeRecord(state);
     return undefined;
   }
+
+  const { bootId: _, ...members } = written;
   const found = { identity, ...members };
-  state.set(RECORD_KEY, JSON.stringify(found));
+  writeRecord(state, found);
   return found;
 }
 
-/** Marks what an earlier release has started. */
-async function withMark(state: InstanceState, known: DaemonRecord): Promise<DaemonRecord> {
+/** Marks what a release of feature level 1 has started. */
+async function withMark(known: DaemonRecord, instance: string, deps: DaemonDeps): Promise<DaemonRecord> {
   const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
-  for (const { pid } of await findLeftBehind(known.identity, known)) markProcess(pid, mark);
+
+  for (const { pid } of await processesOf(known, instance, deps).list()) markProcess(pid, mark);
   const marked = { ...known, mark };
-  state.set(RECORD_KEY, JSON.stringify(marked));
+  writeRecord(deps.states.of(instance), marked);
   return marked;
 }
 
@@ -228,24 +195,24 @@ async function readOutput(instance: string, request: PageRequest, deps: DaemonDe
 
 async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<DaemonState> {
   const state = deps.states.of(instance);
-  const record = await knownDaemon(state);
+  const record = await knownDaemon(instance, deps);
   if (record === undefined) return { leftBehind: [] };
   if (record.identity.bootId !== bootId()) {
-    state.remove(RECORD_KEY);
+    removeRecord(state);
     return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
   }
   const facts = liveFacts(record.identity);
   if (facts !== undefined)
     return { identity: record.identity, leftBehind: [], ...(facts.isFrozen && { isFrozen: true }) };
-  const left = await findLeftBehind(record.identity, record);
+  const left = await processesOf(record, instance, deps).list();
   const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");
   return { leftBehind: left.map(({ pid }) => pid), ended, ...(output === "" ? {} : { output }) };
 }
 
-async function processesOf(state: InstanceState): Promise<ProcessIdentity[]> {
-  const known = await knownDaemon(state);
-  return known === undefined ? [] : await findLeftBehind(known.identity, known);
+async function listProcesses(instance: string, deps: DaemonDeps): Promise<ProcessIdentity[]> {
+  const known = await knownDaemon(instance, deps);
+  return known === undefined ? [] : await processesOf(known, instance, deps).list();
 }
 
 const oneAtATime = concurrencyLimit(1);
@@ -278,102 +245,39 @@ async function launch(
   const { logFile, output } = await prepareOutput(deps.outputFolder, instance, options.logFile, signal);
 
   const state = deps.states.of(instance);
-  freeMark(readRecord(state)?.mark);
-  const mark = newMark();
-  const members = { token, ...given({ mark }), program, logFile, output: output.identity, outputStart: output.start };
+  freeTracking(readRecord(state));
+  const group = createGroup(`daemon-${token}`);
+  const mark = group === undefined ? newMark() : undefined;
+  const tracking = given({ group, mark });
+  const members = { token, ...tracking, program, logFile, output: output.identity, outputStart: output.start };
 
   let child: Child | undefined;
   try {
-    state.set(RECORD_KEY, JSON.stringify({ bootId: boot, ...members }));
+    writeRecord(state, { bootId: boot, ...members });
     const { descriptor, path } = output.file;
     const request = { role: "service", ...started, directory, mark, output: descriptor ?? path } as const;
-    child = await startChild(program, request, { signal, forResource }).catch((error: unknown) => {
+    child = await startChild(program, request, { signal, forResource, group }).catch((error: unknown) => {
       // If the process may exist, the intent stays, and the next call searches for it.
       const mayRun = signal.aborted || isLostWithSpawner(error);
-      if (!mayRun) state.remove(RECORD_KEY);
+      if (!mayRun) removeRecord(state);
       throw error;
     });
 
     const identity = { pid: child.pid, startTicks: child.startTicks, bootId: boot };
     try {
-      state.set(RECORD_KEY, JSON.stringify({ identity, ...members }));
+      writeRecord(state, { identity, ...members });
     } catch (error) {
       child.signalGroup("SIGKILL");
       throw error;
     }
 
     registerService(child.pid, token, child.exited);
+    processesOf({ identity, ...members }, instance, deps).followStart();
     return { child, identity };
   } finally {
-    if (readRecord(state)?.mark !== mark) freeMark(mark);
+    if (readRecord(state)?.token !== token) freeTracking(tracking);
     void closeOutput(output, child);
   }
-}
-
-/** Sends the signal to the daemon's group, or one by one to what it left behind. */
-function signalDaemon(record: DaemonRecord, left: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
-  for (const identity of left) signalProcess(identity, signal);
-  if (!lives(record.identity)) return;
-  // The program may have left its process group.
-  if (!trySignal(-record.identity.pid, signal)) signalProcess(record.identity, signal);
-}
-
-async function stopDaemon(
-  record: DaemonRecord,
-  options: DaemonStop,
-  abort: AbortSignal,
-  call: StopCall | undefined,
-): Promise<void> {
-  // The leader is checked once per round: it may end between two checks, and its children would then be missed.
-  const remaining = async (): Promise<{ leaderLives: boolean; left: ProcessIdentity[] }> =>
-    lives(record.identity)
-      ? { leaderLives: true, left: [] }
-      : { leaderLives: false, left: await findLeftBehind(record.identity, record) };
-
-  // The search for what the daemon leaves behind needs this thread. Until the signal, clients are still served.
-  if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
-
-  const signal = readSignal(options.signal ?? "SIGTERM");
-  const isGraceOver = await beginGracePeriod(
-    options.graceMs,
-    lives(record.identity) ? [record.identity.pid] : [],
-    call,
-  );
-
-  let killing = options.graceMs === 0;
-  // Once the leader has exited, its descendants get the signal.
-  let toLeader = options.to === "leader" && !killing && signalProcess(record.identity, signal);
-  if (!toLeader) signalDaemon(record, (await remaining()).left, killing ? "SIGKILL" : signal);
-
-  for (let retry = 0; ; retry += 1) {
-    await wait(backoff(retry, 1, MAX_POLL_MS), undefined, { signal: abort });
-    const { leaderLives, left } = await remaining();
-    if (!leaderLives && left.length === 0) return;
-    if (toLeader && !leaderLives) {
-      toLeader = false;
-      signalDaemon(record, left, signal);
-    }
-
-    const pids = (leaderLives ? [record.identity] : left).map(({ pid }) => pid);
-    if (!killing && !(await isGraceOver(pids))) continue;
-    killing = true;
-    signalDaemon(record, left, "SIGKILL");
-  }
-}
-
-function readSignal(name: string): NodeJS.Signals {
-  const found = STOP_SIGNALS.find((signal) => signal === name || signal === `SIG${name}`);
-  if (found === undefined)
-    throw new AgentError("not-configured", `${name} is not a stop signal; use one of ${STOP_SIGNALS.join(", ")}.`);
-  return found;
-}
-
-function signalLeader(signal: string, { identity, ended }: DaemonState): void {
-  if (identity !== undefined && signalProcess(identity, readSignal(signal))) return;
-  throw new AgentError(
-    "generic",
-    `It does not run, so it gets no ${signal}${ended === undefined ? "." : `: ${ended}.`}`,
-  );
 }
 
 export function openDaemons(deps: DaemonDeps): Daemons {
@@ -435,11 +339,12 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   };
 
   const stop = async (instance: string, options: DaemonStop, signal: AbortSignal, call?: StopCall): Promise<void> => {
-    const record = await knownDaemon(states.of(instance));
+    const record = await knownDaemon(instance, deps);
     if (record === undefined) return;
-    if (record.identity.bootId === bootId()) await stopDaemon(record, options, signal, call);
-    states.of(instance).remove(RECORD_KEY);
-    freeMark(record.mark);
+    if (record.identity.bootId === bootId())
+      await stopDaemon(record.identity, processesOf(record, instance, deps), options, signal, call);
+    removeRecord(states.of(instance));
+    freeTracking(record);
     exits.delete(instance);
     redactors.delete(instance);
     outputs.release(instance);
@@ -452,7 +357,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       return {
         start: (program, args = [], options = {}) =>
           start(program, args, options, { instance, signal, redact, forResource }),
-        processes: () => processesOf(states.of(instance)),
+        processes: () => listProcesses(instance, deps),
         adopt: () => adopt(instance, deps, exits, redact),
         signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
         stop: (options = {}, call = undefined) => stop(instance, options, signal, call),
