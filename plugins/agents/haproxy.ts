@@ -4,11 +4,21 @@
 // The master process runs in the foreground. On a reload it passes its sockets to a new worker and lets the old one
 // drain, so no connection is lost.
 
-import { checkAll, defineDaemon, type PreflightResult, type ReadFiles, type Run, Type } from "systole/sdk";
+import {
+  checkAll,
+  defineDaemon,
+  type FileReader,
+  type PreflightResult,
+  type ReadFiles,
+  type Run,
+  type Static,
+  Type,
+  Words,
+} from "systole/sdk";
 import { type Bind, checkPorts, haproxyBinds } from "./shared/binds.ts";
 import { CLIENTS_COMMAND, WORKER_FILES } from "./shared/connections.ts";
 import { servingUrl } from "./shared/http.ts";
-import { ANY_FILE, haproxyPaths } from "./shared/web-files.ts";
+import { ANY_FILE, haproxyPaths, haproxyText } from "./shared/web-files.ts";
 import {
   refusal,
   refusedConfiguration,
@@ -27,20 +37,49 @@ const AS_MASTER = ["-W", "-db"];
 const NONLOCAL_BIND = "/proc/sys/net/ipv4/ip_nonlocal_bind";
 const ROUTES = "/proc/self/net/fib_trie";
 
-async function checkConfiguration(
-  run: Run,
-  { program, configuration }: { program: string; configuration: string },
-  action: "start" | "reload",
-): Promise<void> {
-  const { code, stderr } = await run(program, ["-c", "-f", configuration], { allowFailure: true });
+const { configuration, ...others } = serverParameters(
+  "haproxy",
+  "/etc/haproxy/haproxy.cfg",
+  "Time for connections to drain on stop",
+);
+const parameters = Type.Object({
+  configuration,
+  extraConfiguration: Type.Optional(
+    Words("Further configuration files and directories, loaded in this order", {
+      each: { pattern: "^/\\S*$", title: "an absolute path, such as /etc/haproxy/conf.d" },
+    }),
+  ),
+  ...others,
+});
+type Parameters = Static<typeof parameters>;
+
+function configurationOf(params: Parameters): string[] {
+  return [params.configuration, ...(params.extraConfiguration ?? [])];
+}
+
+function fileArguments(params: Parameters): string[] {
+  return configurationOf(params).flatMap((path) => ["-f", path]);
+}
+
+function masterArguments(params: Parameters): string[] {
+  return [...AS_MASTER, ...fileArguments(params)];
+}
+
+/** The permissions for a command with one file, and with several. */
+function withFiles(command: string): string[] {
+  return [`${command} -f {configuration}`, `${command} -f {configuration} -f {extraConfiguration} ...`];
+}
+
+async function checkConfiguration(run: Run, params: Parameters, action: "start" | "reload"): Promise<void> {
+  const { code, stderr } = await run(params.program, ["-c", ...fileArguments(params)], { allowFailure: true });
   if (code === 0) return;
   const alerts = stderr.split("\n").filter((line) => line.startsWith("[ALERT]"));
   throw refusal("HAProxy", alerts.length === 0 ? stderr : alerts.join(" "), action);
 }
 
-/** Undefined if the configuration is a directory, or too long. */
-async function readBinds(fs: ReadFiles, configuration: string): Promise<readonly Bind[] | undefined> {
-  const text = await fs.readText(configuration).catch(() => undefined);
+/** Undefined if a file is unreadable, or too long. */
+async function readBinds(fs: FileReader, params: Parameters): Promise<readonly Bind[] | undefined> {
+  const text = await haproxyText(fs, configurationOf(params)).catch(() => undefined);
   return text === undefined ? undefined : haproxyBinds(text);
 }
 
@@ -63,24 +102,24 @@ export default defineDaemon({
   summary: "The load balancer HAProxy",
   ...WEB_SERVER,
   traits: { ...WEB_SERVER.traits, packagedUnits: "haproxy" },
-  parameters: Type.Object(
-    serverParameters("haproxy", "/etc/haproxy/haproxy.cfg", "Time for connections to drain on stop"),
-  ),
+  parameters,
+  reloadable: [...WEB_SERVER.reloadable, "extraConfiguration"],
+  configuration: ["{configuration}", "{extraConfiguration}"],
   permissions: {
-    run: ["{program} -c -f {configuration}", WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
+    run: [...withFiles("{program} -c"), WORKER_PERMISSIONS.run, CLIENTS_COMMAND],
     read: [ANY_FILE, NONLOCAL_BIND, ROUTES, WORKER_PERMISSIONS.read, ...WORKER_FILES],
-    daemon: ["{program} -W -db -f {configuration}"],
+    daemon: withFiles("{program} -W -db"),
   },
-  command: ({ params }) => ({ program: params.program, args: [...AS_MASTER, "-f", params.configuration] }),
+  command: ({ params }) => ({ program: params.program, args: masterArguments(params) }),
   unit: "haproxy",
   copies: ({ params }) => ({
     ...servingUrl(params.url),
     configuredBy: { option: "-f", directoryOption: "-C", extension: ".cfg" },
   }),
-  paths: ({ fs, params }) => haproxyPaths(fs, params.configuration),
+  paths: ({ fs, params }) => haproxyPaths(fs, ...configurationOf(params)),
   async preflight(ctx, standard) {
     const { fs, params, run } = ctx;
-    const binds = (await readBinds(fs, params.configuration)) ?? [];
+    const binds = (await readBinds(fs, params)) ?? [];
     return await checkAll(
       standard.preflight,
       () => checkConfiguration(run, params, "start").then(() => "ready", refusedConfiguration),
@@ -93,7 +132,7 @@ export default defineDaemon({
     const { daemon, params, run } = ctx;
     if ((await daemon.adopt()).identity === undefined) {
       await checkConfiguration(run, params, "start");
-      await startServer(ctx, [...AS_MASTER, "-f", params.configuration]);
+      await startServer(ctx, masterArguments(params));
     }
     await untilServing(ctx, standard);
   },
@@ -102,8 +141,8 @@ export default defineDaemon({
     const { fs, params, run } = ctx;
     await checkConfiguration(run, params, "reload");
     await reloadServer(ctx, standard, {
-      words: [...AS_MASTER, "-f", params.configuration],
-      binds: await readBinds(fs, params.configuration),
+      words: masterArguments(params),
+      binds: await readBinds(fs, params),
       signals: { reload: "SIGUSR2", stop: "SIGUSR1" },
     });
   },

@@ -62,6 +62,8 @@ export interface Agents {
   readonly haproxy: {
     /** Configuration file. Default: /etc/haproxy/haproxy.cfg */
     readonly configuration?: string;
+    /** Further configuration files and directories, loaded in this order */
+    readonly extraConfiguration?: string;
     /** Health check URL. The service counts as started and healthy while it responds with a status below 400 */
     readonly url?: string;
     /** Time for connections to drain on stop. Default: 5s */

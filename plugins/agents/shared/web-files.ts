@@ -210,12 +210,24 @@ async function addHaproxyLine(listing: Listing, words: readonly string[], bases:
   }
 }
 
-export async function haproxyPaths(fs: FileReader, configuration: string): Promise<ResourcePaths> {
+async function haproxyFiles(listing: Listing, configuration: readonly string[]): Promise<string[]> {
+  return (await Promise.all(configuration.map((path) => listing.filesAt(path, "*.cfg")))).flat();
+}
+
+/** The text of these files and directories, in the order in which HAProxy loads it. Undefined if a part is unreadable. */
+export async function haproxyText(fs: FileReader, configuration: readonly string[]): Promise<string | undefined> {
+  const listing = new Listing(fs);
+  const texts: string[] = [];
+  for (const file of await haproxyFiles(listing, configuration)) texts.push(await listing.read(file));
+  return listing.result().incomplete === undefined ? texts.join("\n") : undefined;
+}
+
+export async function haproxyPaths(fs: FileReader, ...configuration: readonly string[]): Promise<ResourcePaths> {
   const listing = new Listing(fs);
   const bases: Bases = { "default-path": "/", "crt-base": "", "ca-base": "" };
   let defaultPath: readonly string[] = [];
 
-  for (const file of await listing.filesAt(configuration, "*.cfg")) {
+  for (const file of await haproxyFiles(listing, configuration)) {
     for (const words of haproxyLines(await listing.read(file))) {
       const [keyword, value = ""] = words;
       if (keyword === "crt-base" || keyword === "ca-base") bases[keyword] = value;

@@ -70,14 +70,20 @@ export interface Service extends PollingDeps {
   readonly params: {
     readonly program: string;
     readonly configuration: string;
+    readonly extraConfiguration?: readonly string[];
     readonly finishWithin: number;
     readonly url?: string;
   };
   readonly state: State;
 }
 
+/** What a running server cannot change. */
+function runsWith({ program, configuration, extraConfiguration = [] }: Service["params"]): string {
+  return [program, configuration, ...extraConfiguration].join(" ");
+}
+
 export async function startServer({ daemon, params, state }: Service, args: readonly string[]): Promise<void> {
-  await state.set(STATE_KEY, `${params.program} ${params.configuration}`);
+  await state.set(STATE_KEY, runsWith(params));
   await daemon.start(params.program, args);
 }
 
@@ -142,7 +148,7 @@ export async function reloadServer(
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
   if (problem !== undefined) throw new AgentError("generic", problem);
-  if ((await state.get(STATE_KEY)) === `${params.program} ${params.configuration}`) {
+  if ((await state.get(STATE_KEY)) === runsWith(params)) {
     await daemon.signal(signals.reload);
     await untilReplaced(before === undefined ? [] : listening(before), service);
   } else {
