@@ -4,20 +4,28 @@ import type { DaemonStop } from "../context.ts";
 import { AgentError, isAgentError } from "../errors.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import { findCopies, isStoppableCopy, stopCopy } from "../processes/copies.ts";
-import type { CopyCriteria, DaemonCopy, ListenAddress } from "../processes/types.ts";
+import type { CopyCriteria, DaemonCopy } from "../processes/types.ts";
 import { addressesOf, commandOf, fill, formatAddress, unitTemplate } from "./declarations.ts";
-import { checkTimeMs, problemOf, whyNotServing } from "./findings.ts";
-import { healthCheckOf } from "./health.ts";
+import { checkTimeMs, problemOf } from "./findings.ts";
 import type { AnyDaemonSpec, DaemonCommand, DaemonContext } from "./spec.ts";
 
-/** An unrelated program may never answer, and must not delay each probe for its whole timeout. */
-const ANSWER_TIMEOUT_MS = 2_000;
 /** Supervisors restart a service after 0.1 to 1 s by default. */
 const RESPAWN_MS = 1_500;
 /** A copy may fork while it is stopped. One that outlasts these rounds has a supervisor. */
 const MAX_STOP_ROUNDS = 3;
-const LOCAL_HOST = /^(127\.[\d.]+|0\.0\.0\.0|localhost|\[?::1?\]?)$/;
 const REMEDY = "Stop it, and disable its systemd unit if it has one.";
+const LIKENESSES = {
+  command: "runs the same command",
+  program: "uses the same files",
+  possible: "resembles this service",
+  address: "occupies an address",
+};
+const DOUBTS = {
+  mounts:
+    "it has other mounts, and may be another installation. If it is this service, stop it. Otherwise run the resource on other nodes.",
+  configuration: "it has further configuration files. If it is this service, add them to the resource, or stop it.",
+  other: "it may be another service. If it is this one, stop it. Otherwise give each its own address and data.",
+};
 
 /** Undefined if there is no search, as on a node of 0.2.0. */
 function criteriaOf(spec: AnyDaemonSpec, ctx: DaemonContext): CopyCriteria | undefined {
@@ -56,62 +64,44 @@ function describe({ identity, name = "A process", unit, startedBy, match, addres
   const address = bound ?? addresses[0];
   const subject =
     identity === undefined ? name : `${name} (pid ${identity.pid}${unit === undefined ? "" : ` of ${unit}`})`;
-  const likeness = match === "program" ? "uses the same files" : "runs the same command";
-  const activity = address === undefined ? likeness : `listens on ${formatAddress(address)}`;
+  const activity = address === undefined ? LIKENESSES[match] : `listens on ${formatAddress(address)}`;
   return `${subject} ${activity}, but ${startedBy === "cluster" ? "belongs to another resource" : "the cluster did not start it"}.`;
 }
 
-function isLocal(address: ListenAddress): boolean {
-  return address.protocol === "unix" || LOCAL_HOST.test(address.host);
-}
-
-function hasExactAddress({ identity, addresses: [address], bound }: DaemonCopy): boolean {
-  return (
-    identity !== undefined &&
-    address !== undefined &&
-    bound !== undefined &&
-    formatAddress(bound) === formatAddress(address)
-  );
-}
-
-/**
- * A possible copy that passes the health check. At a virtual IP, the answer could be that of another node. There, and
- * without a check, it is one that has bound exactly the declared address.
- */
-async function suspectAmong(spec: AnyDaemonSpec, ctx: DaemonContext, found: readonly DaemonCopy[]) {
-  const possible = found.filter(
-    ({ startedBy, match }) => match === "possible" && ["other", "unknown"].includes(startedBy),
-  );
-  const [listener] = possible;
-  const check = listener && healthCheckOf(spec, ctx);
-  const isRemoteUrl = check && typeof spec.health === "string" && !LOCAL_HOST.test(new URL(check.subject).hostname);
-  if (check === undefined || isRemoteUrl || !addressesOf(spec, ctx).every(isLocal))
-    return possible.find(hasExactAddress);
-
-  try {
-    const finding = await check.run(Math.min(ANSWER_TIMEOUT_MS, checkTimeMs(ctx.remainingMs())));
-    return whyNotServing(finding) === undefined ? listener : undefined;
-  } catch (error) {
-    if (isAgentError(error) && error.code === "not-installed") return undefined;
-    throw error;
-  }
-}
-
-/** The state of a resource whose own daemon does not run. */
+/** The state of a resource whose own daemon does not run. Only a proven copy counts. */
 export async function stateOfCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<"stopped" | { failed: string }> {
-  const found = await search(spec, ctx);
-  const copy = found.find(isStoppableCopy) ?? (await suspectAmong(spec, ctx, found));
+  const copy = (await search(spec, ctx)).find(isStoppableCopy);
   return copy === undefined ? "stopped" : { failed: describe(copy) };
+}
+
+function isObstacle({ startedBy, addresses }: DaemonCopy): boolean {
+  return startedBy === "other" || (startedBy !== "instance" && addresses.length > 0);
+}
+
+function isPossibleCopy(copy: DaemonCopy): boolean {
+  return copy.match === "possible" && copy.startedBy !== "cluster" && isObstacle(copy);
+}
+
+function remedyFor(obstacle: DaemonCopy): string {
+  if (isStoppableCopy(obstacle)) return REMEDY;
+  if (!isPossibleCopy(obstacle)) return "Stop it, or give each service its own address.";
+  return `The cluster does not stop it, because ${DOUBTS[obstacle.doubt ?? "other"]}`;
+}
+
+function vacancyBeside(obstacle: DaemonCopy | undefined): PreflightResult {
+  return obstacle === undefined
+    ? "ready"
+    : { notReady: `${describe(obstacle)} ${remedyFor(obstacle)}`, cause: "local" };
 }
 
 /** The daemon itself may not notice a taken address: it can share a port, or replace a Unix socket. */
 export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
-  const others = (await search(spec, ctx)).filter(({ startedBy }) => startedBy !== "instance");
-  const obstacle = others.find((other) => other.addresses.length > 0 || other.startedBy === "other");
-  if (obstacle === undefined) return "ready";
+  return vacancyBeside((await search(spec, ctx)).find(isObstacle));
+}
 
-  const remedy = isStoppableCopy(obstacle) ? REMEDY : "Stop it, or give each service its own address.";
-  return { notReady: `${describe(obstacle)} ${remedy}`, cause: "local" };
+/** No monitor reports a possible copy, so every start has to look for one. */
+export async function checkPossibleCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
+  return vacancyBeside((await search(spec, ctx)).find(isPossibleCopy));
 }
 
 /** Undefined if the daemon has all its addresses. Without root, the holder of a socket may be invisible. */
@@ -138,7 +128,7 @@ async function terminate(spec: AnyDaemonSpec, ctx: DaemonContext, copy: DaemonCo
   if (copy.identity !== undefined) await stopCopy(ctx, copy.identity, options);
 }
 
-/** Stops the proven copies. Rejects if the service may still run. */
+/** Stops the proven copies. Rejects if one keeps returning. */
 export async function stopCopies(spec: AnyDaemonSpec, ctx: DaemonContext, options: DaemonStop): Promise<void> {
   let found = await search(spec, ctx);
   for (let round = 0; round < MAX_STOP_ROUNDS && found.some(isStoppableCopy); round += 1) {
@@ -150,8 +140,4 @@ export async function stopCopies(spec: AnyDaemonSpec, ctx: DaemonContext, option
 
   const survivor = found.find(isStoppableCopy);
   if (survivor !== undefined) throw new AgentError("generic", `${describe(survivor)} Something restarts it. ${REMEDY}`);
-
-  const suspect = await suspectAmong(spec, ctx, found);
-  if (suspect === undefined) return;
-  throw new AgentError("generic", `${describe(suspect)} It may be another program, so it was not killed. ${REMEDY}`);
 }

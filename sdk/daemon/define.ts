@@ -7,7 +7,7 @@ import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resour
 import { definitionProblem, permissionsOf, reloadableOf } from "./declarations.ts";
 import { daemonPaths } from "./paths.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
-import { reloadBySignal, standardVerbs, withCommandWarning } from "./verbs.ts";
+import { reloadBySignal, standardVerbs, startDaemon, withCommandWarning } from "./verbs.ts";
 
 type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Exclude<Name, "" | `${string}${'"' | " " | ":" | "," | "{"}${string}`> | Placeholders<Rest>
@@ -50,7 +50,7 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   const { reload } = spec;
   const starting = new Set<string>();
   const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
-  const verb = (name: "preflight" | "start" | "stop") => (ctx: DaemonContext) =>
+  const verb = (name: "preflight" | "stop") => (ctx: DaemonContext) =>
     spec[name] === undefined ? standard(ctx)[name]() : spec[name](ctx, standard(ctx));
 
   return brand("resource-agent", {
@@ -64,7 +64,7 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
     monitor: async (ctx: DaemonContext) =>
       withCommandWarning(spec, ctx, await (spec.monitor?.(ctx, standard(ctx)) ?? standard(ctx).monitor())),
     preflight: verb("preflight"),
-    start: verb("start"),
+    start: (ctx: DaemonContext) => startDaemon(spec, ctx, standard(ctx)),
     stop: verb("stop"),
     ...(reload !== undefined && {
       reloadable: spec.reloadable ?? reloadableOf(spec),

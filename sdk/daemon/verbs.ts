@@ -5,7 +5,7 @@ import { backoff, pollUntil } from "../poll.ts";
 import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import type { ResourceReport, ResourceState } from "../resource-agent.ts";
-import { checkVacancy, stateOfCopies, stopCopies } from "./copies.ts";
+import { checkPossibleCopies, checkVacancy, stateOfCopies, stopCopies } from "./copies.ts";
 import { commandDigest, commandOf, fill } from "./declarations.ts";
 import { assess, checkTimeMs } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
@@ -108,6 +108,14 @@ export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting:
       return stop(spec, ctx);
     },
   };
+}
+
+/** An agent's own start is refused beside a possible copy too, because it may not call the standard one. */
+export async function startDaemon(spec: AnyDaemonSpec, ctx: DaemonContext, standard: StandardVerbs): Promise<void> {
+  if (spec.start === undefined) return await standard.start();
+
+  if ((await ctx.daemon.adopt()).identity === undefined) requireReady(await checkPossibleCopies(spec, ctx));
+  await spec.start(ctx, standard);
 }
 
 export async function reloadBySignal(

@@ -36,7 +36,7 @@ export interface CopyCriteria {
    * A copy listens on TCP, and has the first declared path after `option`, whatever its other arguments. `defaults`: by
    * executable, the file that it reads without the option. `prefixOption` names the base of a relative path, which is
    * otherwise unknown. `directoryOption` changes the working directory. With `extension`, each use of `option` counts,
-   * and a directory stands for its files with that extension.
+   * and a directory stands for its files with that extension. A process with undeclared files is only a possible copy.
    */
   readonly configuredBy?: {
     readonly option: string;
@@ -76,6 +76,11 @@ export interface DaemonCopy {
    * `possible`: that is neither proven nor ruled out. `address`: something else occupies an address.
    */
   readonly match: "command" | "program" | "possible" | "address";
+  /**
+   * Why it cannot be a proven copy. `mounts`: a path may name another file for it than for the node. `configuration`: it
+   * was given further configuration files.
+   */
+  readonly doubt?: "mounts" | "configuration";
   /** Those of the given addresses that it occupies. */
   readonly addresses: readonly ListenAddress[];
   /** What it has bound to occupy the first of them, such as a wildcard. Fakes may omit it. */

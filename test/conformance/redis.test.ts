@@ -381,3 +381,21 @@ test("a replica that hears nothing from the primary is not shown as catching up"
   await spec.monitor(one.context());
   assert.deepEqual([await detail(1), await detail(9)], ["catching up", "not replicating"]);
 });
+
+test("a server with the same configuration path is stopped, unless it has other mounts", async () => {
+  const { one } = twoNodes();
+  await spec.start(one.context());
+  one.world.disownDaemon();
+
+  const ctx = one.context();
+  const { findCopies: find = assert.fail() } = ctx.daemon;
+  const findCopies: typeof find = async (...search) =>
+    (await find(...search)).map((copy) => ({ ...copy, match: "possible", doubt: "mounts" }));
+  const doubting = { ...ctx, daemon: { ...ctx.daemon, findCopies } };
+  assert.equal(await spec.monitor(doubting), "stopped");
+  await spec.stop(doubting);
+  assert.equal(one.world.processes.length, 1);
+
+  await spec.stop(one.context());
+  assert.equal(one.world.processes.length, 0);
+});

@@ -2,8 +2,9 @@
 // configuration, and graceful stop. Also tests http-check and ping against the same servers.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -53,6 +54,38 @@ describe("web servers under their agents", { skip }, () => {
   after(async () => {
     await agents?.close();
     rmSync(directory, { recursive: true, force: true });
+  });
+
+  // It comes first: after a launch, the children of this process carry the mark of a node.
+  test("an HAProxy with further files is replaced only by a resource that has them too", async (t) => {
+    const [port, sitePort] = [await freePort(), await freePort()];
+    const [configuration, fragments] = [join(directory, "main.cfg"), join(directory, "conf.d")];
+    mkdirSync(fragments);
+    writeFileSync(configuration, SERVERS["haproxy"]?.(port, "main", directory) ?? "");
+    writeFileSync(
+      join(fragments, "site.cfg"),
+      `frontend site\n bind 127.0.0.1:${sitePort}\n http-request return status 200 content-type text/plain string site\n`,
+    );
+    const byHand = spawn("haproxy", ["-db", "-f", configuration, "-f", fragments], { stdio: "ignore" });
+    t.after(() => byHand.kill("SIGKILL"));
+    await eventually(async () => (await fetchPage(sitePort).catch(String)) === "200 site", "it serves");
+
+    const parameters = { configuration, url: `http://127.0.0.1:${port}/` };
+    const partial = agents.resource("haproxy", parameters, "fragments");
+    assert.equal(await partial.state(), "stopped");
+    assert.match((await partial.call("start")).reason ?? "", new RegExp(`pid ${byHand.pid}.*further configuration`));
+    await partial.does("stop");
+    assert.deepEqual([await partial.state({ intervalMs: 0 }), await fetchPage(sitePort)], ["stopped", "200 site"]);
+
+    const complete = agents.resource("haproxy", { ...parameters, extraConfiguration: fragments }, "fragments");
+    await complete.does("stop");
+    await assert.rejects(fetchPage(sitePort), { code: "ECONNREFUSED" });
+    await complete.does("start");
+    assert.equal(await fetchPage(sitePort), "200 site");
+
+    await partial.does("reload");
+    await assert.rejects(fetchPage(sitePort), { code: "ECONNREFUSED" });
+    await partial.does("stop");
   });
 
   test("the workers of a killed nginx master get no time to drain", { timeout: 120_000 }, async (t) => {

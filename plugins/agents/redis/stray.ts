@@ -29,6 +29,8 @@ async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readon
   const copies = await findCopies(ctx, program, serverArguments(ctx), [{ protocol: "tcp", host: "127.0.0.1", port }]);
   const copy = copies.find(({ addresses }) => addresses.length > 0);
   if (copy === undefined) return undefined;
+  // With other mounts, the path of its configuration proves nothing.
+  if (copy.doubt !== undefined) return { copy, isStray: false };
 
   const isMember = await hasBeenMember(ctx);
   if (typeof answer !== "string") {

@@ -7,7 +7,6 @@ import {
   type DaemonCopy,
   type DaemonStop,
   type ListenAddress,
-  type LiveProcess,
   type ProcessIdentity,
 } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
@@ -18,9 +17,10 @@ import { findListeners, type Listener, listeningSockets } from "../../os/process
 import { markOf } from "../../os/processes/marks.ts";
 import { allPids, isAlive, procText } from "../../os/processes/proc.ts";
 import { TOKEN_NAME } from "../../os/processes/service-search.ts";
-import { hasConfiguration } from "./copies/configuration.ts";
-import { candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
+import { hasConfiguration, hasFurtherConfiguration } from "./copies/configuration.ts";
+import { type Candidate, candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
 import { heldBy, withDescendants } from "./copies/family.ts";
+import { hasOtherMounts } from "./copies/mounts.ts";
 import { matchOf } from "./copies/rule.ts";
 import { type DeclaredCommand, Files, resolveTargets, type Target } from "./copies/target.ts";
 import type { HostDaemon } from "./daemons.ts";
@@ -45,31 +45,52 @@ function needsListener({ listener, data = [] }: DeclaredCommand): boolean {
   return listener !== undefined && data.length === 0;
 }
 
-async function judge({ identity, command = [] }: LiveProcess, held: readonly Listener[], scan: Scan) {
-  const { targets, files, listeners, required } = scan;
-  const candidate = await candidateOf(identity, command, files);
-  const family = () => withDescendants([identity]).map(({ pid }) => pid);
-  const served = () => heldBy(family(), required ?? listeners);
-
-  const matches: (DaemonCopy["match"] | undefined)[] = [];
-  for (const target of targets) {
-    if (target.configuredBy === undefined || target.needsData) {
-      const evidence = await evidenceOf(candidate, held, served, target, files);
-      if (evidence !== undefined && (evidence.usesData || !target.needsData)) matches.push(matchOf(evidence));
-    } else if (await hasConfiguration(candidate, target, files)) {
-      // Otherwise it only tests the file, or signals the server.
-      if ((await heldBy(family(), await listeningSockets())).length > 0) matches.push("program");
-    }
+/** What the process has in common with a command. */
+async function likenessOf(
+  candidate: Candidate,
+  held: readonly Listener[],
+  served: () => Promise<readonly Listener[]>,
+  target: Target,
+  files: Files,
+): Promise<DaemonCopy["match"] | undefined> {
+  if (target.configuredBy === undefined || target.needsData) {
+    const evidence = await evidenceOf(candidate, held, served, target, files);
+    return evidence !== undefined && (evidence.usesData || !target.needsData) ? matchOf(evidence) : undefined;
   }
+  if (!(await hasConfiguration(candidate, target, files))) return undefined;
+
+  // Otherwise it only tests the file, or signals the server.
+  return (await heldBy(familyOf(candidate), await listeningSockets())).length > 0 ? "program" : undefined;
+}
+
+function familyOf({ identity }: Candidate): number[] {
+  return withDescendants([identity]).map(({ pid }) => pid);
+}
+
+/** `targets`: the commands that it matches. */
+async function judge(candidate: Candidate, held: readonly Listener[], scan: Scan) {
+  const { files, listeners, required } = scan;
+  const served = () => heldBy(familyOf(candidate), required ?? listeners);
+  const matches: (DaemonCopy["match"] | undefined)[] = [];
+  for (const target of scan.targets) matches.push(await likenessOf(candidate, held, served, target, files));
 
   const match = MATCHES.find((strength) => matches.includes(strength));
-  const unrelated = held.length > 0 ? "address" : undefined;
+  const unrelated = held.length > 0 ? ({ match: "address", targets: [] } as const) : undefined;
   if (match === undefined) return unrelated;
-  if (targets.some(needsListener)) return match !== "possible" && (await served()).length > 0 ? match : unrelated;
 
-  // Another process has the address, so a health check that passes says nothing about this one.
+  const alike = { match, targets: scan.targets.filter((_, index) => matches[index] === match) };
+  if (scan.targets.some(needsListener)) return match !== "possible" && (await served()).length > 0 ? alike : unrelated;
+
+  // Another process has the address, so this one does not provide the service.
   const isBystander = match === "possible" && (required ?? listeners).length > 0 && (await served()).length === 0;
-  return isBystander ? unrelated : match;
+  return isBystander ? unrelated : alike;
+}
+
+async function doubtOf(candidate: Candidate, targets: readonly Target[], files: Files): Promise<DaemonCopy["doubt"]> {
+  if (!candidate.sharesMounts && hasOtherMounts(candidate.thread)) return "mounts";
+
+  const further = await Promise.all(targets.map((target) => hasFurtherConfiguration(candidate, target, files)));
+  return further.length > 0 && further.every(Boolean) ? "configuration" : undefined;
 }
 
 function addressesOf(listeners: readonly Listener[]): Pick<DaemonCopy, "addresses" | "bound"> {
@@ -80,14 +101,19 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   const live = await liveProcess(pid);
   if (live === undefined) return undefined;
 
-  const match = await judge(live, held, scan);
-  if (match === undefined) return undefined;
+  const candidate = await candidateOf(live.identity, live.command ?? [], scan.files);
+  const likeness = await judge(candidate, held, scan);
+  if (likeness === undefined) return undefined;
+
+  // No likeness is a proof while the process may have other files.
+  const doubt = await doubtOf(candidate, likeness.targets, scan.files);
+  const match = doubt === undefined || likeness.match === "address" ? likeness.match : "possible";
 
   const name = procText(`${pid}/comm`)?.trim();
   const unit = live.parent === 1 ? /\/([^/\n]+\.service)$/m.exec(procText(`${pid}/cgroup`) ?? "")?.[1] : undefined;
   const isManaged = (markOf(pid) ?? (await markerOf(pid, TOKEN_NAME, ticksSinceBoot()))) !== undefined;
   const startedBy = isManaged ? "cluster" : "other";
-  return { identity: live.identity, ...given({ name, unit }), startedBy, match, ...addressesOf(held) };
+  return { identity: live.identity, ...given({ name, unit, doubt }), startedBy, match, ...addressesOf(held) };
 }
 
 /** No grant covers this address, so its name must not reach DNS. */

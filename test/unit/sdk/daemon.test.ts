@@ -37,8 +37,8 @@ function worldWith(command: string, options: FakeWorldOptions = {}): FakeWorld {
 }
 
 /** A context whose searches have these facts. */
-function reporting(world: FakeWorld, facts: Partial<DaemonCopy>, host = params.host) {
-  const ctx = world.context({ ...params, host });
+function reporting(world: FakeWorld, facts: Partial<DaemonCopy>) {
+  const ctx = world.context(params);
   const { findCopies: find = assert.fail() } = ctx.daemon;
   const findCopies: typeof find = async (...args) => (await find(...args)).map((copy) => ({ ...copy, ...facts }));
   return { ...ctx, daemon: { ...ctx.daemon, findCopies } };
@@ -86,27 +86,25 @@ test("contradictory declarations are refused", () => {
   for (const mistake of mistakes) assert.throws(() => define(mistake), { code: "plugin-manifest" });
 });
 
-for (const [title, command, host, answers, state, isKilled] of [
-  ["the same command", "shop -p 80", "127.0.0.1", false, "failed", true],
-  ["the same program on the address", "shop -c /etc/shop", "127.0.0.1", false, "failed", true],
-  ["an unrelated program on the address", "other", "127.0.0.1", false, "stopped", false],
-  ["an unrelated program that passes the health check", "other", "127.0.0.1", true, "stopped", false],
-  ["a possible copy that fails the health check", "hidden", "127.0.0.1", false, "stopped", false],
-  ["a possible copy that passes the health check", "hidden", "127.0.0.1", true, "failed", false],
-  ["a possible copy, while another node answers at the virtual IP", "hidden", "192.0.2.1", true, "stopped", false],
+for (const [title, command, answers, state, isKilled] of [
+  ["the same command", "shop -p 80", false, "failed", true],
+  ["the same program on the address", "shop -c /etc/shop", false, "failed", true],
+  ["an unrelated program on the address", "other", false, "stopped", false],
+  ["an unrelated program that passes the health check", "other", true, "stopped", false],
+  ["a possible copy that fails the health check", "hidden", false, "stopped", false],
+  ["a possible copy that passes the health check", "hidden", true, "stopped", false],
 ] as const) {
   test(`beside ${title}, it is ${state} and does not start`, async () => {
     const agent = define({ health });
-    const world = worldWith(command, { urls: { [`http://${host}:80/`]: () => ({ status: answers ? 200 : 404 }) } });
-    const context = () => reporting(world, command === "hidden" ? { match: "possible" } : {}, host);
+    const world = worldWith(command, { urls: { "http://127.0.0.1:80/": () => ({ status: answers ? 200 : 404 }) } });
+    const context = () => reporting(world, command === "hidden" ? { match: "possible" } : {});
 
     assert.equal(await stateOf(agent.monitor(context())), state);
     assert.notEqual(await agent.preflight?.(context()), "ready");
     await assert.rejects(agent.start(context()), { code: "generic" });
     assert.equal(world.daemon(), undefined);
 
-    const [stop] = await Promise.allSettled([agent.stop(context())]);
-    assert.equal(stop.status === "fulfilled", isKilled || state === "stopped");
+    await agent.stop(context());
     assert.equal(world.processes.length, isKilled ? 0 : 1);
   });
 }
@@ -122,14 +120,19 @@ test("the daemon of another resource is left alone, and only its address prevent
   await define({ address: [] }).start(context());
 });
 
-test("without a health check, a possible copy fails the monitor only at the exact address", async () => {
-  for (const [host, state] of [
-    ["127.0.0.1", "failed"],
-    ["0.0.0.0", "stopped"],
-  ] as const) {
-    const ctx = reporting(worldWith("hidden"), { match: "possible", bound: { protocol: "tcp", host, port: 80 } });
-    assert.equal(await stateOf(define().monitor(ctx)), state);
-  }
+test("a possible copy is named by the preflight, and also prevents an agent's own start", async () => {
+  const agent = define({ start: async ({ daemon }) => void (await daemon.start("shop")) });
+  const world = worldWith("shop -p 80");
+  const context = () => reporting(world, { match: "possible", doubt: "configuration", addresses: [] });
+  const reason = /shop \(pid 7\).*further configuration files/;
+
+  assert.match(JSON.stringify(await agent.preflight?.(context())), reason);
+  await assert.rejects(agent.start(context()), reason);
+  assert.equal(world.daemon(), undefined);
+
+  world.processes.length = 0;
+  await agent.start(context());
+  assert.ok(world.daemon());
 });
 
 test("parameters that give no command do not fail a stop", async () => {

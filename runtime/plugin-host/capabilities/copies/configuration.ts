@@ -1,8 +1,14 @@
-// Recognises a server by the configuration file on its command line, as `configuredBy` describes it.
+// Reads the configuration files on the command line of a process: whether it has the declared one, and further ones.
 
 import { basename, isAbsolute, join, resolve } from "node:path";
+import { isInputPath } from "../../../../sdk/daemon/paths.ts";
+import { fileCall } from "../../../os/files/resource-files.ts";
+import { isWithin } from "../../../os/processes/file-view.ts";
 import { argumentsOf, type Candidate } from "./evidence.ts";
 import { type Files, splitOptions, type Target } from "./target.ts";
+
+/** A larger directory counts as unreadable. */
+const MAX_FRAGMENTS = 10_000;
 
 /** The value of a short option may follow it without a space. */
 function valuesOf(words: readonly string[], option: string | undefined): string[] {
@@ -27,23 +33,80 @@ function baseOf({ origin, hasLeftOrigin }: Candidate, words: readonly string[], 
   return hasLeftOrigin ? absolute(valuesOf(words, directoryOption).at(-1) ?? ".", start) : start;
 }
 
-/** A title counts only if it repeats the command. */
-export async function hasConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
-  const { configuredBy, paths: [path] = [], names } = target;
-  const { hasTitle, isTitleCut, isInContainer, executable = "", identify } = candidate;
+function isFragment(name: string, extension: string | undefined): boolean {
+  return extension !== undefined && name.endsWith(extension) && !name.startsWith(".");
+}
+
+/**
+ * The files and directories that `configuredBy` finds, each undefined if it cannot be resolved. A title counts only if
+ * it repeats the command.
+ */
+async function configuredPaths(candidate: Candidate, target: Target, files: Files): Promise<(string | undefined)[]> {
+  const { configuredBy, names } = target;
+  const { hasTitle, isTitleCut, isInContainer, executable = "" } = candidate;
   const args = isInContainer ? undefined : await argumentsOf(candidate, target, files);
-  if (configuredBy === undefined || path === undefined || args === undefined) return false;
-  if (hasTitle && !args.some((word) => names.includes(basename(word)))) return false;
+  if (configuredBy === undefined || args === undefined) return [];
+  if (hasTitle && !args.some((word) => names.includes(basename(word)))) return [];
 
   const { option, defaults = {}, extension } = configuredBy;
   const words = splitOptions(args);
   const mayHaveOption = isTitleCut || words.some((word) => word.startsWith("-") && word.includes(option.slice(1)));
   const named = mayHaveOption ? valuesOf(words, option) : [defaults[executable]];
-  const base = baseOf(candidate, words, target);
-  const used = (extension === undefined ? named.slice(-1) : named).flatMap((file) => absolute(file, base) ?? []);
+  const operands = words.includes("--") ? words.slice(words.indexOf("--") + 1) : [];
 
+  const base = baseOf(candidate, words, target);
+  return (extension === undefined ? named.slice(-1) : [...named, ...operands]).map((file) => absolute(file, base));
+}
+
+/** Whether it has the first declared path, as `configuredBy` describes it. */
+export async function hasConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
+  const { configuredBy, paths: [path] = [] } = target;
+  if (path === undefined) return false;
+
+  const used = (await configuredPaths(candidate, target, files)).filter((file) => file !== undefined);
   const name = basename(path);
-  const isFragment = extension !== undefined && name.endsWith(extension) && !name.startsWith(".");
-  const fragments = isFragment ? used.map((directory) => join(directory, name)) : [];
-  return (await Promise.all([...used, ...fragments].map(identify))).includes(await files.identify(path));
+  const fragments = isFragment(name, configuredBy?.extension) ? used.map((directory) => join(directory, name)) : [];
+  return (await Promise.all([...used, ...fragments].map(candidate.identify))).includes(await files.identify(path));
+}
+
+/** The arguments that look like input files, or follow the option of a declared configuration file. */
+async function inputPaths(candidate: Candidate, target: Target, files: Files): Promise<string[]> {
+  const { words, paths = [], data = [], isOpaque } = target;
+  // Such a wrapper may have added them itself.
+  if (isOpaque) return [];
+
+  const found = splitOptions((await argumentsOf(candidate, target, files)) ?? candidate.words);
+  const isConfiguration = (word = "") => paths.includes(word) && !data.includes(word);
+  const options = words.filter(({ word }, index) => word.startsWith("-") && isConfiguration(words[index + 1]?.word));
+  const pathOf = (word: string) => resolve("/", candidate.origin ?? "", word);
+  const isInput = (word: string) => isInputPath(word.includes("/") ? pathOf(word) : `/${word}`);
+
+  return [...options.flatMap(({ word }) => valuesOf(found, word)), ...found.filter(isInput)]
+    .filter((word) => !words.some((declared) => declared.file === undefined && declared.word === word))
+    .map(pathOf);
+}
+
+/** Whether it was given configuration that the declared command would not load. */
+export async function hasFurtherConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
+  const { configuredBy, paths = [], programs, words } = target;
+  const declared = await Promise.all(paths.map((path) => files.identify(path)));
+  const isKnown = async (path: string) => {
+    const file = await candidate.identify(path);
+    const isNamed = programs.includes(file) || words.some((word) => word.file === file);
+    return isNamed || declared.some((directory) => isWithin(directory, file));
+  };
+  const hasOnlyKnownFragments = async (directory: string) => {
+    const entries = await files.attempt(directory, (path) => fileCall("list", path, MAX_FRAGMENTS));
+    if (entries === undefined || entries.length >= MAX_FRAGMENTS) return false;
+
+    const fragments = entries.filter(({ name }) => isFragment(name, configuredBy?.extension));
+    return (await Promise.all(fragments.map(({ name }) => isKnown(join(directory, name))))).every(Boolean);
+  };
+
+  for (const path of await (configuredBy === undefined ? inputPaths : configuredPaths)(candidate, target, files)) {
+    if (path === undefined) return true;
+    if (await isKnown(path)) continue;
+    if (configuredBy?.extension === undefined || !(await hasOnlyKnownFragments(path))) return true;
+  }
+  return false;
 }

@@ -74,6 +74,7 @@ export async function candidateOf(identity: ProcessIdentity, command: readonly s
     origin,
     hasLeftOrigin,
     variable,
+    sharesMounts: view === files.view,
     isInContainer: hasOwnNamespace(thread, "pid") || hasOwnNamespace(thread, "net"),
     identify: (path: string) => files.identify(resolve("/", origin ?? "", path), view),
     identifyLink: (link: string) => view(inRoot(link)),

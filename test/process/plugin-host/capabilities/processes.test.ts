@@ -218,9 +218,15 @@ test("in another mount namespace or root, only the same files make a copy", {
   await startAfter(`mount --bind ${theirs} ${data}`);
   await startAfter(`mount --bind ${data} ${data}; mount -t tmpfs none ${dirname(data)}`);
   await startAfter(`mount --rbind / ${data}; mount --bind ${theirs} ${data}${dirname(script)}`, `chroot ${data}`);
-  const { pid } = await startAfter(`mount -t tmpfs none ${theirs}; mount --bind -o ro ${data} ${data}`);
+  const unknown = await startAfter(`mount -t tmpfs none ${theirs}`);
+  const { pid } = await startAfter(`mount --bind -o ro ${data} ${data}; mount -t tmpfs none /var/tmp`);
 
-  assert.deepEqual(await act("find", [script, [], [], { paths: [data] }]), [[pid, "other", "command"]]);
+  const search = [script, [], [], { paths: [data] }];
+  assert.deepEqual(await act("find", search), [
+    [unknown.pid, "other", "possible"],
+    [pid, "other", "command"],
+  ]);
+  assert.deepEqual([await act("end", search), isGone(unknown.pid)], ["generic", false]);
 });
 
 test("a copy is found behind a wrapper that calls exec, and behind a shim", async () => {
@@ -317,24 +323,45 @@ test("a configuration file is resolved as its server does", async () => {
   const nginx = { option: "-c", prefixOption: "-p" };
   const haproxy = { option: "-f", directoryOption: "-C", extension: ".cfg" };
   const cases = [
-    [nginx, home, "-p /srv -c site.cfg", false],
-    [nginx, home, "-c site.cfg", false],
-    [nginx, home, `-c ${file} -c /srv/site.cfg`, false],
-    [nginx, home, `-c ${home}`, false],
-    [nginx, "/", `-p ${home} -c site.cfg`, true],
-    [nginx, directory, "-csite.cfg -pvar", true],
-    [haproxy, "/", "-C /srv -f site.cfg", false],
-    [haproxy, "/", "-f site.cfg", false],
-    [haproxy, "/", `-C ${home} -f site.cfg`, true],
-    [haproxy, home, "-C var -f site.cfg", true],
-    [haproxy, "/", `-f ${home} -f /srv/more.cfg`, true],
+    [nginx, home, "-p /srv -c site.cfg", undefined],
+    [nginx, home, "-c site.cfg", undefined],
+    [nginx, home, `-c ${file} -c /srv/site.cfg`, undefined],
+    [nginx, home, `-c ${home}`, undefined],
+    [nginx, "/", `-p ${home} -c site.cfg`, "program"],
+    [nginx, directory, "-csite.cfg -pvar", "program"],
+    [haproxy, "/", "-C /srv -f site.cfg", undefined],
+    [haproxy, "/", "-f site.cfg", undefined],
+    [haproxy, "/", `-C ${home} -f site.cfg`, "program"],
+    [haproxy, home, "-C var -f site.cfg", "program"],
+    [haproxy, "/", `-f ${home} -f ${dirname(writeScript("empty.d/README", ""))}`, "program"],
+    [haproxy, "/", `-f ${file} -f ${dirname(writeScript("full.d/more.cfg", ""))}`, "possible"],
+    [haproxy, "/", `-f ${home} -f /srv/more.cfg`, "possible"],
+    [haproxy, "/", `-f ${file} -f more.cfg`, "possible"],
+    [haproxy, "/", `-f ${file} -- /srv/more.cfg`, "possible"],
   ] as const;
 
-  for (const [index, [configuredBy, cwd, args, isCopy]] of cases.entries()) {
+  for (const [index, [configuredBy, cwd, args, match]] of cases.entries()) {
     const script = writeScript(`configured-${index}.cjs`, `#!${process.execPath}\n${LISTEN}`);
     const { pid } = await startByHand(script, args.split(" "), { cwd, env: { PWD: home } });
     const found = await act("find", [script, [], [], { configuredBy, paths: [file] }]);
-    assert.deepEqual(found, isCopy ? [[pid, "other", "program"]] : [], args);
+    assert.deepEqual(found, match === undefined ? [] : [[pid, "other", match]], args);
+    process.kill(pid);
+  }
+});
+
+test("a server with further configuration files is only a possible copy", async () => {
+  const script = writeScript("layered.cjs", `#!${process.execPath}\n${LISTEN}`);
+  const file = writeScript("var/layered.conf", "");
+
+  for (const [more, match] of [
+    ["--pid-file /run/layered.pid", "program"],
+    ["-C /srv/more", "possible"],
+    ["--include=/etc/layered.d", "possible"],
+    ["local.yaml", "possible"],
+  ] as const) {
+    const { pid, printed: port } = await startByHand(script, ["-C", file, ...more.split(" ")]);
+    const search = [script, ["-C", file], [{ protocol: "tcp", host: "127.0.0.1", port }], { paths: [file] }];
+    assert.deepEqual(await act("find", search), [[pid, "other", match]], more);
     process.kill(pid);
   }
 });

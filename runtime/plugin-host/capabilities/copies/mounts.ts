@@ -1,0 +1,35 @@
+// Compares the mounts of a process with the node's. Nobody knows which files it reads, so any difference counts.
+//
+// Source: systemd.exec(5), for what the sandbox of a unit mounts.
+
+import { join, relative } from "node:path";
+import { type Mount, mountTable, parseMounts } from "../../../os/files/mounts.ts";
+import { fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
+import { procText } from "../../../os/processes/proc.ts";
+
+/** The kernel and systemd fill these. */
+const SYSTEM_DIRECTORY = /^\/(proc|sys|dev|run\/(systemd|credentials))(\/|$)/;
+/** `PrivateTmp` replaces these. */
+const TEMPORARY_DIRECTORY = /^(\/var)?\/tmp$/;
+/** `ProtectHome` and `InaccessiblePaths` mount one of these empty files. */
+const INACCESSIBLE = /\/systemd\/inaccessible\/\w+$/;
+
+function isSandbox({ point, root }: Mount): boolean {
+  return TEMPORARY_DIRECTORY.test(point) || INACCESSIBLE.test(root);
+}
+
+/** Whether a path may name another file for this thread than for the node. The sandbox of a unit does not count. */
+export function hasOtherMounts(thread: number): boolean {
+  const mounts = parseMounts(procText(`${thread}/mountinfo`) ?? "");
+  const [view, nodeView] = [fileViewOf(thread), fileViewOf("self")];
+  const sandbox = mounts.filter(isSandbox);
+  const isInSandbox = (path: string) =>
+    sandbox.some(
+      ({ point, device, root }) =>
+        isWithin(point, path) && view(path) === `${device} ${join(root, relative(point, path))}`,
+    );
+
+  return [...mounts, ...mountTable()].some(
+    ({ point }) => !SYSTEM_DIRECTORY.test(point) && view(point) !== nodeView(point) && !isInSandbox(point),
+  );
+}
