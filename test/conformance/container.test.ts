@@ -77,6 +77,17 @@ test("a container that a power loss has left behind is stopped, and the next sta
   assert.deepEqual([podman.containers.size, podman.containers.has(own)], [1, false]);
 });
 
+test("a start removes its container if only Podman's storage has it, but none of Buildah or of another name", async () => {
+  const podman = new FakePodman();
+  const start = () => spec.start(podman.world.context({ image: "localhost/shop:1", name: "shop", ...LISTS }));
+  podman.external.set("old-shop", "storage").set("shop", "buildah");
+  await assert.rejects(start(), /already in use/);
+
+  podman.external.set("shop", "storage");
+  await start();
+  assert.deepEqual([podman.state(), [...podman.external.keys()]], ["running", ["old-shop"]]);
+});
+
 test("a broken Podman fails no probe and no stop where the container has not run", async () => {
   const podman = new FakePodman();
   const ctx = () => podman.world.context({ image: "localhost/shop:1", ...LISTS });

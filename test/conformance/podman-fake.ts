@@ -18,6 +18,8 @@ const failure = (message: string): Reply => ({ code: 125, stderr: `Error: ${mess
 
 export class FakePodman implements TruthfulService {
   readonly containers = new Set<FakeContainer>();
+  /** The containers that only the storage has: by name, the tool that has created it. */
+  readonly external = new Map<string, "storage" | "buildah">();
   /** Set while every command fails. */
   isBroken = false;
   hasImage = true;
@@ -50,7 +52,7 @@ export class FakePodman implements TruthfulService {
   #run(args: readonly string[]): Reply {
     const option = (key: string) => args.find((word) => word.startsWith(key))?.slice(key.length) ?? "";
     const [name, pidFile] = [option("--name="), option("--pidfile=")];
-    if ([...this.containers].some((one) => one.name === name))
+    if (this.external.has(name) || [...this.containers].some((one) => one.name === name))
       return failure(`creating container storage: the container name "${name}" is already in use`);
 
     this.#created += 1;
@@ -71,6 +73,9 @@ export class FakePodman implements TruthfulService {
     const [command] = args;
     if (command === "run") return this.#run(args);
     if (command === "image") return { code: this.hasImage ? 0 : 1 };
+    if (command === "ps")
+      return { stdout: [...this.external].map(([name, tool]) => `id-${name} ${name} storage ${tool}\n`).join("") };
+    if (command === "rm" && this.external.delete(args.at(-1)?.replace(/^id-/, "") ?? "")) return {};
 
     const wanted = command === "exec" ? args[1] : args.at(-1);
     const container = [...this.containers].find(({ id, name }) => id === wanted || name === wanted);

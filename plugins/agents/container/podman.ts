@@ -19,6 +19,7 @@ const OWNER_LABEL = "systole.resource";
 const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}} {{json .Mounts}}`;
 /** Podman also takes a name for the prefix of an id. */
 const NOT_FOUND = /no such (container|object)|more than one result/i;
+const NAME_IN_USE = /container name "[^"]*" is already in use/;
 const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
 
 /** `Source` is a path or the name of a volume; empty for an anonymous volume that does not exist yet. */
@@ -125,6 +126,22 @@ export function environmentFile(ctx: Ctx): string {
 }
 
 /**
+ * A power loss can leave the container in Podman's storage but not in its database. It then has no label, and only its
+ * name identifies it. False if the name belongs to anything else, such as a container of Buildah.
+ */
+async function removeFromStorage(ctx: Ctx): Promise<boolean> {
+  const args = ["ps", "--all", "--external", "--no-trunc", "--format", "{{.ID}} {{.Names}} {{.State}} {{.Command}}"];
+  const rows = (await ctx.run("podman", args)).stdout.split("\n");
+  const [id] = rows.find((row) => row.endsWith(` ${containerName(ctx)} storage storage`))?.split(" ") ?? [];
+  if (id === undefined) return false;
+
+  // Without --force, Podman refuses a container that is mounted, and so may be in use.
+  ctx.log.warn(`Removing the container ${containerName(ctx)}, which is left only in Podman's storage.`);
+  await podman(ctx, ["rm", id], ctx.remainingMs() / 3);
+  return true;
+}
+
+/**
  * Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would
  * affect Podman.
  */
@@ -134,15 +151,19 @@ export async function runContainer(ctx: Ctx): Promise<void> {
   await ctx.fs.makeDirectory(RUNTIME_DIRECTORY, { recursive: true });
   await ctx.fs.writeText(variables, environmentFile(ctx));
 
+  const args = [
+    ...["run", "--detach", "--pull=never", "--restart=no", `--name=${containerName(ctx)}`],
+    ...[`--label=${OWNER_LABEL}=${ctx.resource}`, `--pidfile=${runtimeFile(ctx, "pid")}`, `--env-file=${variables}`],
+    ...ports.map((port) => `--publish=${port}`),
+    ...volumes.map((volume) => `--volume=${volume}`),
+    ...(network === undefined ? [] : [`--network=${network}`]),
+    ...[...options, "--", image, ...command],
+  ];
   try {
-    await podman(ctx, [
-      ...["run", "--detach", "--pull=never", "--restart=no", `--name=${containerName(ctx)}`],
-      ...[`--label=${OWNER_LABEL}=${ctx.resource}`, `--pidfile=${runtimeFile(ctx, "pid")}`, `--env-file=${variables}`],
-      ...ports.map((port) => `--publish=${port}`),
-      ...volumes.map((volume) => `--volume=${volume}`),
-      ...(network === undefined ? [] : [`--network=${network}`]),
-      ...[...options, "--", image, ...command],
-    ]);
+    await podman(ctx, args);
+  } catch (error) {
+    if (!NAME_IN_USE.test(String(error)) || !(await removeFromStorage(ctx))) throw error;
+    await podman(ctx, args);
   } finally {
     await ctx.fs.remove(variables);
   }
