@@ -40,7 +40,7 @@ export function hasControlGroups(): boolean {
   return parent !== undefined;
 }
 
-export function subgroupsOf(group: string): string[] {
+function subgroupsOf(group: string): string[] {
   const entries = tryOrUndefined(() => readdirSync(group, { withFileTypes: true })) ?? [];
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => join(group, name));
 }

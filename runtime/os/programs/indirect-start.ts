@@ -2,8 +2,8 @@
 // replaces itself with the program. So the program cannot fork outside its group. And a spawn blocks its thread until
 // the new process has loaded a program, so whatever may hang has to happen after that.
 
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { ownFacts } from "../files/resource-files.ts";
 import { readMemoryFile } from "../processes/memory-files.ts";
 import { processFacts } from "../processes/proc.ts";
 import type { ChildRequest } from "./child.ts";
@@ -18,7 +18,7 @@ const ENTER = 'cd -P "$1" || exit 126; unset OLDPWD PWD; shift; exec "$@"';
 
 /** dash drops variables with names such as `node.name`. bash keeps them, and with these flags reads no startup file. */
 function shellFor({ env }: ChildRequest): readonly [string, ...string[]] {
-  const needsBash = Object.keys(env).some((name) => !SHELL_NAME.test(name)) && existsSync(BASH);
+  const needsBash = Object.keys(env).some((name) => !SHELL_NAME.test(name)) && ownFacts(BASH) !== undefined;
   return needsBash ? [BASH, "--norc", "-p"] : [SHELL];
 }
 

@@ -107,7 +107,7 @@ export async function startChild(program: string, request: ChildRequest, context
       : resourceStarts.start(start, { resource, signal, isRepeatable }));
     if (request.role === "program") trackProgram(child);
     if (mayChange) registerProgram(child);
-    if (mayChange && group !== undefined) followProgram(group, child);
+    if (mayChange) followProgram(resource, child);
     return child;
   } catch (cause) {
     signal.throwIfAborted();
