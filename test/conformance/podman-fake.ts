@@ -16,6 +16,10 @@ type Reply = ReturnType<ScriptedRun>;
 
 const failure = (message: string): Reply => ({ code: 125, stderr: `Error: ${message}\n` });
 
+function storageEntry([name, tool]: readonly [string, string]): object {
+  return { Id: `id-${name}`, Names: [name], State: "storage", Command: [tool] };
+}
+
 export class FakePodman implements TruthfulService {
   readonly containers = new Set<FakeContainer>();
   /** The containers that only the storage has: by name, the tool that has created it. */
@@ -73,8 +77,7 @@ export class FakePodman implements TruthfulService {
     const [command] = args;
     if (command === "run") return this.#run(args);
     if (command === "image") return { code: this.hasImage ? 0 : 1 };
-    if (command === "ps")
-      return { stdout: [...this.external].map(([name, tool]) => `id-${name} ${name} storage ${tool}\n`).join("") };
+    if (command === "ps") return { stdout: JSON.stringify([...this.external].map(storageEntry)) };
     if (command === "rm" && this.external.delete(args.at(-1)?.replace(/^id-/, "") ?? "")) return {};
 
     const wanted = command === "exec" ? args[1] : args.at(-1);

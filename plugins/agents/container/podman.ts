@@ -33,6 +33,14 @@ const Mounts = Type.Array(
 );
 export type Mount = Static<typeof Mounts>[number];
 
+/** An entry of `podman ps` that its database lacks. `Command` is `buildah` if that tool has created it. */
+const StorageContainer = Type.Object({
+  Id: Type.String(),
+  Names: Type.Array(Type.String()),
+  State: Type.Literal("storage"),
+  Command: Type.Array(Type.String()),
+});
+
 export interface Container {
   readonly id: string;
   readonly isOwn: boolean;
@@ -130,9 +138,9 @@ export function environmentFile(ctx: Ctx): string {
  * name identifies it. False if the name belongs to anything else, such as a container of Buildah.
  */
 async function removeFromStorage(ctx: Ctx): Promise<boolean> {
-  const args = ["ps", "--all", "--external", "--no-trunc", "--format", "{{.ID}} {{.Names}} {{.State}} {{.Command}}"];
-  const rows = (await ctx.run("podman", args)).stdout.split("\n");
-  const [id] = rows.find((row) => row.endsWith(` ${containerName(ctx)} storage storage`))?.split(" ") ?? [];
+  const listed = parseJson((await ctx.run("podman", ["ps", "--all", "--external", "--format", "json"])).stdout);
+  const external = [listed].flat().filter((entry) => matchesSchema(StorageContainer, entry));
+  const id = external.find(({ Names, Command }) => Names.includes(containerName(ctx)) && Command[0] === "storage")?.Id;
   if (id === undefined) return false;
 
   // Without --force, Podman refuses a container that is mounted, and so may be in use.
