@@ -4,25 +4,26 @@
 
 import { join, relative } from "node:path";
 import { type Mount, mountTable, parseMounts } from "../../../os/files/mounts.ts";
-import { fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
+import { type FileView, fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
 import { procText } from "../../../os/processes/proc.ts";
 
 /** The kernel and systemd fill these. */
 const SYSTEM_DIRECTORY = /^\/(proc|sys|dev|run\/(systemd|credentials))(\/|$)/;
 /** `PrivateTmp` replaces these. */
 const TEMPORARY_DIRECTORY = /^(\/var)?\/tmp$/;
-/** `ProtectHome` and `InaccessiblePaths` mount one of these empty files. */
-const INACCESSIBLE = /\/systemd\/inaccessible\/\w+$/;
+/** A unit mounts files of these elsewhere: the log socket in a chroot, or an empty directory for `ProtectHome`. */
+const SYSTEM_SOURCES = ["/dev", "/run/systemd"];
 
-function isSandbox({ point, root }: Mount): boolean {
-  return TEMPORARY_DIRECTORY.test(point) || INACCESSIBLE.test(root);
+function isSandbox({ point, device, root }: Mount, nodeView: FileView): boolean {
+  const sources = SYSTEM_SOURCES.flatMap((directory) => nodeView(directory) ?? []);
+  return TEMPORARY_DIRECTORY.test(point) || sources.some((source) => isWithin(source, `${device} ${root}`));
 }
 
 /** Whether a path may name another file for this thread than for the node. The sandbox of a unit does not count. */
 export function hasOtherMounts(thread: number): boolean {
   const mounts = parseMounts(procText(`${thread}/mountinfo`) ?? "");
   const [view, nodeView] = [fileViewOf(thread), fileViewOf("self")];
-  const sandbox = mounts.filter(isSandbox);
+  const sandbox = mounts.filter((mount) => isSandbox(mount, nodeView));
   const isInSandbox = (path: string) =>
     sandbox.some(
       ({ point, device, root }) =>
