@@ -1,5 +1,7 @@
 // The capabilities of `ctx.fs`: text, bytes, directories and modes.
 
+import type { FileType, SystemFlushes, SystemReads } from "./system-calls.ts";
+
 /** Reads files. A missing file is `undefined`; any other error rejects with AgentError. */
 export interface ReadFiles {
   /** The file as UTF-8 text, at most 1 MiB. */
@@ -13,9 +15,6 @@ export interface WriteFiles {
   /** Removes the file; a missing one is no error. */
   remove(path: string): Promise<void>;
 }
-
-/** The type of a directory entry. */
-export type FileType = "file" | "directory" | "symlink" | "socket" | "fifo" | "block-device" | "character-device";
 
 /** An entry of a directory. */
 export interface DirectoryEntry {
@@ -52,7 +51,7 @@ export interface FileStatus {
 }
 
 /** Under `permissions.read`. A missing file or directory is `undefined`. */
-export interface FileReader extends ReadFiles {
+export interface FileReader extends ReadFiles, Partial<SystemReads> {
   /** At most 1 MiB. */
   readBytes(path: string): Promise<Uint8Array | undefined>;
   /**
@@ -88,7 +87,7 @@ export interface WriteOptions {
 }
 
 /** Under `permissions.write`. */
-export interface FileWriter extends WriteFiles {
+export interface FileWriter extends WriteFiles, Partial<SystemFlushes> {
   writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
   writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
   /** Default mode 0o700. With `recursive`, creates missing parents and accepts an existing directory. */

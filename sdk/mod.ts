@@ -125,6 +125,7 @@ export {
   type Switchover,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
+export * from "./system-calls.ts";
 export { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "./systemd-unit.ts";
 export {
   defineTransport,

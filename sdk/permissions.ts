@@ -23,7 +23,7 @@ export interface Permissions {
    * permission.
    */
   readonly env?: readonly string[];
-  /** Users that `ctx.run` and `ctx.daemon` may start programs as: `"postgres"`, `"{user}"`. */
+  /** Users that `ctx.run` and `ctx.daemon` may start programs as, and `ctx.fs` make system calls as: `"postgres"`, `"{user}"`. */
   readonly user?: readonly string[];
   /** Groups that `ctx.daemon` may start a program with: `"www-data"`, `"{group}"`. */
   readonly group?: readonly string[];
@@ -42,10 +42,13 @@ export interface Permissions {
   readonly unix?: readonly string[];
   /**
    * Files that `ctx.fs` may read, as absolute paths. `*` matches within one directory, and a final `/**` matches
-   * everything below.
+   * everything below. `"status /srv/**"` and `"content /srv/**"` allow only the calls of `SystemReads`.
    */
   readonly read?: readonly string[];
-  /** Files that `ctx.fs` may write and remove, in the form of `read`. Writing does not include reading. */
+  /**
+   * Files that `ctx.fs` may write and remove, in the form of `read`. Writing does not include reading.
+   * `"flush /srv/**"` allows only the calls of `SystemFlushes`.
+   */
   readonly write?: readonly string[];
   /**
    * Node attributes that `ctx.attributes` may read on all nodes and set on this one: `"ping-{resource}"`, `"disk-*"`.

@@ -1,7 +1,7 @@
 // Calls into the C library through koffi. Without koffi (no build for this machine, or optional packages omitted)
 // nothing throws: each function reports failure, and `nativeProblem` says why.
-// The only other native calls are in watch/descriptors.ts, programs/posix-spawn.ts, processes/time-slices.ts and
-// runtime/plugin-host/corosync/.
+// The only other native calls are in watch/descriptors.ts, programs/posix-spawn.ts, processes/time-slices.ts,
+// files/native-calls.ts and runtime/plugin-host/corosync/.
 
 import { constants as fsConstants } from "node:fs";
 import { createRequire } from "node:module";

@@ -200,7 +200,10 @@ function segmentsOf(path: string): string[] {
 }
 
 /** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
-function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
+function matchingPaths(line: string, { path, scope, use }: PathRequest, values: Values): string[] {
+  const [, grantedUse, pattern = ""] = /^(?:(status|content|flush) )?(.*)$/s.exec(line) ?? [];
+  if (grantedUse !== use) return [];
+
   const everything = pattern.endsWith("/**");
   const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map(
     (one) => one && normalizePath(one),
@@ -208,7 +211,9 @@ function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Va
   const requested = segmentsOf(path);
   return expansions.flatMap((expanded) => {
     const granted = segmentsOf(expanded);
-    const itself = everything ? requested.length > granted.length : requested.length === granted.length;
+    // For a system call, a tree includes its top.
+    const leastDepth = granted.length + (use === undefined ? 1 : 0);
+    const itself = everything ? requested.length >= leastDepth : requested.length === granted.length;
     const content = everything || requested.length < granted.length;
     const tree = everything && requested.length >= granted.length;
     if (!{ itself, content, tree, visible: itself || content }[scope ?? "itself"]) return [];

@@ -6,6 +6,7 @@ import { AgentError } from "../errors.ts";
 import type { ListenAddress } from "../processes/types.ts";
 import { legacyOptions } from "../standard/net/legacy-tls.ts";
 import type { HeaderPairs, ProgramOptions, TlsOptions } from "../streams.ts";
+import type { SystemCalls } from "../system-calls.ts";
 import { codeLoadingVariables } from "./environment.ts";
 import { normalizeArgument, normalizePath } from "./normalize.ts";
 
@@ -19,6 +20,42 @@ export interface PathRequest {
    * everything below it.
    */
   readonly scope?: "content" | "visible" | "tree";
+  /** Of a system call. Only a pattern that begins with this word grants it. */
+  readonly use?: PathUse;
+}
+
+const PATH_USES = {
+  status: { kind: "read", verb: "examine" },
+  content: { kind: "read", verb: "read a part of" },
+  flush: { kind: "write", verb: "flush" },
+} as const;
+type PathUse = keyof typeof PATH_USES;
+
+const SYSTEM_CALL_USES = {
+  status: "status",
+  freeBytes: "status",
+  canAccess: "status",
+  realPath: "status",
+  listNames: "status",
+  treeSize: "status",
+  readRange: "content",
+  flush: "flush",
+  probeWrites: "flush",
+} as const satisfies Record<keyof SystemCalls, PathUse>;
+
+export function isSystemCall(name: string): name is keyof SystemCalls {
+  return Object.hasOwn(SYSTEM_CALL_USES, name);
+}
+
+/** Requests for the paths of a system call, and for its user. */
+export function systemCallRequests(
+  name: keyof SystemCalls,
+  paths: readonly string[],
+  user: string | undefined,
+): GrantRequest[] {
+  const use = SYSTEM_CALL_USES[name];
+  const requests = paths.map((path): GrantRequest => ({ kind: PATH_USES[use].kind, path: absolutePath(path), use }));
+  return user === undefined ? requests : [...requests, { kind: "user", user }];
 }
 
 /** An access that needs a permission. */
@@ -189,6 +226,9 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
       return { action: `connect to the Unix socket ${request.path}`, line: request.path };
     case "read":
     case "write": {
+      const { use, path } = request;
+      if (use !== undefined) return { action: `${PATH_USES[use].verb} ${path}`, line: `${use} ${path}` };
+
       const line = request.path + scopeSuffix(request);
       return { action: request.scope === "content" ? `list ${request.path}` : `${request.kind} ${line}`, line };
     }

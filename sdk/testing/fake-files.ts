@@ -12,6 +12,7 @@ import type {
 } from "../files.ts";
 import { checkMode, DIRECTORY_MODE, FILE_MODE } from "../grants/modes.ts";
 import { type FakeGuard, systemFailure } from "./fake-pipe.ts";
+import { fakeSystemCalls } from "./fake-system-calls.ts";
 
 interface Details {
   readonly mode: number;
@@ -51,7 +52,7 @@ export class FakeFileSystem {
     this.#nowMs = nowMs;
   }
 
-  capability(guard: FakeGuard): FileReader & Required<FileWriter> {
+  capability(guard: FakeGuard): Required<FileReader & FileWriter> {
     const guarded =
       <Args extends unknown[], Result>(perform: (path: string, ...args: Args) => Result) =>
       async (path: string, ...args: Args): Promise<Result> => {
@@ -59,7 +60,14 @@ export class FakeFileSystem {
         return perform(trimmed(path), ...args);
       };
 
+    const files = {
+      stat: (path: string) => this.#stat(path),
+      list: (path: string) => this.#list(path),
+      bytes: (path: string) => this.#file(path)?.bytes,
+    };
+
     return {
+      ...fakeSystemCalls(files, guarded),
       readText: guarded((path) => this.#texts.get(path)),
       readBytes: guarded((path) => {
         const bytes = this.#file(path)?.bytes;

@@ -4,6 +4,7 @@
 import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileDetails, FileType } from "../../../sdk/mod.ts";
+import { serviceCalls } from "./service-calls.ts";
 
 export interface FileFacts {
   readonly type: FileType;
@@ -142,6 +143,7 @@ async function list(path: string, maxEntries: number): Promise<{ name: string; t
 const openFiles = new Map<number, fs.FileHandle>();
 
 const calls = {
+  ...serviceCalls,
   stat: async (path: string) => factsOf(await fs.stat(path, BIGINT)),
   lstat: async (path: string) => factsOf(await fs.lstat(path, BIGINT)),
   readlink: (path: string) => fs.readlink(path),

@@ -13,9 +13,9 @@ const IDLE_MS = 90_000;
 const RETRY_MS = 60_000;
 /** Enough for 15 file systems to hang at once. */
 const THREADS = 64;
-const ENDED = { code: "EIO", message: "the node's file helper has ended" };
+export const ENDED = { code: "EIO", message: "the node's file helper has ended" };
 
-class HelperProcess {
+export class HelperProcess {
   /** False if it has ended before it could take a call. */
   readonly started: Promise<boolean>;
   hasEnded = false;
@@ -26,11 +26,12 @@ class HelperProcess {
   #lastId = 0;
   #openFiles = 0;
 
-  constructor() {
+  /** `args`: see helper-main.ts. */
+  constructor(args: readonly string[]) {
     const { promise, resolve } = withResolvers<boolean>();
     this.started = promise;
 
-    const start = { args: [PROTOCOL, `${process.pid}`], env: { UV_THREADPOOL_SIZE: `${THREADS}` } };
+    const start = { args: [PROTOCOL, ...args], env: { UV_THREADPOOL_SIZE: `${THREADS}` } };
     this.#helper = startHelper("file-helper", start, (message: FromHelper) => {
       if (message === "ready") resolve(true);
       else this.#replies.emit(`${message.id}`, message.outcome);
@@ -49,7 +50,18 @@ class HelperProcess {
     return this.#helper.process.pid;
   }
 
-  async call<Name extends CallName>(name: Name, args: Arguments[Name]): Promise<Results[Name]> {
+  /** Lets this process exit while the helper lives. */
+  unref(): void {
+    this.#helper.process.unref();
+    this.#helper.channel?.unref();
+  }
+
+  /** The pending calls end when the helper is gone, which takes as long as one of them cannot be interrupted. */
+  kill(): void {
+    this.#helper.process.kill("SIGKILL");
+  }
+
+  async request<Name extends CallName>(name: Name, args: Arguments[Name]): Promise<FileOutcome<Name>> {
     this.#lastId += 1;
     const id = this.#lastId;
     const outcome = await new Promise<FileOutcome<Name>>((resolve) => {
@@ -59,6 +71,11 @@ class HelperProcess {
     });
 
     this.#idleTimer.refresh();
+    return outcome;
+  }
+
+  async call<Name extends CallName>(name: Name, args: Arguments[Name]): Promise<Results[Name]> {
+    const outcome = await this.request(name, args);
     if (name === "close") this.#openFiles -= 1;
     if ("code" in outcome) throw systemError(outcome);
     if (name === "open") this.#openFiles += 1;
@@ -71,12 +88,12 @@ class HelperProcess {
 
   #end(): void {
     this.hasEnded = true;
-    this.#helper.process.kill("SIGKILL");
+    this.kill();
     for (const id of this.#replies.eventNames()) this.#replies.emit(id, ENDED);
   }
 }
 
-function systemError({ code, message }: typeof ENDED): Error {
+export function systemError({ code, message }: typeof ENDED): Error {
   return Object.assign(new Error(message), { code });
 }
 
@@ -95,7 +112,7 @@ export function openFileHelper(onProblem: (text: string) => void): Call {
 
   const start = (): void => {
     try {
-      helper = new HelperProcess();
+      helper = new HelperProcess([`${process.pid}`]);
       void helper.started.then((isReady) => isReady || onFailedStart());
     } catch {
       onFailedStart();

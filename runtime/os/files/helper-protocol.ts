@@ -6,7 +6,10 @@ import type { Arguments, CallName, Results } from "./calls.ts";
  * An upgrade replaces the files under a running node, so a helper refuses a node with another value. Raise the number
  * with every change of the calls.
  */
-export const PROTOCOL = `3/${process.version}`;
+export const PROTOCOL = `4/${process.version}`;
+
+/** In place of the node's pid: the helper makes the calls of service-calls.ts, and shares no descriptor with the node. */
+export const FOR_SERVICES = "services";
 
 export interface FileRequest {
   readonly id: number;

@@ -8,6 +8,7 @@ import { concurrencyLimit, KeyedQueues } from "../concurrency.ts";
 import { systemCode } from "../errors.ts";
 import { type Arguments, type Call, type CallName, callHere, type FileFacts, factsOf, type Results } from "./calls.ts";
 import type { MountId, Mounts } from "./mounts.ts";
+import type { ServiceCallName } from "./service-calls.ts";
 
 /** Half of libuv's thread pool, which the store needs too: a file in /proc or /sys can block as well. */
 const OWN_CALLS = 2;
@@ -62,7 +63,7 @@ async function callOn<Name extends CallName>(
 }
 
 /** Rejects with the system's error. Never settles while the file system hangs. */
-export async function fileCall<Name extends Exclude<CallName, "open" | "close">>(
+export async function fileCall<Name extends Exclude<CallName, "open" | "close" | ServiceCallName>>(
   name: Name,
   ...args: Arguments[Name]
 ): Promise<Results[Name]> {

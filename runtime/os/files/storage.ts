@@ -6,6 +6,7 @@
 import type { DataLocation } from "../../model/preflight/survey.ts";
 import { md5Hex } from "../md5.ts";
 import { innermost, type Mount } from "./mounts.ts";
+import { majorMinor } from "./native-calls.ts";
 import { fileCall } from "./resource-files.ts";
 
 type Storage = DataLocation["storage"];
@@ -55,8 +56,7 @@ async function deviceNumber(path: string): Promise<string | undefined> {
   const facts = await fileCall("describe", path).catch(() => undefined);
   if (facts?.type !== "block-device") return undefined;
 
-  const number = BigInt(facts.details.rdev);
-  return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
+  return majorMinor(BigInt(facts.details.rdev));
 }
 
 /** A root file system from the network is still the machine's own. The path has no links. */

@@ -150,6 +150,36 @@ async function writePack(name, entryPoints, plugins) {
   await build({ ...OPTIONS, entryPoints: launchers, sourcemap: false, banner: {} });
 }
 
+/** The runtimes of exported agents, which work without this package: see runtime/plugin-host/package/standalone.ts. */
+async function writeStandaloneRuntimes() {
+  const script = {
+    ...OPTIONS,
+    outExtension: { ".js": ".js" },
+    format: "iife",
+    minify: true,
+    sourcemap: false,
+    banner: {},
+  };
+  const helper = await build({ ...script, entryPoints: [join(ROOT, "runtime/os/files/helper-main.ts")], write: false });
+  const path = join(ROOT, "runtime/standalone/embedded-helper.ts");
+  const embedHelper = {
+    name: "embedded-helper",
+    setup: (bundler) => bundler.onResolve({ filter: /\/processes\/helpers\.ts$/ }, () => ({ path })),
+  };
+
+  for (const [name, globalName] of [
+    ["fence-agent", "systoleFenceAgent"],
+    ["ocf-agent", "systoleOcfAgent"],
+  ])
+    await build({
+      ...script,
+      entryPoints: { [name]: join(ROOT, `runtime/standalone/${name}/main.ts`) },
+      globalName,
+      define: { FILE_HELPER_SOURCE: JSON.stringify(helper.outputFiles[0].text) },
+      plugins: [embedHelper],
+    });
+}
+
 /** Two renames, so a program that starts meanwhile finds either the old build or the new one. */
 function putInPlace() {
   try {
@@ -200,21 +230,7 @@ else {
         "kit-mirror": join(ROOT, "runtime/plugin-host/kit/mirror/main.ts"),
       },
     });
-    // The runtimes of exported agents, which work without this package: see runtime/plugin-host/package/standalone.ts.
-    for (const [name, globalName] of [
-      ["fence-agent", "systoleFenceAgent"],
-      ["ocf-agent", "systoleOcfAgent"],
-    ])
-      await build({
-        ...OPTIONS,
-        entryPoints: { [name]: join(ROOT, `runtime/standalone/${name}/main.ts`) },
-        outExtension: { ".js": ".js" },
-        format: "iife",
-        globalName,
-        minify: true,
-        sourcemap: false,
-        banner: {},
-      });
+    await writeStandaloneRuntimes();
     await writeTools();
     await buildConsole(ROOT, join(FRESH, "console"));
     for (const unit of ["systole.service", "systole-patch.service"])

@@ -5,6 +5,7 @@ import type { FileReader, FileWriter, Http, Shell, Spawn, TcpClient, TcpServer, 
 import { CallScope } from "./call-scope.ts";
 import type { Guard } from "./cluster.ts";
 import { grantedFiles } from "./files/files.ts";
+import { grantedSystemCalls } from "./files/system-calls.ts";
 import type { InstanceLimits } from "./limits.ts";
 import type { CallGrants } from "./network/address-cache.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
@@ -12,7 +13,7 @@ import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
 /** Each checks the grants, whether or not the manifest declares its kind. */
 export interface HostIo {
-  readonly fs: FileReader & Required<FileWriter>;
+  readonly fs: Required<FileReader & FileWriter>;
   readonly spawn: Spawn;
   readonly shell: Shell;
   readonly http: Http;
@@ -48,6 +49,15 @@ export function guardedIo({ fs, spawn, shell, http, tcp, unix, dns }: HostIo, gu
       chmod: guard(fs.chmod),
       chown: guard(fs.chown),
       removeExisting: guard(fs.removeExisting),
+      status: guard(fs.status),
+      freeBytes: guard(fs.freeBytes),
+      canAccess: guard(fs.canAccess),
+      realPath: guard(fs.realPath),
+      listNames: guard(fs.listNames),
+      treeSize: guard(fs.treeSize),
+      readRange: guard(fs.readRange),
+      flush: guard(fs.flush),
+      probeWrites: guard(fs.probeWrites),
     },
     spawn: guard(spawn),
     shell: guard(shell),
@@ -79,5 +89,6 @@ export function grantedIo(
     lookup: async (...args) => (await loadDns()).lookup(...args),
     resolve: async (...args) => (await loadDns()).resolve(...args),
   };
-  return guardedIo({ fs: grantedFiles(grants), spawn, shell, http, tcp, unix, dns }, abortGuard(signal));
+  const fs = { ...grantedFiles(grants), ...grantedSystemCalls(grants, signal) };
+  return guardedIo({ fs, spawn, shell, http, tcp, unix, dns }, abortGuard(signal));
 }

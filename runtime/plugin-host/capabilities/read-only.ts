@@ -23,6 +23,8 @@ export function readOnlyContext(context: HostContext): HostContext {
     chmod: write,
     chown: write,
     removeExisting: write,
+    flush: write,
+    probeWrites: write,
   };
   const control = refused("ctx.daemon to start, signal or stop");
   const kill = refused("ctx.processes to signal or kill");

@@ -148,6 +148,41 @@ const FILE_METHODS: readonly HostMethod[] = [
   ),
 ];
 
+const caller = { user: Optional(Text({ maxLength: 255 })), timeoutMs };
+const callOptions = Optional(closed(caller));
+
+const SYSTEM_CALL_METHODS: readonly HostMethod[] = [
+  method(
+    "fs.status",
+    Form({ path, options: Optional(closed({ ...caller, followLinks: Optional(Flag()), cached: Optional(Flag()) })) }),
+    ({ io }, { path, options }) => io().fs.status(path, options),
+  ),
+  ...(["freeBytes", "realPath", "listNames", "treeSize", "flush"] as const).map((name) =>
+    method(
+      `fs.${name}`,
+      Form({ path, options: callOptions }),
+      async ({ io }, { path, options }) => await io().fs[name](path, options),
+    ),
+  ),
+  method(
+    "fs.canAccess",
+    Form({ path, access: Type.Enum(["read", "write"]), options: callOptions }),
+    ({ io }, { path, access, options }) => io().fs.canAccess(path, access, options),
+  ),
+  method(
+    "fs.readRange",
+    Form({ path, range: closed({ position: Integer(), length: Integer() }), options: callOptions }),
+    async ({ io }, { path, range, options }) => {
+      const bytes = await io().fs.readRange(path, range, options);
+      return bytes && toBase64(bytes);
+    },
+    { result: size },
+  ),
+  method("fs.probeWrites", Form({ paths: List(path), options: callOptions }), ({ io }, { paths, options }) =>
+    io().fs.probeWrites(paths, options),
+  ),
+];
+
 const PROGRAM_METHODS: readonly HostMethod[] = [
   method(
     "spawn",
@@ -272,6 +307,7 @@ export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "sub
 
 export const IO_METHODS: readonly HostMethod[] = [
   ...FILE_METHODS,
+  ...SYSTEM_CALL_METHODS,
   ...[...PROGRAM_METHODS, ...SOCKET_METHODS].map((entry) => ({ ...entry, trace: OPENS })),
   ...NETWORK_METHODS,
   ...DNS_METHODS,

@@ -12,11 +12,13 @@ import {
   type GrantRequest,
   httpRequests,
   isFreeDirectory,
+  isSystemCall,
   listenerRequest,
   pidRequest,
   pipelineRequests,
   programRequests,
   proxyRequest,
+  systemCallRequests,
   tlsRequests,
 } from "../../grants/requests.ts";
 import { PERMISSION_FLAGS, type Permissions } from "../../permissions.ts";
@@ -92,9 +94,12 @@ function optionRequests(options: unknown, values: Values): GrantRequest[] {
 
 function fileRequests(
   method: string,
-  [first, second]: readonly unknown[],
+  [first, second, third]: readonly unknown[],
   isReadable: (path: string) => boolean,
 ): GrantRequest[] {
+  if (isSystemCall(method))
+    return systemCallRequests(method, texts([first].flat()), text(member(third ?? second, "user")));
+
   const path = absolutePath(String(first));
   if (method === "readText" || method === "readBytes") return [{ kind: "read", path }];
   if (method === "list") return [{ kind: "read", path, scope: "content" }];

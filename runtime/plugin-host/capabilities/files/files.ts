@@ -3,7 +3,7 @@
 import { AgentError } from "../../../../sdk/errors.ts";
 import { checkMode, FILE_MODE } from "../../../../sdk/grants/modes.ts";
 import { normalizePath } from "../../../../sdk/grants/normalize.ts";
-import type { FileOwner, FileReader, FileWriter, WriteOptions } from "../../../../sdk/mod.ts";
+import type { FileOwner, FileReader, FileWriter, SystemCalls, WriteOptions } from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
 import { fileCall, readOwnFile } from "../../../os/files/resource-files.ts";
 import { findAccount, findGroupId } from "../../../os/programs/user.ts";
@@ -229,7 +229,7 @@ async function changeOwner(grants: PathGrants, path: string, { user, group }: Fi
   });
 }
 
-export function grantedFiles(grants: PathGrants): FileReader & Required<FileWriter> {
+export function grantedFiles(grants: PathGrants): Omit<Required<FileReader & FileWriter>, keyof SystemCalls> {
   const allSeries = new WriteSeries();
   return {
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),

@@ -56,6 +56,18 @@ export function filesOf(callHost: BindMethod) {
     chmod: callHost("fs.chmod"),
     chown: callHost("fs.chown"),
     removeExisting: callHost("fs.removeExisting"),
+    status: callHost("fs.status"),
+    freeBytes: callHost("fs.freeBytes"),
+    canAccess: callHost("fs.canAccess"),
+    realPath: callHost("fs.realPath"),
+    listNames: callHost("fs.listNames"),
+    treeSize: callHost("fs.treeSize"),
+    async readRange(...args: unknown[]) {
+      const bytes = await callHost("fs.readRange")(...args);
+      return bytes === undefined ? undefined : fromBase64(bytes);
+    },
+    flush: callHost("fs.flush"),
+    probeWrites: callHost("fs.probeWrites"),
   };
 }
 

@@ -23,8 +23,14 @@ import { sandboxedPlugin } from "./scenarios.ts";
 
 const LIMIT = { timeout: 300_000 };
 const plugin = sandboxedPlugin({
-  read: ["{directory}/open/**", "{directory}/some/*.conf", "{directory}/some/deep/one"],
-  write: ["{directory}/open/**", "{directory}/blind/*", "{directory}/far/away/**"],
+  read: [
+    "{directory}/open/**",
+    "{directory}/some/*.conf",
+    "{directory}/some/deep/one",
+    "status {directory}/open/**",
+    "content {directory}/open/*",
+  ],
+  write: ["{directory}/open/**", "{directory}/blind/*", "{directory}/far/away/**", "flush {directory}/open/*"],
 });
 
 /** A directory with a secret outside the grants, and links to it from inside. */
@@ -44,6 +50,22 @@ function prepare(): { directory: string; at: (path: string) => string } {
   execFileSync("mkfifo", [at("open/fifo")]);
   return { directory, at };
 }
+
+const systemCalls = plugin.add(async ({ fs, params }) => {
+  const top = `${params.directory}/open`;
+  const file = `${top}/plain`;
+  await fs.flush?.(file);
+  return [
+    (await fs.status?.(file, { cached: true }))?.sizeBytes,
+    (await fs.treeSize?.(file))?.sizeBytes,
+    ((await fs.freeBytes?.(top, { timeoutMs: 60_000 })) ?? 0) > 0,
+    await fs.canAccess?.(file, "read"),
+    (await fs.realPath?.(`${top}/to-plain`))?.endsWith("/open/plain"),
+    (await fs.listNames?.(top))?.[0],
+    new TextDecoder().decode(await fs.readRange?.(file, { position: -3, length: 2 })),
+    await fs.probeWrites?.([file]),
+  ];
+});
 
 const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
   const top = `${params.directory}/open/a`;
@@ -74,6 +96,10 @@ const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
       await outcome(fs.removeDirectory(`${top}/b`).then(() => fs.removeDirectory(`${top}/b`))),
     ],
   };
+});
+
+test("system calls", LIMIT, async () => {
+  assert.deepEqual(await systemCalls({ directory: prepare().directory }), [6, 6, true, true, true, "fifo", "re", []]);
 });
 
 test("bytes, directories and modes", LIMIT, async () => {

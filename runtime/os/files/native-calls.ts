@@ -1,0 +1,143 @@
+// The file system calls that Node.js lacks. They run in libuv's threads, like its own. Without koffi, each is replaced
+// by the nearest call of Node.js.
+//
+// Source: statx(2), utimensat(2), makedev(3).
+
+import { constants } from "node:fs";
+import * as fs from "node:fs/promises";
+import { getSystemErrorName } from "node:util";
+import type { FileType, InodeStatus } from "../../../sdk/mod.ts";
+import { tryOrUndefined } from "../best-effort.ts";
+import { loadKoffi } from "../native.ts";
+
+// Linux: fcntl.h, stat.h.
+const AT_FDCWD = -100;
+const AT_SYMLINK_NOFOLLOW = 0x100;
+const AT_NO_AUTOMOUNT = 0x800;
+const AT_STATX_DONT_SYNC = 0x4000;
+const STATX_BASIC_STATS = 0x7ff;
+const STATX_BTIME = 0x800;
+const UTIME_NOW = 2 ** 30 - 1;
+const UTIME_OMIT = 2 ** 30 - 2;
+/** The size of struct statx, and the offsets in it. They are the same on every architecture. */
+const STATX = {
+  bytes: 256,
+  mask: 0,
+  mode: 28,
+  inode: 32,
+  size: 40,
+  birth: 80,
+  modified: 112,
+  special: 128,
+  device: 136,
+};
+
+const TYPES: ReadonlyMap<number, FileType> = new Map([
+  [constants.S_IFREG, "file"],
+  [constants.S_IFDIR, "directory"],
+  [constants.S_IFLNK, "symlink"],
+  [constants.S_IFSOCK, "socket"],
+  [constants.S_IFIFO, "fifo"],
+  [constants.S_IFBLK, "block-device"],
+]);
+
+type Done = (error: unknown, result: number) => void;
+
+interface NativeCalls {
+  readonly statx: (
+    directory: number,
+    path: string,
+    flags: number,
+    mask: number,
+    status: Uint8Array,
+    done: Done,
+  ) => void;
+  readonly setTimes: (directory: number, path: string, times: readonly number[], flags: number, done: Done) => void;
+  readonly errno: () => number;
+}
+
+let native: NativeCalls | undefined;
+
+export function loadNativeCalls(): void {
+  const koffi = loadKoffi();
+  if ("problem" in koffi) return;
+
+  native = tryOrUndefined(() => {
+    const c = koffi.load(null);
+    return {
+      statx: c.func("int statx(int directory, const char *path, int flags, unsigned int mask, uint8_t *status)").async,
+      setTimes: c.func("int utimensat(int directory, const char *path, const long *times, int flags)").async,
+      errno: () => koffi.errno(),
+    };
+  });
+}
+
+/** Rejects with the system's error. */
+function completion({ errno }: NativeCalls, start: (done: Done) => void): Promise<void> {
+  return new Promise((resolve, reject) =>
+    start((error, result) => {
+      if (error) return reject(error);
+      if (result === 0) return resolve();
+      const number = -errno();
+      const code = getSystemErrorName(number);
+      reject(Object.assign(new Error(code), { code, errno: number }));
+    }),
+  );
+}
+
+function typeOf(mode: number): FileType {
+  return TYPES.get(mode & constants.S_IFMT) ?? "character-device";
+}
+
+function parseStatx(buffer: ArrayBuffer): InodeStatus {
+  const word = (offset: number): number => new Uint32Array(buffer, offset, 1)[0] ?? 0;
+  const long = (offset: number): bigint => new BigUint64Array(buffer, offset, 1)[0] ?? 0n;
+  const timeMs = (offset: number): number =>
+    Number(BigInt.asIntN(64, long(offset))) * 1_000 + Math.floor(word(offset + 8) / 1e6);
+  const device = (offset: number): string => `${word(offset)}:${word(offset + 4)}`;
+
+  return {
+    type: typeOf(new Uint16Array(buffer, STATX.mode, 1)[0] ?? 0),
+    sizeBytes: Number(long(STATX.size)),
+    device: device(STATX.device),
+    inode: `${long(STATX.inode)}`,
+    specialDevice: device(STATX.special),
+    modifiedAtMs: timeMs(STATX.modified),
+    bornAtMs: (word(STATX.mask) & STATX_BTIME) === 0 ? 0 : timeMs(STATX.birth),
+  };
+}
+
+export function majorMinor(number: bigint): string {
+  return `${(number >> 8n) & 0xfffn}:${(number & 0xffn) | ((number >> 12n) & 0xf_ff00n)}`;
+}
+
+async function statusByNode(path: string, followsLinks: boolean): Promise<InodeStatus> {
+  const stats = await (followsLinks ? fs.stat : fs.lstat)(path, { bigint: true });
+  return {
+    type: typeOf(Number(stats.mode)),
+    sizeBytes: Number(stats.size),
+    device: majorMinor(stats.dev),
+    inode: `${stats.ino}`,
+    specialDevice: majorMinor(stats.rdev),
+    modifiedAtMs: Number(stats.mtimeMs),
+    bornAtMs: Number(stats.birthtimeMs),
+  };
+}
+
+export async function inodeStatus(path: string, followsLinks: boolean, isCached: boolean): Promise<InodeStatus> {
+  const calls = native;
+  if (calls === undefined) return await statusByNode(path, followsLinks);
+
+  const flags = AT_NO_AUTOMOUNT | (followsLinks ? 0 : AT_SYMLINK_NOFOLLOW) | (isCached ? AT_STATX_DONT_SYNC : 0);
+  const buffer = new ArrayBuffer(STATX.bytes);
+  const bytes = new Uint8Array(buffer);
+  await completion(calls, (done) => calls.statx(AT_FDCWD, path, flags, STATX_BASIC_STATS | STATX_BTIME, bytes, done));
+  return parseStatx(bytes.buffer);
+}
+
+/** Sets the access time, and keeps the modification time. */
+export async function touch(path: string): Promise<void> {
+  const calls = native;
+  if (calls === undefined) return await fs.utimes(path, new Date(), (await fs.stat(path)).mtimeMs / 1_000);
+  await completion(calls, (done) => calls.setTimes(AT_FDCWD, path, [0, UTIME_NOW, 0, UTIME_OMIT], 0, done));
+}

@@ -1,0 +1,175 @@
+// Runs the system calls of `ctx.fs` in file helpers, one for each user. A call that is given up ends like a program:
+// its helper is replaced, and killed. See docs/internals/hung-file-systems.md.
+
+import { AgentError } from "../../../sdk/errors.ts";
+import type { ProbeFailure } from "../../../sdk/mod.ts";
+import { nowMs } from "../clock.ts";
+import { concurrencyLimit } from "../concurrency.ts";
+import { findAccount } from "../programs/user.ts";
+import { type Arguments, callHere, type Results } from "./calls.ts";
+import { ENDED, HelperProcess, systemError } from "./helper-process.ts";
+import { FOR_SERVICES } from "./helper-protocol.ts";
+import { ownFacts } from "./resource-files.ts";
+import type { ServiceCallName } from "./service-calls.ts";
+
+/** Beyond this many helpers that cannot die, calls hang in the threads of the current ones. */
+const MAX_RETIRED = 16;
+/** The late result of a probe is for the next monitor. */
+const LATE_RESULT_MS = 120_000;
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
+export interface Caller {
+  readonly user?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+interface Lease {
+  readonly helper: HelperProcess;
+  /** The calls that have not been given up. */
+  awaited: number;
+}
+
+/** By identity. Module state, because the processes belong to the whole node. */
+const current = new Map<string, Lease>();
+const retired = new Set<Lease>();
+/** The calls that were given up and have not ended. An equal call waits for that, so that none pile up. */
+const blocked = new Map<string, Promise<unknown>>();
+const lateProbes = new Map<string, { readonly failures: ProbeFailure[]; readonly atMs: number }>();
+const oneAtATime = concurrencyLimit(1);
+
+const timedOut = (): Error => systemError({ code: "ETIMEDOUT", message: "its file system does not respond" });
+
+/** The helper's arguments for this user. None for the node's own. */
+function identityOf(user: string | undefined): string[] {
+  if (user === undefined) return [];
+  const account = findAccount(user);
+  if (account === undefined)
+    throw new AgentError("not-installed", `This node has no user ${JSON.stringify(user)} in /etc/passwd.`);
+
+  if (account.uid === process.getuid?.()) return [];
+  if (process.getuid?.() !== 0)
+    throw new AgentError("privileges", `Files cannot be used as the user ${user}: this node does not run as root.`);
+  return [user, `${account.uid}`, `${account.gid}`];
+}
+
+/** A helper keeps the groups of its start, so a change of the groups takes a new one. */
+function leaseFor(identity: readonly string[]): Lease {
+  for (const [key, { helper }] of current) if (helper.hasEnded) current.delete(key);
+
+  const key = [...identity, ownFacts("/etc/group")?.mtimeMs].join(" ");
+  const lease = current.get(key) ?? { helper: new HelperProcess([FOR_SERVICES, ...identity]), awaited: 0 };
+  lease.helper.unref();
+  current.set(key, lease);
+  return lease;
+}
+
+function retire(lease: Lease): void {
+  for (const other of retired) if (other.helper.hasEnded) retired.delete(other);
+  if (retired.size >= MAX_RETIRED) return;
+
+  retired.add(lease);
+  for (const [key, other] of current) if (other === lease) current.delete(key);
+}
+
+/** Rejects at the timeout or the abort, whatever becomes of the work. Its timer keeps this process alive. */
+function within<Result>(work: Promise<Result>, { signal, timeoutMs }: Caller, onGivenUp?: () => void): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    const cleanUp = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", giveUp);
+    };
+    const giveUp = (): void => {
+      cleanUp();
+      onGivenUp?.();
+      reject(signal.aborted ? signal.reason : timedOut());
+    };
+    const timer = setTimeout(giveUp, Math.min(timeoutMs ?? LONGEST_TIMER_MS, LONGEST_TIMER_MS));
+
+    signal.addEventListener("abort", giveUp);
+    work.finally(cleanUp).then(resolve, reject);
+    if (signal.aborted) giveUp();
+  });
+}
+
+/** `onGivenUp` gets the call, which goes on. The start of a helper does not count towards the timeout. */
+async function attempt<Name extends ServiceCallName>(
+  caller: Caller,
+  name: Name,
+  args: Arguments[Name],
+  onGivenUp: (call: Promise<{ readonly result: Results[Name] } | undefined>, lease: Lease) => void,
+): Promise<{ readonly result: Results[Name] } | undefined> {
+  const identity = identityOf(caller.user);
+  const lease = leaseFor(identity);
+  const request = async () => {
+    const outcome = await lease.helper.request(name, args);
+    if (outcome === ENDED) return undefined;
+    if ("code" in outcome) throw systemError(outcome);
+    return outcome;
+  };
+
+  lease.awaited += 1;
+  try {
+    const isStarted = await within(lease.helper.started, { signal: caller.signal });
+    // Root never stands in for a user.
+    if (!isStarted && identity.length > 0) return undefined;
+
+    const call = isStarted ? request() : oneAtATime(async () => ({ result: await callHere(name, args) }));
+    return await within(call, caller, () => onGivenUp(call, lease));
+  } finally {
+    lease.awaited -= 1;
+    if (lease.awaited === 0 && retired.has(lease)) lease.helper.kill();
+  }
+}
+
+function block(key: string, call: Promise<unknown>): void {
+  const ended = Promise.allSettled([blocked.get(key), call]).then(() => {
+    if (blocked.get(key) === ended) blocked.delete(key);
+  });
+  blocked.set(key, ended);
+}
+
+/** It has no system code, because it says nothing about the file. */
+function helperFailure({ user }: Caller): never {
+  const helper = user === undefined ? "The file helper" : `The file helper for the user ${user}`;
+  throw new AgentError("generic", `${helper} has ended. Restart the node if Systole or Node.js was upgraded.`);
+}
+
+/** Rejects with the system's error, with ETIMEDOUT, or with AgentError if the call could not be made. */
+export async function serviceCall<Name extends Exclude<ServiceCallName, "probeWrites">>(
+  caller: Caller,
+  name: Name,
+  ...args: Arguments[Name]
+): Promise<Results[Name]> {
+  const key = JSON.stringify([caller.user, name, args]);
+  const earlier = blocked.get(key);
+  if (earlier !== undefined) await within(earlier, caller);
+
+  const perform = () =>
+    attempt(caller, name, args, (call, lease) => {
+      block(key, call);
+      retire(lease);
+    });
+  // The kernel reports a failed flush only once, so a second one proves nothing.
+  const outcome = (await perform()) ?? (name === "flushPath" ? undefined : await perform());
+  return (outcome ?? helperFailure(caller)).result;
+}
+
+/** A probe that is given up keeps its helper, so that a slow disk can complete it. */
+export async function probeWrites(caller: Caller, paths: string[]): Promise<ProbeFailure[]> {
+  const key = JSON.stringify([caller.user, paths]);
+  if (blocked.has(key)) throw timedOut();
+
+  for (const [other, { atMs }] of lateProbes) if (nowMs() - atMs > LATE_RESULT_MS) lateProbes.delete(other);
+  const late = lateProbes.get(key);
+  lateProbes.delete(key);
+  if (late !== undefined) return late.failures;
+
+  const outcome = await attempt(caller, "probeWrites", paths, (call) =>
+    block(
+      key,
+      call.then((ended) => ended && lateProbes.set(key, { failures: ended.result, atMs: nowMs() })),
+    ),
+  );
+  return (outcome ?? helperFailure(caller)).result;
+}

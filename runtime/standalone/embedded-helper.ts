@@ -1,0 +1,20 @@
+// Starts the file helper of an exported agent, which is one script. The build puts this in place of
+// os/processes/helpers.ts.
+
+import { Socket } from "node:net";
+import { CHANNEL_DESCRIPTOR, openChannel } from "../os/processes/helper-channel.ts";
+import type { startHelper as startInstalledHelper } from "../os/processes/helpers.ts";
+import { spawnProcess } from "../os/programs/spawn.ts";
+
+/** The helper's program. The build defines it. */
+declare const FILE_HELPER_SOURCE: string;
+
+export const startHelper: typeof startInstalledHelper = (name, { args, env = {} }, receive) => {
+  // The name stands where a script's path would.
+  const command = { file: process.execPath, args: ["--eval", FILE_HELPER_SOURCE, name, ...args], env, directory: "/" };
+  const child = spawnProcess({ ...command, stdio: ["ignore", "ignore", "ignore", "pipe"] });
+
+  const channel = child.pid === undefined ? undefined : child.stdio[CHANNEL_DESCRIPTOR];
+  if (!(channel instanceof Socket)) return { process: child, channel: undefined, send: () => undefined };
+  return { process: child, channel, send: openChannel(channel, receive) };
+};
