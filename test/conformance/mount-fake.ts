@@ -1,6 +1,7 @@
 // A Linux `mount` in memory, for the conformance run of agents/filesystem. Its mounts appear in /proc/self/mountinfo.
 
 import { createFakeWorld, type FakeWorld } from "systole/sdk/testing";
+import { SOME_FILE, withSystemCalls } from "./system-calls-fake.ts";
 
 const MOUNTINFO = "/proc/self/mountinfo";
 const ROOT = "20 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n";
@@ -19,10 +20,6 @@ export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> 
   const world = createFakeWorld({
     files: { [MOUNTINFO]: ROOT },
     commands: {
-      realpath: (args) => ({ stdout: `${args.at(-1)}\n` }),
-      stat: (args) => ({
-        stdout: minorOf(args.at(-1)) ? `block special file 8 ${minorOf(args.at(-1))?.toString(16)}\n` : "",
-      }),
       blockdev: () => ({}),
       ss: () => ({}),
       mount(args) {
@@ -49,5 +46,11 @@ export function mountWorld(users: Readonly<Record<string, "SIGTERM" | "never">> 
       },
     },
   });
-  return world;
+  return withSystemCalls(world, (original) => ({
+    async status(path) {
+      const minor = minorOf(path);
+      if (minor !== undefined) return { ...SOME_FILE, type: "block-device", specialDevice: `8:${minor}` };
+      return /^\/proc\/\d+\/cwd$/.test(path) ? { ...SOME_FILE, device: "8:17" } : await original.status(path);
+    },
+  }));
 }

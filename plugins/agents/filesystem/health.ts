@@ -1,25 +1,39 @@
 // Read-only health check of a mounted filesystem.
 
-import type { ResourceReport } from "systole/sdk";
-import { type Ctx, READ_ONLY_TYPES, SHARE_TYPES, TOLERANT } from "./manifest.ts";
+import { type ResourceReport, systemCalls } from "systole/sdk";
+import { type Ctx, READ_ONLY_TYPES, SHARE_TYPES } from "./manifest.ts";
 import { isOnDisk, type Mount, mountOf } from "./mounts.ts";
+import { systemCodeOf } from "./status.ts";
 
 /** Timeout for a file server, and its largest share of the call's remaining time. */
 const SERVER_TIMEOUT = { ms: 5_000, share: 0.25 };
 /** Errors that only a remount fixes. Others, such as a share that refuses root, say nothing about health. */
-const BROKEN = /Input\/output error|Stale file handle|Transport endpoint is not connected|Structure needs cleaning/;
+const BROKEN: Readonly<Record<string, string>> = {
+  EIO: "Input/output error",
+  ENOTCONN: "Transport endpoint is not connected",
+  ESTALE: "Stale file handle",
+  EUCLEAN: "Structure needs cleaning",
+};
+const SILENCE_CODES = ["ETIMEDOUT", "EHOSTDOWN"];
 const SEE_KERNEL_LOG = "See the kernel's messages (dmesg) for the error of the disk.";
 
 export function hasServer({ type }: Mount): boolean {
   return SHARE_TYPES.includes(type) || /^fuse(\.|$)/.test(type);
 }
 
+/** The code of the error with which the call fails; empty if it succeeds. */
+function failureOf(call: Promise<unknown>): Promise<string> {
+  return call.then(() => "", systemCodeOf);
+}
+
 /** Probes the server of a share: `statfs` is never cached. */
-export async function probeServer(ctx: Ctx, { directory }: Mount): Promise<{ isSilent: boolean; stderr: string }> {
-  const timeoutMs = Math.max(100, Math.min(SERVER_TIMEOUT.ms, ctx.remainingMs() * SERVER_TIMEOUT.share));
-  const args = ["-s", "KILL", (timeoutMs / 1_000).toFixed(1), "stat", "-f", "-c", "%T", directory];
-  const { code, stderr } = await ctx.run("timeout", args, TOLERANT);
-  return { isSilent: code === -1 || code === 137 || /Host is down|timed out/.test(stderr), stderr };
+export async function probeServer(
+  ctx: Ctx,
+  { directory }: Mount,
+): Promise<{ isSilent: boolean; error: string | undefined }> {
+  const timeoutMs = Math.ceil(Math.max(100, Math.min(SERVER_TIMEOUT.ms, ctx.remainingMs() * SERVER_TIMEOUT.share)));
+  const code = await failureOf(systemCalls(ctx).freeBytes(directory, { timeoutMs }));
+  return { isSilent: SILENCE_CODES.includes(code), error: BROKEN[code] };
 }
 
 export type Health = "running" | ResourceReport | { readonly failed: string };
@@ -40,17 +54,15 @@ export async function healthOf(ctx: Ctx, mounts: readonly Mount[], mount: Mount)
     return { failed: `${name} is read-only. ${SEE_KERNEL_LOG}` };
 
   if (hasServer(mount)) {
-    const { isSilent, stderr } = await probeServer(ctx, mount);
+    const { isSilent, error } = await probeServer(ctx, mount);
     // Not a failure: all nodes use the same server, and a hard mount resumes without loss when it returns.
     if (isSilent)
       return { state: "running", degraded: `The server of ${name} does not answer. Check it and the network.` };
-    const error = BROKEN.exec(stderr)?.[0];
     return error === undefined ? "running" : { failed: `${name} cannot be used: ${error}. Check its server.` };
   }
 
   if (!isOnDisk(mount)) return "running";
   // After a shutdown XFS still shows `rw` and answers `statfs`, but not `stat`.
-  const { stderr } = await ctx.run("stat", ["-L", "-c", "%i", mount.directory], TOLERANT);
-  const error = BROKEN.exec(stderr)?.[0];
+  const error = BROKEN[await failureOf(systemCalls(ctx).status(mount.directory))];
   return error === undefined ? "running" : { failed: `${name} cannot be used: ${error}. ${SEE_KERNEL_LOG}` };
 }

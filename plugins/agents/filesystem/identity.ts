@@ -3,9 +3,10 @@
 // An identified mount is recorded, because the name of a disk disappears when the disk fails, which is when it must be
 // unmounted.
 
-import { AgentError } from "systole/sdk";
+import { AgentError, systemCalls } from "systole/sdk";
 import { type Ctx, type Parameters, TOLERANT } from "./manifest.ts";
 import { isOnDisk, type Mount, mountOf, parseMounts, subtree } from "./mounts.ts";
+import { statusOf } from "./status.ts";
 
 const MOUNTINFO = "/proc/self/mountinfo";
 const RECORD = "mount";
@@ -20,8 +21,11 @@ export function isBind({ options }: Parameters): boolean {
   return options.split(",").some((option) => option === "bind" || option === "rbind");
 }
 
-export async function realPath({ run }: Ctx, path: string): Promise<string> {
-  return (await run("realpath", ["-m", path])).stdout.replace(/\n$/, "");
+/** `mount` resolves a relative name in the root directory. */
+const absolute = (path: string): string => (path.startsWith("/") ? path : `/${path}`);
+
+export async function realPath(ctx: Ctx, path: string): Promise<string> {
+  return await systemCalls(ctx).realPath(absolute(path));
 }
 
 async function loopAttribute({ fs }: Ctx, { source }: Mount, attribute: string): Promise<string | undefined> {
@@ -39,10 +43,9 @@ export async function mediumOf(ctx: Ctx, mount: Mount): Promise<string> {
 }
 
 /** `MAJOR:MINOR` if the path is a block device. */
-async function blockDevice({ run }: Ctx, path: string): Promise<string | undefined> {
-  const { stdout } = await run("stat", ["-L", "-c", "%F %t %T", path], TOLERANT);
-  const numbers = /^block special file (\w+) (\w+)/.exec(stdout)?.slice(1);
-  return numbers?.map((hex) => Number.parseInt(hex, 16)).join(":");
+async function blockDevice(ctx: Ctx, path: string): Promise<string | undefined> {
+  const status = await statusOf(ctx, absolute(path));
+  return status?.type === "block-device" ? status.specialDevice : undefined;
 }
 
 export async function configuredDisk(ctx: Ctx): Promise<{ path: string; number: string } | undefined> {
@@ -138,10 +141,10 @@ const escaped = (field: string): string =>
  * Identifies a mounted subvolume or directory across renames, without contacting a server. Empty for a whole
  * filesystem.
  */
-async function rootIdOf({ run }: Ctx, { root, directory, options }: Mount): Promise<string> {
+async function rootIdOf(ctx: Ctx, { root, directory, options }: Mount): Promise<string> {
   if (root === "/") return "";
-  const { stdout } = await run("stat", ["-L", "--cached=always", "-c", "%i", directory], TOLERANT);
-  return [stdout.trim(), ...options.filter((option) => option.startsWith("subvolid="))].join(" ");
+  const status = await statusOf(ctx, directory, { cached: true });
+  return [status?.inode ?? "", ...options.filter((option) => option.startsWith("subvolid="))].join(" ");
 }
 
 /**

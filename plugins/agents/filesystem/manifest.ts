@@ -48,10 +48,6 @@ export const permissions = {
     "umount --no-canonicalize --force --internal-only *",
     "blockdev --flushbufs *",
     "findfs {device}",
-    "realpath -m *",
-    "stat -L -c * *",
-    "stat -L --cached=always -c * ...",
-    "timeout -s KILL * stat -f -c %T *",
     "find /sys/fs -maxdepth 4 -name cgroup -prune -o -name * -print",
     "find /proc -mindepth 2 -maxdepth 3 ( -lname * -o -lname * ) -print",
     "find /proc/self/ns /proc -maxdepth 3 -lname * -printf *",
@@ -63,6 +59,7 @@ export const permissions = {
     "kill -KILL ...",
   ],
   read: [
+    "status /**",
     "/proc/self/mountinfo",
     "/proc/sys/kernel/random/boot_id",
     "/sys/devices/virtual/block/*/diskseq",

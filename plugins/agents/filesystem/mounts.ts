@@ -97,8 +97,3 @@ export function isSystemDisk(mounts: readonly Mount[], mount: Mount): boolean {
     ({ device, directory }) => device === mount.device && /^\/(usr|etc|var|boot|home|root|tmp|opt)?$/.test(directory),
   );
 }
-
-/** Converts a device number as `stat` prints it (`%d`, `%r`). */
-export function majorMinor(number: number): string {
-  return `${(number >>> 8) & 0xfff}:${(number & 0xff) | ((number >>> 12) & 0xfff00)}`;
-}

@@ -2,15 +2,16 @@
 
 import { checkAll, type PreflightResult } from "systole/sdk";
 import { configuredDisk, isConfigured, mountTable, realPath } from "./identity.ts";
-import { type Ctx, TOLERANT } from "./manifest.ts";
+import type { Ctx } from "./manifest.ts";
 import { hiddenMount } from "./mounts.ts";
+import { statusOf } from "./status.ts";
 
 /** Types that `mount` cannot mount from a host name without its helper program. */
 const NEED_HELPER = ["nfs", "nfs4", "glusterfs"];
 const IN_MEMORY = ["tmpfs", "ramfs"];
 
-async function exists({ run }: Ctx, path: string): Promise<boolean> {
-  return (await run("stat", ["-L", "-c", "%F", path], TOLERANT)).code === 0;
+async function exists(ctx: Ctx, path: string): Promise<boolean> {
+  return (await statusOf(ctx, path)) !== undefined;
 }
 
 async function checkDirectory(ctx: Ctx): Promise<PreflightResult> {

@@ -2,15 +2,19 @@
 // bound socket or their mount namespace. A path alone proves nothing: in a container, or underneath the mount, it names
 // another file.
 
-import { isAgentError } from "systole/sdk";
+import { isAgentError, systemCalls } from "systole/sdk";
 import { realPath } from "./identity.ts";
 import { type Ctx, TOLERANT } from "./manifest.ts";
-import { isViewOf, isWithin, type Mount, majorMinor, parseMounts } from "./mounts.ts";
+import { isViewOf, isWithin, type Mount, parseMounts } from "./mounts.ts";
+import { systemCodeOf } from "./status.ts";
 
 /** Paths per command line. */
 const BATCH = 500;
 /** The device is not checked for a process with more open files on the path. */
 const MAXIMUM_CHECKED_LINKS = 32;
+const CALLS_AT_A_TIME = 32;
+/** Without native calls, as in an exported agent, a status waits for the server of a share. */
+const STATUS_TIMEOUT_MS = 3_000;
 
 /** Runs a command over the paths in batches. Errors are expected, because processes exit meanwhile. */
 async function overPaths(
@@ -61,7 +65,20 @@ export async function namespaceHolders(ctx: Ctx, mount: Mount): Promise<readonly
   return signallable(views.map(({ pid }) => pid));
 }
 
-/** Processes with a link below /proc/PID into this directory of the mount. Neither command blocks on a server. */
+/** By the device of the file. One that cannot be examined is on a file system that has failed, as the mount may have. */
+async function leadsToMount(ctx: Ctx, mount: Mount, link: string): Promise<boolean> {
+  const status = await systemCalls(ctx)
+    .status(link, { cached: true, timeoutMs: STATUS_TIMEOUT_MS })
+    .catch(systemCodeOf);
+  if (typeof status !== "object") return status !== undefined;
+
+  // Files on these have anonymous device numbers of their own, or those of a lower layer.
+  const isUnclear =
+    mount.type === "overlay" || (/^(btrfs|bcachefs)$/.test(mount.type) && status.device.startsWith("0:"));
+  return status.device === mount.device || isUnclear;
+}
+
+/** Processes with a link below /proc/PID into this directory of the mount. It waits for no server. */
 async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<readonly string[]> {
   const path = directory.replace(/[\\*?[]/g, "\\$&");
   const below = path === "/" ? "/*" : `${path}/*`;
@@ -88,14 +105,9 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
   }
 
   const checked = [...links.values()].flatMap((own) => own.slice(0, MAXIMUM_CHECKED_LINKS));
-  const devices = await overPaths(ctx, "stat", ["-L", "--cached=always", "-c", "%d %n"], checked);
   const elsewhere = new Set<string>();
-  for (const [, number, link = ""] of devices.matchAll(/^(\d+) (.*)$/gm)) {
-    const device = majorMinor(Number(number));
-    // Files on these have anonymous device numbers of their own, or those of a lower layer.
-    const isUnclear = mount.type === "overlay" || (/^(btrfs|bcachefs)$/.test(mount.type) && device.startsWith("0:"));
-    if (device !== mount.device && !isUnclear) elsewhere.add(link);
-  }
+  const check = async (link: string) => (await leadsToMount(ctx, mount, link)) || elsewhere.add(link);
+  while (checked.length > 0) await Promise.all(checked.splice(0, CALLS_AT_A_TIME).map(check));
 
   return [...links].filter(([, own]) => own.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
 }
