@@ -33,12 +33,9 @@ export class FakeLibvirt implements TruthfulService {
   readonly world: FakeWorld = createFakeWorld({
     commands: {
       virsh: (args) => (this.isDown ? failure("failed to connect to the hypervisor") : this.#virsh(args.slice(3))),
-      cat: ([path = ""]) =>
-        this.world.files.has(path) ? { stdout: this.world.files.get(path) ?? "" } : failure("No such file"),
       find: (args) => ({ stdout: `${(args.includes("-newer") ? this.child?.path : this.tpmWrittenAtSeconds) ?? ""}` }),
       "qemu-img": ([command]) =>
         command === "info" ? { stdout: JSON.stringify({ "full-backing-filename": this.child?.base }) } : { code: 1 },
-      test: ([, path = ""]) => ({ code: this.world.files.has(path) ? 0 : 1 }),
     },
     files: {
       "/run/libvirt/libvirt-sock": "",

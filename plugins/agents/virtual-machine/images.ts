@@ -1,6 +1,7 @@
 // Follows the links between disk images with qemu-img. Source: qemu-img(1).
 
-import { matchesSchema, parseJson, Type } from "systole/sdk";
+import { matchesSchema, parseJson, systemCalls, Type } from "systole/sdk";
+import { statusOf } from "../shared/file-queries.ts";
 import type { Disk } from "./disks.ts";
 import type { Ctx } from "./manifest.ts";
 import { attribute, elements } from "./xml.ts";
@@ -22,8 +23,8 @@ export async function backingChain({ run }: Ctx, disk: Disk): Promise<string[]> 
   return backingFiles((await run("qemu-img", args)).stdout);
 }
 
-export async function exists({ run }: Ctx, path: string): Promise<boolean> {
-  return (await run("test", ["-e", path], { allowFailure: true })).code === 0;
+export async function exists(ctx: Ctx, path: string): Promise<boolean> {
+  return (await statusOf(systemCalls(ctx), path)) !== undefined;
 }
 
 /** The first absent file or device of a required disk, or of its listed backing chain. */

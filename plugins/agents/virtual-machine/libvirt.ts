@@ -1,8 +1,10 @@
 // Queries libvirt, and finds the domain's QEMU without it. Sources: virsh(1), and the behaviour of libvirt 9.0.
 
-import { AgentError, inspectProcess, type LiveProcess, type Run } from "systole/sdk";
+import { AgentError, inspectProcess, type LiveProcess, type Run, systemCalls } from "systole/sdk";
 import { storedProcess, storeProcess } from "../shared/stored-process.ts";
 import type { Ctx } from "./manifest.ts";
+
+const MAX_DEFINITION_BYTES = 1024 * 1024;
 
 const NOT_FOUND = /failed to get (domain|network)/;
 
@@ -49,9 +51,12 @@ export async function virshWithXml(ctx: Ctx, args: readonly string[], xml: strin
   }
 }
 
-/** Unlike `ctx.fs`, a program can be given up when its storage hangs. */
-export async function readDefinition({ run, params }: Ctx): Promise<string> {
-  return (await run("cat", [params.definition])).stdout;
+/** Unlike `readText`, a system call can be given up when its storage hangs. */
+export async function readDefinition(ctx: Ctx): Promise<string> {
+  const { definition } = ctx.params;
+  const bytes = await systemCalls(ctx).readRange(definition, { position: 0, length: MAX_DEFINITION_BYTES });
+  if (bytes === undefined) throw new AgentError("generic", `${definition} does not exist.`, { systemCode: "ENOENT" });
+  return new TextDecoder().decode(bytes);
 }
 
 /** A context whose programs together get only this share of the remaining time. */

@@ -31,14 +31,12 @@ export const parameters = Type.Object({
 export const permissions = {
   run: [
     "virsh --quiet --connect qemu:///system ...",
-    "test -e /*",
-    "cat {definition}",
     "find -H /* -maxdepth 1 -type f -newer /* -print0",
     "find -H /* -name *.permall -printf %T@,",
     "qemu-img info --output=json ...",
     "qemu-img compare -q -f qcow2 -F * /* /*",
   ],
-  read: ["{definition}", "/run/libvirt/qemu/{name}.pid"],
+  read: ["{definition}", "content {definition}", "status /**", "/run/libvirt/qemu/{name}.pid"],
   write: ["{definition}", "{definition}.previous", "/run/libvirt/systole-{name}.xml"],
   record: true,
   processes: ["pid *"],
