@@ -1,6 +1,7 @@
 // MariaDB 10.11 for a fake world. The server is the world's daemon.
 
 import { createFakeWorld, type FakeWorld, type ScriptedRun, type TruthfulService } from "systole/sdk/testing";
+import { withSystemCalls } from "./system-calls-fake.ts";
 
 const SOCKET = "/run/mysqld/mysqld.sock";
 /** Stands for crash recovery, during which the socket is closed. */
@@ -33,16 +34,14 @@ export function mariadbService(): TruthfulService {
       "mariadb-admin": admin,
       mariadbd: () => ({}),
       pgrep: () => ({ code: 1 }),
-      test: () => ({}),
+      install: () => ({}),
       find: () => ({}),
       grep: () => ({ code: 1 }),
-      touch: () => ({}),
-      sync: () => ({}),
     },
     files: { "/etc/mysql/my.cnf": "[mysqld]\n", "/var/lib/mysql/mysql/db.frm": "" },
   });
   return {
-    world,
+    world: withSystemCalls(world, () => ({ canAccess: async () => true })),
     state: () => (world.daemon() === undefined ? "stopped" : "running"),
     busy(how) {
       refusal = how;

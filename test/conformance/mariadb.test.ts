@@ -2,10 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { SystemCalls } from "systole/sdk";
 import { createFakeWorld, type FakeRecord, type ScriptedRun, testResourceAgent } from "systole/sdk/testing";
 import mariadb from "../../plugins/agents/mariadb.ts";
 import { mariadbService } from "./mariadb-fake.ts";
 import { showProcess } from "./process-fake.ts";
+import { SOME_FILE, withSystemCalls } from "./system-calls-fake.ts";
 
 const { spec } = mariadb;
 const PARAMETERS = {
@@ -19,18 +21,28 @@ const PARAMETERS = {
 
 testResourceAgent(mariadb, { edition: 2, world: mariadbService });
 
-function worldWith(commands: Readonly<Record<string, ScriptedRun>>, record: FakeRecord = {}) {
-  return createFakeWorld({
+function worldWith(
+  commands: Readonly<Record<string, ScriptedRun>>,
+  record: FakeRecord = {},
+  calls: Partial<SystemCalls> = {},
+) {
+  const world = createFakeWorld({
     record,
-    commands: { mariadbd: () => ({}), pgrep: () => ({ code: 1 }), "mariadb-admin": () => ({ code: 1 }), ...commands },
-    files: { "/etc/my.cnf": "", "/srv/db/mysql/db.frm": "" },
+    commands: {
+      install: () => ({}),
+      mariadbd: () => ({}),
+      pgrep: () => ({ code: 1 }),
+      "mariadb-admin": () => ({ code: 1 }),
+      ...commands,
+    },
+    files: { "/etc/my.cnf": "", "/srv/db/mysql/db.frm": "", "/srv/copy/mysql/db.frm": "" },
   });
+  return withSystemCalls(world, () => ({ canAccess: async () => true, ...calls }));
 }
 
 test("a server on other data keeps its socket and its life", async () => {
   const world = worldWith({
     pgrep: () => ({ stdout: "77\n" }),
-    test: () => ({ code: 1 }),
     "mariadb-admin": () => ({ stdout: "mysqld is alive\n" }),
   });
   showProcess(world, 77, { command: ["mariadbd"] });
@@ -55,12 +67,15 @@ test("the preflight refuses an invalid value, and leaves an unknown option open"
 
 test("the preflight needs each directory to which the server writes, except the one that a start creates", async () => {
   const missing = async (row: string, denied: string) => {
-    const world = worldWith({
-      mariadbd: () => ({ stdout: `aria-log-dir-path   /nonexistent/\nlog-bin-index   (No default value)\n${row}\n` }),
-      test: ([flag, path = ""]) => ({
-        code: (flag === "-w" && path === denied) || path.startsWith("/nonexistent") ? 1 : 0,
-      }),
-    });
+    const world = worldWith(
+      {
+        mariadbd: () => ({ stdout: `aria-log-dir-path   /nonexistent/\nlog-bin-index   (No default value)\n${row}\n` }),
+      },
+      {},
+      {
+        canAccess: async (path, access) => !(access === "write" && path === denied) && !path.startsWith("/nonexistent"),
+      },
+    );
     const result = await spec.preflight?.(world.context({ ...PARAMETERS, socket: "/run/db/socket" }));
     return typeof result === "object" && "notReady" in result ? result.path : result;
   };
@@ -111,7 +126,11 @@ test("the paths of a server on RHEL include its logs, keys, included files and e
 });
 
 test("without its option file, a stop does not take the server on the default directory for its own", async () => {
-  const world = worldWith({ mariadbd: () => ({ code: 1 }), pgrep: () => ({ stdout: "77\n" }), test: () => ({}) });
+  const world = worldWith(
+    { mariadbd: () => ({ code: 1 }), pgrep: () => ({ stdout: "77\n" }) },
+    {},
+    { status: async () => SOME_FILE },
+  );
   showProcess(world, 77, { command: ["mariadbd"] });
 
   await spec.stop(world.context(OMITTED));
@@ -139,12 +158,17 @@ test("a server is degraded if it does not listen on its virtual IP, or only its 
 });
 
 /** A node whose server answers once it is started. */
-function nodeWith(datadir: string, record: FakeRecord, commands: Readonly<Record<string, ScriptedRun>> = {}) {
+function nodeWith(
+  datadir: string,
+  record: FakeRecord,
+  commands: Readonly<Record<string, ScriptedRun>> = {},
+  calls: Partial<SystemCalls> = {},
+) {
   const admin: ScriptedRun = () => (world.daemon() ? { stdout: "mysqld is alive\n" } : { code: 1 });
-  const check: ScriptedRun = (args) => ({ code: Number(args.includes("-ef")) });
   const world = worldWith(
-    { mariadbd: printing(`--datadir=${datadir}`), "mariadb-admin": admin, test: check, ...commands },
+    { mariadbd: printing(`--datadir=${datadir}`), "mariadb-admin": admin, ...commands },
     record,
+    calls,
   );
   return (params: object = {}) => world.context({ ...OMITTED, ...params });
 }
@@ -170,17 +194,15 @@ test("only the parameter changes the data directory, which is recorded as soon a
 test("I/O errors degrade a server and then fail it, also below external tables; other errors are harmless", async (t) => {
   let nowMs = 0;
   t.mock.method(Date, "now", () => nowMs);
-  const findings = async (path: string, error: string) => {
+  const findings = async (path: string, systemCode: string) => {
     const context = nodeWith(
       "/srv/db",
       {},
       {
         find: () => ({ stdout: "/srv/db/d/t.MAD\t/aria/t.MAD\n" }),
         grep: () => ({ stdout: "/innodb/d/t.ibd\n" }),
-        touch: (args) =>
-          args.includes(path) ? { code: 1, stderr: `touch: setting times of '${path}': ${error}\n` } : {},
-        sync: () => ({}),
       },
+      { probeWrites: async (paths) => (paths.includes(path) ? [{ path, step: "touch", systemCode }] : []) },
     );
     await spec.start(context());
 
@@ -192,14 +214,8 @@ test("I/O errors degrade a server and then fail it, also below external tables; 
     return [await monitor(), await monitor()];
   };
 
-  assert.deepEqual(await findings("/srv/db", "Input/output error"), ["disk fails", "failed"]);
-  for (const path of ["/aria", "/innodb/d"])
-    assert.deepEqual(await findings(path, "Input/output error"), ["running", "disk fails"]);
-  for (const error of [
-    "No space left on device",
-    "No such file or directory",
-    "Permission denied",
-    "Read-only file system",
-  ])
+  assert.deepEqual(await findings("/srv/db", "EIO"), ["disk fails", "failed"]);
+  for (const path of ["/aria", "/innodb/d"]) assert.deepEqual(await findings(path, "EIO"), ["running", "disk fails"]);
+  for (const error of ["ENOSPC", "ENOENT", "EACCES", "EROFS"])
     assert.deepEqual(await findings("/srv/db", error), ["running", "running"]);
 });

@@ -1,9 +1,10 @@
 // A scripted PostgreSQL server with its data directory, for the agent's kit and tests.
 
-import type { RunResult } from "systole/sdk";
+import { type RunResult, type SystemCalls, systemCalls } from "systole/sdk";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "systole/sdk/testing";
 import type { Reading } from "../../plugins/agents/postgresql/reading.ts";
 import { formatHistory, historyOf } from "../../plugins/agents/postgresql/wal.ts";
+import { SOME_FILE } from "./system-calls-fake.ts";
 
 const SIGNAL = "/data/standby.signal";
 export const SEGMENT_BYTES = 1024 * 1024;
@@ -19,6 +20,11 @@ export interface FakeServer {
   forkAt?: number;
   /** It accepts connections, and refuses the agent's. */
   isRefusing?: boolean;
+  freeBytes: (path: string) => number;
+  /** Inodes by path. Paths with the same one are the same file. */
+  readonly inodes: Map<string, string>;
+  /** The targets of symbolic links. */
+  readonly links: Map<string, string>;
 }
 
 const READING = {
@@ -52,20 +58,28 @@ function fileCommands(files: () => Map<string, string>) {
     return {};
   };
   return {
-    touch: (paths: readonly string[]) =>
-      each(paths[0] === "-c" ? [] : paths, (path) => files().set(path, files().get(path) ?? "")),
+    touch: (paths: readonly string[]) => each(paths, (path) => files().set(path, files().get(path) ?? "")),
     rm: (args: readonly string[]) => each(args.slice(1), (path) => files().delete(path)),
     dd: ([target = ""]: readonly string[], { input = "" }) =>
       each([target.replace(/^of=|\.new$/g, "")], (path) => files().set(path, input)),
     find: (args: readonly string[]) => find(files(), args),
-    cat: ([path = ""]: readonly string[]) => ({ stdout: files().get(path) ?? "" }),
     mv: () => ({}),
-    sync: () => ({}),
-    test: ([, path = ""]: readonly string[]) => ({ code: files().has(path) ? 0 : 1 }),
-    realpath: ([, path = ""]: readonly string[]) => ({ stdout: path }),
-    od: () => ({ stdout: " 114\n" }),
-    stat: () => ({ stdout: "12:34\n" }),
-    df: () => ({ stdout: "Avail\n1000000000\n" }),
+  };
+}
+
+/** In a segment of the WAL that no test has written, every record has 114 bytes. */
+function diskOf(server: FakeServer, original: SystemCalls): Partial<SystemCalls> {
+  return {
+    freeBytes: async (path) => server.freeBytes(path),
+    realPath: async (path) => server.links.get(path) ?? path,
+    flush: async () => undefined,
+    async status(path) {
+      const inode = server.inodes.get(path);
+      return inode === undefined ? await original.status(path) : { ...SOME_FILE, inode, bornAtMs: 34_567 };
+    },
+    readRange: async (path, range) =>
+      (await original.readRange(path, range)) ??
+      (/\/\w{24}$/.test(path) && range.length === 4 ? new Uint8Array(Uint32Array.of(114).buffer) : undefined),
   };
 }
 
@@ -73,6 +87,9 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
   const server: FakeServer = {
     reading: {},
     timeline: 1,
+    freeBytes: () => 1e9,
+    inodes: new Map([["/data/global/pg_control", "12"]]),
+    links: new Map(),
     control: {
       "Database system identifier": "7",
       "Latest checkpoint location": "0/100",
@@ -128,7 +145,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
       path === "/data/postmaster.pid" && isUp()
         ? `${(await ctx.daemon.adopt()).identity?.pid}${"\n".repeat(7)}ready   \n`
         : await ctx.fs.readText(path);
-    return { ...ctx, fs: { ...ctx.fs, readText } };
+    return { ...ctx, fs: { ...ctx.fs, readText, ...diskOf(server, systemCalls(ctx)) } };
   };
   return { ...world, context, server };
 }

@@ -149,7 +149,7 @@ export function redisWorld(options: FakeWorldOptions = {}): { readonly world: Fa
 
 /** The same for the conformance kit. */
 export function redisService(): TruthfulService {
-  const { world, redis } = redisWorld({ commands: { touch: () => ({}), sync: () => ({}) } });
+  const { world, redis } = redisWorld();
   return {
     world,
     state: () => (world.daemon() === undefined ? "stopped" : redis.upstream === undefined ? "promoted" : "running"),

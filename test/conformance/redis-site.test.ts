@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { redisWorld } from "./redis-fake.ts";
 import { PARAMS, replicating, spec, useClock } from "./redis-nodes.ts";
+import { hungProbe } from "./system-calls-fake.ts";
 
 type Ctx = Parameters<typeof spec.monitor>[0];
 
@@ -27,7 +28,7 @@ for (const [program, file] of [
 test("paths follow includes and changes of the directory, and the running server has the last word", async () => {
   const main = "dir /old\ninclude /site.conf\nAPPENDONLY yes\naclfile users.acl\nloadmodule /a.so x\ntls-key-file ''";
   const grep = () => ({ stdout: 'dir "/srv/my data"\ndir ../kv\ntls-cert-file /crt\nloadmodule /b.so' });
-  const commands = { grep, stat: () => ({}) };
+  const commands = { grep };
   const { world, redis } = redisWorld({ files: { [PARAMS.configuration]: main }, commands });
   assert.deepEqual(await spec.paths?.(world.context(PARAMS)), {
     user: "redis",
@@ -98,9 +99,7 @@ test("a replica with a new port follows the primary on the old one, also while i
 /** Neither a probe of the disk nor the server answers. */
 function onHungDisk(ctx: Ctx): Ctx {
   const never = () => new Promise<never>(() => undefined);
-  const spawn = async () => ({ ...(await ctx.spawn("stat")), wait: never });
-  const readText = async () => "1 (sync) D";
-  return { ...ctx, spawn, tcp: { ...ctx.tcp, connect: never }, fs: { ...ctx.fs, readText } };
+  return { ...ctx, tcp: { ...ctx.tcp, connect: never }, fs: { ...ctx.fs, probeWrites: hungProbe } };
 }
 
 test("a primary on a hung disk is degraded, and fails after minutes only if a replica can take over", async (t) => {

@@ -1,7 +1,8 @@
 // Keeps a resource on one data directory. With `siteDefaults`, each node's option file could name another, so the
 // shared record holds the one in use.
 
-import { isAgentError, matchesSchema, type PreflightResult, parseJson, Type } from "systole/sdk";
+import { isAgentError, matchesSchema, type PreflightResult, parseJson, systemCalls, Type } from "systole/sdk";
+import { isSameFile } from "../shared/file-queries.ts";
 import type { Ctx } from "./manifest.ts";
 import type { Layout } from "./settings.ts";
 
@@ -34,7 +35,7 @@ export async function otherDataDirectory(ctx: Ctx, { dataDirectory }: Layout): P
 
   const used = requiredDirectory(ctx, await ctx.record.get());
   if (used === undefined || used === dataDirectory) return undefined;
-  return (await ctx.run("test", [used, "-ef", dataDirectory], { allowFailure: true })).code === 0 ? undefined : used;
+  return (await isSameFile(systemCalls(ctx), used, dataDirectory)) ? undefined : used;
 }
 
 export async function checkDataDirectory(ctx: Ctx, layout: Layout): Promise<PreflightResult> {

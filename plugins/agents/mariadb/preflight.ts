@@ -1,6 +1,7 @@
 // Checks whether the server could start on this node.
 
-import { type AgentError, checkAll, checkDaemon, checkFile, type PreflightResult } from "systole/sdk";
+import { type AgentError, checkAll, checkDaemon, checkFile, type PreflightResult, systemCalls } from "systole/sdk";
+import { isAccessible, isDirectory } from "../shared/file-queries.ts";
 import { checkDataDirectory } from "./data-directory.ts";
 import { type Ctx, FIXED_DEFAULTS } from "./manifest.ts";
 import { keyFiles } from "./paths.ts";
@@ -24,20 +25,17 @@ async function checkOtherServers(ctx: Ctx, { layout: { socket } }: Settings): Pr
 }
 
 /** A server would create new, empty tablespaces, for example below a mount point. */
-async function checkData({ run }: Ctx, { layout: { dataDirectory } }: Settings): Promise<PreflightResult> {
+async function checkData(ctx: Ctx, { layout: { dataDirectory } }: Settings): Promise<PreflightResult> {
   const path = `${dataDirectory}/mysql`;
-  if ((await run("test", ["-d", path], { allowFailure: true })).code === 0) return "ready";
+  if (await isDirectory(systemCalls(ctx), path)) return "ready";
   const advice = "Mount its file system, or create a new database with mariadb-install-db.";
   return { notReady: `${dataDirectory} holds no database. ${advice}`, cause: "file", path };
 }
 
-async function checkAccess(
-  { params: { user }, run }: Ctx,
-  access: "read" | "write to",
-  paths: readonly string[],
-): Promise<PreflightResult> {
+async function checkAccess(ctx: Ctx, access: "read" | "write to", paths: readonly string[]): Promise<PreflightResult> {
+  const { user } = ctx.params;
   for (const path of paths) {
-    if ((await run("test", [access === "read" ? "-r" : "-w", path], { user, allowFailure: true })).code === 0) continue;
+    if (await isAccessible(systemCalls(ctx, user), path, access === "read" ? "read" : "write")) continue;
     const problem = `The user ${user} cannot ${access} ${path}.`;
     return { notReady: `${problem} Check that it exists, its owner, and its permissions.`, cause: "file", path };
   }

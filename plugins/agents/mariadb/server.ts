@@ -7,7 +7,9 @@ import {
   isAgentError,
   type LiveProcess,
   quotedOutput,
+  systemCalls,
 } from "systole/sdk";
+import { isDirectory, isSameFile, lastLines } from "../shared/file-queries.ts";
 import type { Health } from "../shared/http.ts";
 import type { Ctx } from "./manifest.ts";
 import { configuredLayout, type Layout, readSettings, type Settings } from "./settings.ts";
@@ -35,11 +37,10 @@ export function runtimeDirectories({ layout, options }: Settings): string[] {
   return [...new Set([runtimeDirectory(layout.socket), ofPidFile])].flatMap((directory) => directory ?? []);
 }
 
-export async function createRuntimeDirectories({ params, run }: Ctx, settings: Settings): Promise<void> {
-  for (const directory of runtimeDirectories(settings)) {
-    const { code } = await run("test", ["-d", directory], { allowFailure: true });
-    if (code !== 0) await run("install", ["-d", "-o", params.user, directory]);
-  }
+export async function createRuntimeDirectories(ctx: Ctx, settings: Settings): Promise<void> {
+  for (const directory of runtimeDirectories(settings))
+    if (!(await isDirectory(systemCalls(ctx), directory)))
+      await ctx.run("install", ["-d", "-o", ctx.params.user, directory]);
 }
 
 /**
@@ -68,13 +69,13 @@ export async function ping({ params: { user }, run }: Ctx, socket: string, timeo
 }
 
 /** The end of the file `log_error`, if there is one. Such a server prints nothing. */
-async function errorLog({ params: { user }, run }: Ctx, { options, layout }: Settings): Promise<string | undefined> {
+async function errorLog(ctx: Ctx, { options, layout }: Settings): Promise<string | undefined> {
   const file = options.get("log-error");
   if (!file) return undefined;
 
   const named = /\.[^/]*$/.test(file) ? file : `${file}.err`;
   const path = named.startsWith("/") ? named : `${layout.dataDirectory}/${named}`;
-  return (await run("tail", ["-n", "100", path], { user, allowFailure: true })).stdout;
+  return await lastLines(systemCalls(ctx, ctx.params.user), path, 100);
 }
 
 /** Quotes the first errors of the failed start. The last lines are only their consequences. */
@@ -107,8 +108,8 @@ export async function strayServer(ctx: Ctx): Promise<LiveProcess | undefined> {
 
   for (const pid of pids) {
     // A server works in its data directory, whatever its options, pid file and mount namespace are.
-    const same = await ctx.run("test", [`/proc/${pid}/cwd`, "-ef", dataDirectory], { allowFailure: true });
-    if (same.code === 0) return await inspectProcess(ctx, Number(pid));
+    if (await isSameFile(systemCalls(ctx), `/proc/${pid}/cwd`, dataDirectory))
+      return await inspectProcess(ctx, Number(pid));
   }
   return undefined;
 }

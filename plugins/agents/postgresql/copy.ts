@@ -1,6 +1,7 @@
 // Rewinds the data of a PostgreSQL instance to the primary's history, or copies it from the primary.
 
 import { AgentError, matchesSchema, parseJson, type ResourceReport } from "systole/sdk";
+import { exists, ifFailed } from "../shared/file-queries.ts";
 import { type Peer, resourceId } from "../shared/replication/peers.ts";
 import { recordHighWater } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
@@ -24,6 +25,7 @@ import {
 } from "./site/local-files.ts";
 import { createSlotsSql, slotOf, USER_SLOTS } from "./slots.ts";
 import { ensureCheckpoint } from "./upstream.ts";
+import { userFiles } from "./user-files.ts";
 
 /** State key for data that is to be replaced by a copy. */
 export const REPLACE = "replace";
@@ -129,10 +131,7 @@ async function endTransfer(ctx: Ctx): Promise<ResourceReport> {
 /** pg_basebackup renames the manifest last, after its fsync. */
 async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<ResourceReport> {
   const plan = await currentPlan(ctx);
-  const isComplete = async ({ data }: CopyPlan) =>
-    (await ctx.run("test", ["-e", `${data.target}/backup_manifest`], { user: ctx.params.user, allowFailure: true }))
-      .code === 0;
-  if (plan === undefined || !(await isComplete(plan)))
+  if (plan === undefined || !(await exists(userFiles(ctx), `${plan.data.target}/backup_manifest`)))
     throw new AgentError("generic", ended ?? "pg_basebackup exited early");
 
   // A server that is started on the kept data must not pass for this node's standby. That data may be unwritable.
@@ -158,8 +157,7 @@ export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceR
   let copiedBytes = 0;
   let totalBytes = 0;
   for (const { target, bytes } of directoriesOf(plan)) {
-    const { stdout } = await ctx.run("du", ["-sb", target], { user: ctx.params.user, allowFailure: true });
-    copiedBytes += Number.parseInt(stdout, 10) || 0;
+    copiedBytes += (await userFiles(ctx).treeSize(target).catch(ifFailed))?.sizeBytes ?? 0;
     totalBytes += bytes;
   }
   const percent = Math.min(99, Math.floor((100 * copiedBytes) / totalBytes));

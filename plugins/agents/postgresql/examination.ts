@@ -1,6 +1,7 @@
 // Reads from a data directory what has happened to it outside the cluster's control: whether it was restored from a
 // backup, and whether it has run as a primary that the cluster did not make.
 
+import { AgentError } from "systole/sdk";
 import { closeRecord } from "../shared/replication/primary.ts";
 import {
   hasRegressed,
@@ -15,6 +16,7 @@ import { type ReplicationRecord, readRecord } from "../shared/replication/record
 import { finalBacklog } from "./archive/backlog.ts";
 import { type Control, hasData, hasFile, readControl } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { userFiles } from "./user-files.ts";
 
 /** State key: inode and birth time of the control file. A restore replaces that file. */
 const CONTROL_FILE = "control-file";
@@ -33,15 +35,17 @@ export async function recordPrimaryStart(ctx: Ctx): Promise<void> {
 
 /** Notes a control file that has been replaced. Resolves with its birth time, or 0 if the file system does not tell. */
 async function checkControlFile(ctx: Ctx): Promise<number> {
-  const { dataDirectory, user } = ctx.params;
-  const { stdout } = await ctx.run("stat", ["-c", "%i:%W", `${dataDirectory}/global/pg_control`], { user });
-  const identity = stdout.trim();
+  const path = `${ctx.params.dataDirectory}/global/pg_control`;
+  const status = await userFiles(ctx).status(path, { followLinks: false });
+  if (status === undefined) throw new AgentError("generic", `${path} does not exist.`);
+  const bornSeconds = Math.floor(status.bornAtMs / 1_000);
+  const identity = `${status.inode}:${bornSeconds}`;
 
   const known = await ctx.state.get(CONTROL_FILE);
   const isReplaced = known !== undefined && known !== identity;
   if (isReplaced && (await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
   await ctx.state.set(CONTROL_FILE, identity);
-  return 1_000 * Number(identity.split(":")[1]) || 0;
+  return 1_000 * bornSeconds;
 }
 
 /** Called when the data is a new copy, has a catch-up target, or was promoted. */

@@ -1,7 +1,9 @@
 // Reads a PostgreSQL data directory without its server: the control file, the lock file, the WAL and the free space.
 
 import { freeBytesOf } from "../shared/disks.ts";
+import { bytesAt, hexAt } from "../shared/file-queries.ts";
 import type { Ctx } from "./parameters.ts";
+import { userFiles } from "./user-files.ts";
 import { contentAt, endOfRecord, type Geometry, historyOf, offsetOf, type Point, segmentOf } from "./wal.ts";
 
 /** State key for data in the middle of a rewind, which is not a valid database. */
@@ -90,21 +92,19 @@ export async function readControl({ params, run }: Ctx): Promise<Control> {
 
 /** The end of the WAL record at a position, by the length with which each record begins. Undefined if there is none. */
 export async function readRecordEnd(ctx: Ctx, start: Point, geometry: Geometry): Promise<number | undefined> {
-  const { dataDirectory, user } = ctx.params;
-  const file = `${dataDirectory}/pg_wal/${segmentOf(start, geometry.segmentBytes)}`;
-  const skip = `-j${contentAt(start.offset, geometry) % geometry.segmentBytes}`;
-  const { stdout } = await ctx.run("od", ["-An", "-tu4", "-N4", skip, file], { user, allowFailure: true });
+  const file = `${ctx.params.dataDirectory}/pg_wal/${segmentOf(start, geometry.segmentBytes)}`;
+  const position = contentAt(start.offset, geometry) % geometry.segmentBytes;
+  const length = new Uint32Array(1);
+  new Uint8Array(length.buffer).set(await bytesAt(userFiles(ctx), file, position, length.byteLength));
 
-  const recordBytes = Number(stdout);
+  const [recordBytes = 0] = length;
   return recordBytes > 0 ? endOfRecord(start.offset, recordBytes, geometry) : undefined;
 }
 
 /** The WAL from a position on, within its segment, in hexadecimal. Empty if the segment is missing. */
 export async function readWal(ctx: Ctx, start: Point, bytes: number, segmentBytes: number): Promise<string> {
-  const { dataDirectory, user } = ctx.params;
-  const file = `${dataDirectory}/pg_wal/${segmentOf(start, segmentBytes)}`;
-  const args = ["-An", "-vtx1", `-N${bytes}`, `-j${start.offset % segmentBytes}`, file];
-  return (await ctx.run("od", args, { user, allowFailure: true })).stdout.replace(/\s/g, "");
+  const file = `${ctx.params.dataDirectory}/pg_wal/${segmentOf(start, segmentBytes)}`;
+  return await hexAt(userFiles(ctx), file, start.offset % segmentBytes, bytes);
 }
 
 /** The sizes of the files with this suffix in a directory below pg_wal, by name without the suffix, sorted. */

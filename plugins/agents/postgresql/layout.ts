@@ -2,11 +2,13 @@
 // and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { exists, isAccessible } from "../shared/file-queries.ts";
 import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { parentOf } from "../shared/path-names.ts";
 import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
+import { userFiles } from "./user-files.ts";
 
 const STAGING = ".systole-copy";
 const WAL = "pg_wal";
@@ -53,11 +55,11 @@ export async function succeeds({ params, run }: Ctx, program: string, ...args: r
 }
 
 export async function entriesOf(ctx: Ctx, path: string): Promise<readonly string[]> {
-  return (await succeeds(ctx, "test", "-e", path)) ? await lines(ctx, "ls", "-A", path) : [];
+  return (await exists(userFiles(ctx), path)) ? ((await userFiles(ctx).listNames(path)) ?? []) : [];
 }
 
 export async function realPath(ctx: Ctx, path: string): Promise<string> {
-  return (await lines(ctx, "realpath", "-m", path))[0] ?? path;
+  return await userFiles(ctx).realPath(path);
 }
 
 /** Maps the links for the WAL and the tablespaces on this node to their targets. */
@@ -73,16 +75,17 @@ export async function linkedPaths(ctx: Ctx): Promise<ReadonlyMap<string, string>
 }
 
 /** Finds a tablespace that is missing or empty, as on an unmounted disk. PostgreSQL would start without its tables. */
-export async function missingTablespace({ params, run }: Ctx): Promise<string | undefined> {
+export async function missingTablespace(ctx: Ctx): Promise<string | undefined> {
+  const { params, run } = ctx;
   const tests = ["-mindepth", "1", "-maxdepth", "1", "(", "-type", "l", "-o", "-empty", ")"];
   const args = ["-L", `${params.dataDirectory}/pg_tblspc`, ...tests];
   const { stdout } = await run("find", args, { user: params.user, allowFailure: true });
   const [link = ""] = stdout.split("\n");
-  return link === "" ? undefined : (await run("realpath", ["-m", link], { user: params.user })).stdout.trim();
+  return link === "" ? undefined : await realPath(ctx, link);
 }
 
 export async function canWrite(ctx: Ctx, path: string): Promise<boolean> {
-  return await succeeds(ctx, "test", "-w", path);
+  return await isAccessible(userFiles(ctx), path, "write");
 }
 
 /** Finds a tablespace of the primary whose directory this node lacks. */
@@ -118,18 +121,13 @@ async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Pro
 async function checkFreeSpace(ctx: Ctx, directories: readonly Directory[]): Promise<void> {
   const neededBytes = new Map<string, number>();
   for (const { path, target, bytes } of directories) {
-    const [, line = ""] = await lines(
-      ctx,
-      "df",
-      "--output=avail,target",
-      "-B1",
-      target === path ? path : parentOf(path),
-    );
-    const [, free = "0", disk = ""] = /^ *(\d+) +(.*)$/.exec(line) ?? [];
+    const directory = target === path ? path : parentOf(path);
+    const free = await userFiles(ctx).freeBytes(directory);
+    const disk = (await userFiles(ctx).status(directory))?.device ?? "";
     const needed = (neededBytes.get(disk) ?? 0) + bytes * SPACE_FACTOR;
     neededBytes.set(disk, needed);
-    if (Number(free) >= needed) continue;
-    const sizes = `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(Number(free) / MIB)} are free`;
+    if (free >= needed) continue;
+    const sizes = `${Math.ceil(needed / MIB)} MiB are needed and ${Math.floor(free / MIB)} are free`;
     throw new AgentError("generic", `${sizes} beside ${path}. Old data is never deleted: free disk space.`);
   }
 }
@@ -183,7 +181,7 @@ export async function findKeptCopies(ctx: Ctx): Promise<readonly string[]> {
 
 /** Renames a directory, or removes it if it is empty. */
 async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
-  if ((await succeeds(ctx, "rmdir", path)) || !(await succeeds(ctx, "test", "-e", path))) return;
+  if ((await succeeds(ctx, "rmdir", path)) || !(await exists(userFiles(ctx), path))) return;
   await lines(ctx, "mv", "-T", path, `${path}${suffix}`);
   await expectKeptCopy(ctx);
   ctx.log.warn(`The replaced data is kept in ${path}${suffix}. Delete it when you do not need it.`);
@@ -201,16 +199,16 @@ export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise
   for (const [link, path] of oldLinks)
     if (linked.some((one) => one.path === path))
       await lines(ctx, "ln", "-sfT", `${path}${suffix}`, `${data.path}${suffix}/${link}`);
-  await lines(ctx, "sync", parentOf(data.path));
+  await userFiles(ctx).flush(parentOf(data.path));
   for (const { link, location, path, target } of linked) {
     if (target !== path) {
       await setAside(ctx, path, suffix);
       await lines(ctx, "mv", "-T", target, path);
-      await lines(ctx, "sync", parentOf(path));
+      await userFiles(ctx).flush(parentOf(path));
     }
     await lines(ctx, "ln", "-sfT", location, `${data.target}/${link}`);
-    await lines(ctx, "sync", parentOf(`${data.target}/${link}`));
+    await userFiles(ctx).flush(parentOf(`${data.target}/${link}`));
   }
   await lines(ctx, "mv", "-T", data.target, data.path);
-  await lines(ctx, "sync", parentOf(data.path));
+  await userFiles(ctx).flush(parentOf(data.path));
 }

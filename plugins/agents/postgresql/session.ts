@@ -2,9 +2,11 @@
 // shown, never interpreted: they are in the server's language.
 
 import { AgentError } from "systole/sdk";
+import { exists } from "../shared/file-queries.ts";
 import { addressOf } from "../shared/replication/parameters.ts";
 import { isReady } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
+import { userFiles } from "./user-files.ts";
 
 const MAX_TIMEOUT_S = 10;
 /** For another node, and for a postmaster that has hung before. libpq supports no less. */
@@ -118,7 +120,7 @@ async function contextSwitches({ daemon, fs }: Ctx): Promise<string | undefined>
 }
 
 async function whyNoConnection(ctx: Ctx): Promise<Unavailability> {
-  const { socket, port, user } = ctx.params;
+  const { socket, port } = ctx.params;
   const switches = await contextSwitches(ctx);
   const remainingMs = ctx.remainingMs();
   const code = await ping(ctx, localConnection(ctx));
@@ -127,8 +129,7 @@ async function whyNoConnection(ctx: Ctx): Promise<Unavailability> {
 
   if (remainingMs - ctx.remainingMs() < PROMPT_MS) {
     if (!(await isReady(ctx))) return "recovering";
-    const found = await ctx.run("test", ["-e", `${socket}/.s.PGSQL.${port}`], { user, allowFailure: true });
-    if (found.code !== 0) return "refusing";
+    if (!(await exists(userFiles(ctx), `${socket}/.s.PGSQL.${port}`))) return "refusing";
     // Its queue of connections is full.
     await ctx.sleep(PROMPT_MS);
   }

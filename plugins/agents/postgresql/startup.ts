@@ -1,6 +1,7 @@
 // Decides what a PostgreSQL instance without a server does next: start as a standby, rest, copy or wait.
 
 import type { ResourceReport } from "systole/sdk";
+import { isSameFile } from "../shared/file-queries.ts";
 import { isAccepted, SCORES } from "../shared/replication/election.ts";
 import { isAdmitted } from "../shared/replication/follower.ts";
 import { primaryOf, publish, readPeers } from "../shared/replication/peers.ts";
@@ -9,7 +10,7 @@ import { copyFrom, REPLACE, waitAsForeign } from "./copy.ts";
 import { examineData } from "./examination.ts";
 import { hasData, readControl } from "./files.ts";
 import { clearJob, reinitCommand, wait } from "./jobs.ts";
-import { canWrite, missingTablespace, succeeds } from "./layout.ts";
+import { canWrite, missingTablespace } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
 import { rest } from "./resting.ts";
 import { awaitsTargetedRecovery, configuredValue, querySetting, raisedLimits, startStandby } from "./server.ts";
@@ -17,6 +18,7 @@ import { configure, upstreamSettings } from "./settings.ts";
 import { stopServer } from "./shutdown.ts";
 import { finishLocalFiles } from "./site/local-files.ts";
 import { removeUnusedHistories } from "./timelines.ts";
+import { userFiles } from "./user-files.ts";
 
 /** State key for the directory of a new tablespace, without which the replay cannot continue. */
 export const NEEDED_DIRECTORY = "needed-directory";
@@ -29,7 +31,7 @@ async function obstacle(ctx: Ctx): Promise<string | undefined> {
   if (
     configured.startsWith("/") &&
     configured !== dataDirectory &&
-    !(await succeeds(ctx, "test", configured, "-ef", dataDirectory))
+    !(await isSameFile(userFiles(ctx), configured, dataDirectory))
   )
     return `The configuration sets data_directory to ${configured}, but the resource has ${dataDirectory}. Make them equal.`;
 

@@ -2,8 +2,10 @@
 // accept writes beside the primary.
 
 import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
+import { forEachPath, identityOf } from "../shared/file-queries.ts";
 import { examineStrayServer } from "./examination.ts";
 import type { Ctx } from "./parameters.ts";
+import { userFiles } from "./user-files.ts";
 
 /** In an immediate shutdown, a postmaster kills its processes after this time. */
 const IMMEDIATE_MS = 5_000;
@@ -12,31 +14,31 @@ const IMMEDIATE_MS = 5_000;
  * The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed
  * server.
  */
-async function lockHolder({ fs, params, run }: Ctx): Promise<"server" | "reused" | "exited" | "nobody"> {
-  const { dataDirectory, user } = params;
+async function lockHolder(ctx: Ctx): Promise<"server" | "reused" | "exited" | "nobody"> {
+  const { dataDirectory } = ctx.params;
   // A stop must succeed on an unreadable disk.
-  const text = await fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
+  const text = await ctx.fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
   // A negative pid is a single-user server: it has no clients, and pg_ctl cannot stop it.
   const [pid] = /^\d+/.exec(text ?? "") ?? [];
   if (pid === undefined) return "nobody";
   // A server's working directory is its data directory.
-  const args = ["-L", "-c", "%d:%i", `/proc/${pid}/cwd`, dataDirectory];
-  const { code, stdout } = await run("stat", args, { user, allowFailure: true });
-  const [directory, data] = stdout.split("\n");
-  return code !== 0 ? "exited" : directory === data ? "server" : "reused";
+  const directory = await identityOf(userFiles(ctx), `/proc/${pid}/cwd`);
+  const data = await identityOf(userFiles(ctx), dataDirectory);
+  if (directory === undefined || data === undefined) return "exited";
+  return directory === data ? "server" : "reused";
 }
 
 /** The pids of all server processes on this data. Those of a killed postmaster can outlive it, and still write. */
-async function serverProcesses({ params, run }: Ctx): Promise<string[]> {
-  const { dataDirectory, user } = params;
-  const found = await run("pgrep", ["-x", "-u", user, "postgres|postmaster"]).catch(() => undefined);
+async function serverProcesses(ctx: Ctx): Promise<string[]> {
+  const { dataDirectory, user } = ctx.params;
+  const found = await ctx.run("pgrep", ["-x", "-u", user, "postgres|postmaster"]).catch(() => undefined);
   const pids = found?.stdout.match(/\d+/g) ?? [];
   if (pids.length === 0) return [];
 
-  const args = ["-L", "-c", "%d:%i:%n", dataDirectory, ...pids.map((pid) => `/proc/${pid}/cwd`)];
-  const lines = (await run("stat", args, { user, allowFailure: true })).stdout.split("\n");
-  const inode = lines.find((line) => line.endsWith(`:${dataDirectory}`))?.slice(0, -dataDirectory.length);
-  return pids.filter((pid) => lines.includes(`${inode}/proc/${pid}/cwd`));
+  const paths = [dataDirectory, ...pids.map((pid) => `/proc/${pid}/cwd`)];
+  const identities = await forEachPath(paths, (path) => identityOf(userFiles(ctx), path));
+  const data = identities.get(dataDirectory);
+  return pids.filter((pid) => data !== undefined && identities.get(`/proc/${pid}/cwd`) === data);
 }
 
 export async function hasStrayServer(ctx: Ctx): Promise<boolean> {

@@ -6,6 +6,7 @@
 // restarted with a fixed timeline: one that followed them could name the wrong parent.
 
 import { AgentError } from "systole/sdk";
+import { textOf } from "../shared/file-queries.ts";
 import { readPeers } from "../shared/replication/peers.ts";
 import {
   type Fork,
@@ -19,6 +20,7 @@ import {
 import { listWalFiles } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql, walFileSql } from "./session.ts";
+import { userFiles } from "./user-files.ts";
 import { FIRST_HISTORY, formatHistory, historyOf, parseHistory, timelineOf } from "./wal.ts";
 
 /** State key: the timelines whose files were written for a promotion that may not have happened. */
@@ -43,9 +45,8 @@ export async function newestHistory(ctx: Ctx): Promise<string> {
 export async function withAncestors(ctx: Ctx, position: Position): Promise<Position> {
   if (position.history === FIRST_HISTORY) return position;
 
-  const { dataDirectory, user } = ctx.params;
-  const file = `${dataDirectory}/pg_wal/${position.history}.history`;
-  const ancestors = parseHistory((await ctx.run("cat", [file], { user, allowFailure: true })).stdout);
+  const file = `${ctx.params.dataDirectory}/pg_wal/${position.history}.history`;
+  const ancestors = parseHistory(await textOf(userFiles(ctx), file));
   return ancestors.length === 0 ? position : { ...position, ancestors: ancestors.slice(-MAX_ANCESTORS) };
 }
 

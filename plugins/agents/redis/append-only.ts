@@ -2,6 +2,8 @@
 // write, but the file grows by the same commands as the replication stream. So the bytes after the marker are a lower
 // bound of what the primary wrote since: only pings and acknowledgements are not in the file.
 
+import { systemCalls } from "systole/sdk";
+import { statusOf } from "../shared/file-queries.ts";
 import type { Position } from "../shared/replication/record.ts";
 import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
@@ -39,8 +41,8 @@ export async function recordFileSize(ctx: Ctx, server: Server, marker: Position,
 /** A rewrite changes the size, and the manifest. True if that is not known. */
 async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean> {
   const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
-  const { code, stdout } = await ctx.run("stat", ["-c", "%Y", manifest], { user: ctx.params.user, allowFailure: true });
-  return code !== 0 || Number(stdout) >= epochSeconds;
+  const status = await statusOf(systemCalls(ctx, ctx.params.user), manifest, { followLinks: false });
+  return status === undefined || Math.floor(status.modifiedAtMs / 1_000) >= epochSeconds;
 }
 
 /** The position of a server that has restarted with this marker. */

@@ -1,6 +1,7 @@
 // The files of a Redis server that is down: its log, its runtime directory, kept data, and a damaged append-only file.
 
-import { AgentError } from "systole/sdk";
+import { AgentError, systemCalls } from "systole/sdk";
+import { ifFailed, lastLines, statusOf, textOf } from "../shared/file-queries.ts";
 import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { resolvePath } from "../shared/path-names.ts";
 import { recordHighWater } from "../shared/replication/provenance.ts";
@@ -13,8 +14,9 @@ const INVALID = 1;
 /** State key: the last write to an append-only file that is damaged. A check of a large file takes long. */
 const DAMAGED = "damaged-file";
 
-export async function exists({ run }: Ctx, path: string, options: { readonly user?: string } = {}): Promise<boolean> {
-  return (await run("stat", ["-c", "%Y", path], { ...options, allowFailure: true })).code === 0;
+/** A symbolic link counts, wherever it leads. */
+export async function exists(ctx: Ctx, path: string, options: { readonly user?: string } = {}): Promise<boolean> {
+  return (await statusOf(systemCalls(ctx), path, { ...options, followLinks: false })) !== undefined;
 }
 
 /** The server must not start yet, but will without an operator once there is a primary to copy, or room for it. */
@@ -53,8 +55,8 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
   if (!name) return "";
 
   const file = resolvePath(directory, name);
-  const { stdout } = await ctx.run("tail", ["-n", "2", file], { user: ctx.params.user, allowFailure: true });
-  const warnings = [...stdout.matchAll(/^\d+:\w .*? # (.*)$/gm)].map(([, text]) => text);
+  const tail = await lastLines(systemCalls(ctx, ctx.params.user), file, 2);
+  const warnings = [...tail.matchAll(/^\d+:\w .*? # (.*)$/gm)].map(([, text]) => text);
   return warnings.length === 0 ? "" : `${file} ends with: ${warnings.join(" ")}`;
 }
 
@@ -84,10 +86,10 @@ function checkerOf({ params: { program } }: Ctx, format: string): string {
  */
 async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise<boolean> {
   const options = { user: ctx.params.user, allowFailure: true };
-  const { stdout } = await ctx.run("cat", [manifest], options);
+  const listing = await textOf(systemCalls(ctx, ctx.params.user), manifest);
 
   // The last file is the likeliest, and usually small.
-  for (const [, name, format = ""] of [...stdout.matchAll(/^file ([^\s"]+\.(aof|rdb)) .*type [bi]/gm)].reverse()) {
+  for (const [, name, format = ""] of [...listing.matchAll(/^file ([^\s"]+\.(aof|rdb)) .*type [bi]/gm)].reverse()) {
     const { code } = await ctx.run("nice", [checkerOf(ctx, format), `${directory}/${name}`], options);
     if (code === INVALID) return true;
   }
@@ -107,10 +109,10 @@ export async function checkForDamage(ctx: Ctx): Promise<boolean> {
 }
 
 async function hasRoomBeside(ctx: Ctx, path: string): Promise<boolean> {
-  const options = { user: ctx.params.user, allowFailure: true };
-  const size = await ctx.run("du", ["-sb", path], options);
-  const [blocks = 0, blockBytes = 0] = (await ctx.run("stat", ["-f", "-c", "%a %S", path], options)).stdout.split(" ");
-  return Number(blocks) * Number(blockBytes) >= Number.parseInt(size.stdout, 10);
+  const files = systemCalls(ctx, ctx.params.user);
+  const size = await files.treeSize(path).catch(ifFailed);
+  const freeBytes = (await files.freeBytes(path).catch(ifFailed)) ?? 0;
+  return size !== undefined && freeBytes >= size.sizeBytes;
 }
 
 /** Sets a file aside that was found damaged and has not been repaired since. Resolves with whether it did. */

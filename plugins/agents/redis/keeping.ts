@@ -1,6 +1,7 @@
 // Keeps a snapshot of a replica's data before a full copy replaces it, if it may have writes that the primary lacks.
 
-import { AgentError, pollUntil } from "systole/sdk";
+import { AgentError, pollUntil, systemCalls } from "systole/sdk";
+import { statusOf } from "../shared/file-queries.ts";
 import { endOf } from "../shared/replication/histories.ts";
 import { highWaterOf, provenanceOf } from "../shared/replication/provenance.ts";
 import type { Position, ReplicationRecord } from "../shared/replication/record.ts";
@@ -37,8 +38,8 @@ export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, read
 async function linkSnapshot(ctx: Ctx, redis: Connection, begunMs: number): Promise<string> {
   const { user, configuration } = ctx.params;
   const file = dataFiles(await liveConfiguration(ctx, redis)).snapshot;
-  const { stdout } = await ctx.run("stat", ["-c", "%Y", file], { user, allowFailure: true });
-  if (Number(stdout) < Math.floor(begunMs / 1_000) - 1)
+  const status = await statusOf(systemCalls(ctx, user), file, { followLinks: false });
+  if (Math.floor((status?.modifiedAtMs ?? 0) / 1_000) < Math.floor(begunMs / 1_000) - 1)
     throw new AgentError(
       "generic",
       `Redis has not saved ${file}. Check the free disk space, the server's log, and \`dir\` and \`dbfilename\` in ${configuration}.`,

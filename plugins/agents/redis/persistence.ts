@@ -2,7 +2,8 @@
 // overwrites the rest. File times alone do not tell which is stale, because an ordinary shutdown writes the snapshot
 // last. So the agent records how the running server persists.
 
-import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { matchesSchema, parseJson, type Static, systemCalls, Type } from "systole/sdk";
+import { hexAt } from "../shared/file-queries.ts";
 import type { Connection } from "./client.ts";
 import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
 import { exists, keptName, modifiedSeconds, Obstacle } from "./files.ts";
@@ -17,6 +18,7 @@ const PERSISTENCE = "persistence";
 const CONFIGURED = "configured-append-only";
 /** The field `ctime` in a snapshot's header, in hexadecimal: seconds, with the lowest byte first. */
 const CREATION_TIME = /fa056374696d65c2(..)(..)(..)(..)/;
+const HEADER_BYTES = 128;
 
 const Persistence = Type.Object({
   /** Both are empty if CONFIG is renamed. */
@@ -74,9 +76,9 @@ export async function withFinalPersistence(ctx: Ctx, stop: () => Promise<unknown
 }
 
 /** The second in which a snapshot was begun. It lacks what was written while it was being saved. */
-async function begunSeconds({ params: { user }, run }: Ctx, snapshot: string): Promise<number | undefined> {
-  const { stdout } = await run("od", ["-An", "-v", "-tx1", "-N128", snapshot], { user, allowFailure: true });
-  const bytes = CREATION_TIME.exec(stdout.replace(/\s/g, ""))?.slice(1);
+async function begunSeconds(ctx: Ctx, snapshot: string): Promise<number | undefined> {
+  const header = await hexAt(systemCalls(ctx, ctx.params.user), snapshot, 0, HEADER_BYTES);
+  const bytes = CREATION_TIME.exec(header)?.slice(1);
   return bytes && Number.parseInt(bytes.reverse().join(""), 16);
 }
 
@@ -99,7 +101,7 @@ async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readon
   const options = { user: ctx.params.user };
   const seed = `${files.singleFile}.seed`;
   await ctx.run("cp", ["-T", files.snapshot, seed], options);
-  await ctx.run("sync", ["--", seed], options);
+  await systemCalls(ctx).flush(seed, options);
 
   for (const path of stalePaths) {
     if (!(await exists(ctx, path, options))) continue;

@@ -3,23 +3,18 @@
 
 import {
   type BaseContext,
-  backoff,
   isAgentError,
   matchesSchema,
+  type ProbeFailure,
   parseJson,
-  pollUntil,
-  type ReadFiles,
-  type Run,
-  type Spawn,
   type Static,
-  type Subprocess,
+  type SystemCalls,
+  systemCalls,
   Type,
 } from "systole/sdk";
 
-export const DISK_PERMISSIONS = {
-  run: ["touch -c -a -- ...", "sync -- ...", "df --output=avail -B1 * ..."],
-  read: "/proc/*/stat",
-} as const;
+/** A database's directories may be anywhere. */
+export const DISK_PERMISSIONS = { read: "status /**", write: "flush /**" } as const;
 
 /** With less free space, a disk counts as full. */
 export const FULL_BELOW_BYTES = 1024 * 1024;
@@ -27,36 +22,30 @@ export const FULL_BELOW_BYTES = 1024 * 1024;
 const DISK_PROBE = "disk-probe";
 /** Monitors that follow each other closely share one successful probe. */
 const PROBE_INTERVAL_MS = 5_000;
-/** For each program of a probe, and its largest share of the call's remaining time. */
+/** For a probe, and its largest share of the call's remaining time. */
 const PROBE_TIMEOUT = { ms: 5_000, share: 1 / 6 };
-/** A process that outlives SIGKILL by this time is blocked in the kernel. */
-const KILL_TIMEOUT_MS = 200;
 /** Longer than the freeze for a snapshot, and than the failover of a storage path or an NFS server. */
 const MAX_HANG_MS = 120_000;
-const POLLING = backoff(2, 100);
-/** A full disk, a missing path, a denial and a read-only mount are no faults. Only an aborted journal refuses a flush. */
-const DISK_ERROR =
-  /^(.*: (Input\/output error|Structure needs cleaning|Transport endpoint is not connected)|sync: error syncing .*: Read-only file system)$/m;
+/** A full disk, a missing path, a denial and a read-only mount are no faults. */
+const DISK_ERRORS: Readonly<Record<string, string>> = {
+  EIO: "Input/output error",
+  ENOTCONN: "Transport endpoint is not connected",
+  EUCLEAN: "Structure needs cleaning",
+};
 
 const Probe = Type.Object({
   checkedMs: Type.Number(),
   /** For how long monitors have seen no probe complete. */
   hungMs: Type.Optional(Type.Number()),
-  /** A process of the probe that could not be killed. It exits when the disk responds. */
-  blockedPid: Type.Optional(Type.Integer()),
   /** The message of a probe that has failed because of the disk. */
   error: Type.Optional(Type.String()),
   /** A directory whose disk is full. */
   fullPath: Type.Optional(Type.String()),
 });
 type Probe = Static<typeof Probe>;
-type Fault = Pick<Probe, "blockedPid" | "error">;
+type Fault = Pick<Probe, "error">;
 
-type Ctx = BaseContext<{ readonly user?: string }> & {
-  readonly run: Run;
-  readonly spawn: Spawn;
-  readonly fs: ReadFiles;
-};
+type Ctx = BaseContext<{ readonly user?: string }> & { readonly fs: Partial<SystemCalls> };
 
 export interface HungDisk {
   readonly detail: "disk hangs" | "disk fails";
@@ -82,9 +71,9 @@ export async function fullDiskProblem(ctx: Ctx): Promise<string | undefined> {
 }
 
 /** The space that the service's user may still use, for each of these directories. */
-export async function freeBytesOf({ params: { user }, run }: Ctx, paths: readonly string[]): Promise<number[]> {
-  const { stdout } = await run("df", ["--output=avail", "-B1", ...paths], user === undefined ? {} : { user });
-  return (stdout.match(/^ *\d+$/gm) ?? []).map(Number);
+export async function freeBytesOf(ctx: Ctx, paths: readonly string[]): Promise<number[]> {
+  const files = systemCalls(ctx, ctx.params.user);
+  return await Promise.all(paths.map((path) => files.freeBytes(path)));
 }
 
 async function findFullDisk(ctx: Ctx, paths: readonly string[]): Promise<Pick<Probe, "fullPath">> {
@@ -94,44 +83,24 @@ async function findFullDisk(ctx: Ctx, paths: readonly string[]): Promise<Pick<Pr
   return fullPath === undefined ? {} : { fullPath };
 }
 
-async function diskErrorOf(child: Subprocess): Promise<Fault | undefined> {
-  if ((await child.wait()).code === 0) return undefined;
-
-  let text = "";
-  for (let bytes = await child.stderr.read(); bytes !== undefined; bytes = await child.stderr.read())
-    text += new TextDecoder().decode(bytes);
-
-  const error = DISK_ERROR.exec(text)?.[0];
-  return error === undefined ? undefined : { error };
+function diskErrorOf({ path, step, systemCode }: ProbeFailure): string | undefined {
+  // Only an aborted journal refuses a flush.
+  const text = step === "flush" && systemCode === "EROFS" ? "Read-only file system" : DISK_ERRORS[systemCode];
+  return text && `cannot ${step} ${path}: ${text}`;
 }
 
-/** Undefined if the program exits in time, without an error of the disk. */
-async function faultOf(ctx: Ctx, program: string, args: readonly string[]): Promise<Fault | undefined> {
-  const { user } = ctx.params;
-  const child = await ctx.spawn(program, args, user === undefined ? {} : { user });
-  let hasExited = false;
-  void Promise.allSettled([child.wait()]).then(() => {
-    hasExited = true;
-  });
-  await Promise.allSettled([child.stdin.end()]);
-
-  const exitsWithin = (timeoutMs: number) => pollUntil(ctx, { interval: POLLING, timeoutMs }, async () => hasExited);
-  if (await exitsWithin(Math.min(PROBE_TIMEOUT.ms, ctx.remainingMs() * PROBE_TIMEOUT.share)))
-    return await diskErrorOf(child);
-
-  await child.kill("SIGKILL");
-  return (await exitsWithin(KILL_TIMEOUT_MS)) ? {} : { blockedPid: child.pid };
-}
-
-/** A blocked probe stands in for the next, so that none pile up, and a slow disk can complete it. */
-async function probe(ctx: Ctx, paths: readonly string[], blockedPid: number | undefined): Promise<Fault | undefined> {
-  if (blockedPid !== undefined) {
-    const stat = await ctx.fs.readText(`/proc/${blockedPid}/stat`);
-    return /^\d+ \((touch|sync)\) [^Z]/.test(stat ?? "") ? { blockedPid } : undefined;
+/** Undefined if the probe completes in time, without an error of the disk. */
+async function probe(ctx: Ctx, paths: readonly string[]): Promise<Fault | undefined> {
+  const timeoutMs = Math.ceil(Math.min(PROBE_TIMEOUT.ms, ctx.remainingMs() * PROBE_TIMEOUT.share));
+  try {
+    const failures = await systemCalls(ctx, ctx.params.user).probeWrites(paths, { timeoutMs });
+    const [error] = failures.flatMap((failure) => diskErrorOf(failure) ?? []);
+    return error === undefined ? undefined : { error };
+  } catch (error) {
+    if (!isAgentError(error) || error.denied || ctx.signal.aborted) throw error;
+    // A probe that cannot start says nothing about the disk.
+    return error.systemCode === "ETIMEDOUT" ? {} : undefined;
   }
-
-  const operands = ["--", ...paths];
-  return (await faultOf(ctx, "touch", ["-c", "-a", ...operands])) ?? (await faultOf(ctx, "sync", operands));
 }
 
 /**
@@ -147,11 +116,7 @@ export async function findHungDisk(
   const ageMs = () => Math.abs(Date.now() - last.checkedMs);
   if (paths.length === 0 || (last.hungMs === undefined && !isSuspect && ageMs() < PROBE_INTERVAL_MS)) return undefined;
 
-  // A probe that cannot start says nothing about the disk.
-  const fault = await probe(ctx, paths, last.blockedPid).catch((error: unknown) => {
-    if (!isAgentError(error) || error.denied || ctx.signal.aborted) throw error;
-    return undefined;
-  });
+  const fault = await probe(ctx, paths);
   // A longer gap is a pause of the monitors or a step of the clock.
   const hungMs = last.hungMs === undefined || ageMs() > MAX_HANG_MS ? 0 : last.hungMs + ageMs();
   const next: Probe = { checkedMs: Date.now(), ...(fault ? { ...fault, hungMs } : await findFullDisk(ctx, paths)) };

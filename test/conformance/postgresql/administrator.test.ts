@@ -115,7 +115,8 @@ for (const [what, state, written, label, rival] of [
     await spec.start(server.context());
     assert.equal(await isEligible(server), true);
 
-    server.answers.set("%i:%W", { stdout: "13:34\n" });
+    assert.equal(await server.context().state.get("control-file"), "12:34");
+    server.world.server.inodes.set("/data/global/pg_control", "13");
     if (label) server.world.files.set("/data/backup_label", "");
     setControl(server, state, written);
     await restart(server);

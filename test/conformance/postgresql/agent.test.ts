@@ -15,10 +15,10 @@ test("nothing is copied from a primary that the record does not name", async () 
 });
 
 test("a new primary keeps WAL for the old one, until that would fill its disk", async () => {
-  const { answers, context, promote, ran, changeReading } = instance();
+  const { world, context, promote, ran, changeReading } = instance();
   await promote();
   assert.match(ran("pg_create_physical_replication_slot").join(), /ARRAY\['systole_node2'\]/);
-  answers.set("df ", { stdout: "Avail\n50000000\n" });
+  world.server.freeBytes = () => 50_000_000;
   for (const heldBytes of [50_000_000, 50_000_001]) {
     changeReading({ heldBytes });
     await spec.monitor(context());
@@ -27,9 +27,9 @@ test("a new primary keeps WAL for the old one, until that would fill its disk", 
 });
 
 test("an absent standby's slot is limited to 4 GB, unless max_slot_wal_keep_size is set, which the agent never does", async () => {
-  const { world, answers, monitor, promote, ran, changeReading } = instance();
+  const { world, monitor, promote, ran, changeReading } = instance();
   await promote();
-  answers.set("df ", { stdout: `Avail\n${2 ** 40}\n` });
+  world.server.freeBytes = () => 2 ** 40;
   for (const hasSlotLimit of [true, false]) {
     changeReading({ heldBytes: 2 ** 33, hasSlotLimit });
     await monitor();
@@ -288,11 +288,11 @@ test("before a demotion, a silent standby is disconnected, unless it is the only
 });
 
 test("a switchover begins with a checkpoint, but not in a preview or on a full disk", async () => {
-  const { answers, context, promote, ran } = instance();
+  const { world, context, promote, ran } = instance();
   await promote();
   for (const isPreview of [true, false]) await spec.promotion?.veto?.(context(), { target: "node2", isPreview });
   assert.equal(ran("CHECKPOINT").length, 1);
-  answers.set("df ", { stdout: "Avail\n0\n" });
+  world.server.freeBytes = () => 0;
   await spec.promotion?.veto?.(context(), { target: "node2", isPreview: false });
   assert.equal(ran("CHECKPOINT").length, 1);
 });
@@ -300,13 +300,14 @@ test("a switchover begins with a checkpoint, but not in a preview or on a full d
 test("postmaster.pid: a server that the cluster has not started is a failure, and a reused pid is not", async () => {
   const { world, answers, context, ran } = instance();
   world.files.set("/data/postmaster.pid", "4711\n/data\n");
-  answers.set("/proc/4711/cwd", { stdout: "8:1\n8:1\n" });
+  world.server.inodes.set("/data", "1").set("/proc/4711/cwd", "1");
   assert.match(JSON.stringify(await spec.monitor(context())), /^{"failed"/);
   world.files.set("/data/postmaster.pid", "-4711\n/data\n");
   assert.equal(await spec.monitor(context()), "stopped");
   world.files.set("/data/postmaster.pid", "4711\n/data\n");
 
-  answers.set("/proc/4711/cwd", { stdout: "8:2\n8:1\n" }).set("rm -f", {});
+  world.server.inodes.set("/proc/4711/cwd", "2");
+  answers.set("rm -f", {});
   assert.equal(await spec.monitor(context()), "stopped");
   await spec.start(context());
   assert.deepEqual([ran("pg_ctl "), ran("rm -f")], [[], ["rm -f /data/postmaster.pid"]]);

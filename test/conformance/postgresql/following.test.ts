@@ -95,11 +95,11 @@ test("a failed primary that was started by hand after the failover is kept", asy
 
 test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
   for (const [bytes, expected] of [
-    [" ab cd\n", "follows"],
-    [" ab 00\n", "kept"],
+    ["az", "follows"],
+    ["a!", "kept"],
   ] as const) {
-    const standby = standbyOf({}, { history: "00000001", forks: "", tails: ["0000", "abcd"] });
-    standby.answers.set("-vtx1 -N2 -j242 /data/pg_wal/000000010000000000000001", { stdout: bytes });
+    const standby = standbyOf({}, { history: "00000001", forks: "", tails: ["0000", "617a"] });
+    standby.world.files.set("/data/pg_wal/000000010000000000000001", `${"-".repeat(242)}${bytes}--`);
     assert.equal(await outcomeOf(standby), expected);
   }
 });

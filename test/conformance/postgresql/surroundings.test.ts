@@ -2,34 +2,32 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { Spawn } from "systole/sdk";
 import { exampleNotification } from "systole/sdk/testing";
+import { hungProbe } from "../system-calls-fake.ts";
 import { deferred, instance, spec } from "./instance.ts";
 
-const PROBE_STAT = "/proc/77/stat";
-
-/** An instance whose disk probes block in the kernel, until the test removes their process. */
+/** An instance whose disk probes time out, until the test lets the disk respond. */
 function onHungDisk(t: TestContext) {
   t.mock.timers.enable({ apis: ["Date"] });
   const subject = instance();
-  const probes: string[] = [];
-  const spawn: Spawn = async (program, args = []) => {
-    probes.push(args.join(" "));
-    subject.world.files.set(PROBE_STAT, `77 (${program}) D 1`);
-    return { ...(await subject.context().spawn(program, args)), pid: 77, wait: () => new Promise(() => undefined) };
+  const disk = { isHung: true, probed: "" };
+  const probeWrites = async (paths: readonly string[]) => {
+    disk.probed = paths.join(" ");
+    return disk.isHung ? await hungProbe() : [];
   };
 
   const healthAfter = async (afterMs: number) => {
     t.mock.timers.tick(afterMs);
-    const answer = await spec.monitor({ ...subject.context(), spawn });
+    const ctx = subject.context();
+    const answer = await spec.monitor({ ...ctx, fs: { ...ctx.fs, probeWrites } });
     assert.ok(typeof answer === "object");
     return "failed" in answer ? "failed" : answer.detail;
   };
-  return { ...subject, probes, healthAfter };
+  return { ...subject, disk, healthAfter };
 }
 
-test("a primary with a hung disk has one probe, and fails after two minutes if a standby can take over", async (t) => {
-  const { promote, monitor, addPeer, changeReading, healthAfter, probes } = onHungDisk(t);
+test("a primary with a hung disk fails after two minutes if a standby can take over", async (t) => {
+  const { promote, monitor, addPeer, changeReading, healthAfter, disk } = onHungDisk(t);
   await promote();
   addPeer("node2", "running");
   changeReading({ tablespaces: ["pg_tblspc/9"], links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
@@ -40,17 +38,17 @@ test("a primary with a hung disk has one probe, and fails after two minutes if a
   assert.equal(await healthAfter(2_000), "disk hangs");
   addPeer("node2", "running");
   assert.equal(await healthAfter(2_000), "failed");
-  assert.deepEqual(probes, ["-c -a -- /data /data/pg_wal /data/pg_tblspc/9"]);
+  assert.equal(disk.probed, "/data /data/pg_wal /data/pg_tblspc/9");
 });
 
 test("a standby with a hung disk never fails, and is a candidate again once its probe completes", async (t) => {
-  const { world, context, healthAfter } = onHungDisk(t);
+  const { world, context, disk, healthAfter } = onHungDisk(t);
   await spec.start(context());
   for (const afterMs of [0, 100_000, 100_000]) assert.equal(await healthAfter(afterMs), "disk hangs");
   await spec.notify?.(context(), exampleNotification("pre", "promote"));
   assert.equal(world.promotionScores.at(-1), -1_000_000);
 
-  world.files.delete(PROBE_STAT);
+  disk.isHung = false;
   assert.deepEqual([await healthAfter(2_000), world.promotionScores.at(-1)], ["no primary", 100]);
 });
 
@@ -150,11 +148,11 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
 
 test("a server whose disk is full is degraded, and keeps its role", async () => {
   for (const role of ["promoted", "running"]) {
-    const { answers, context, monitor, promote, addPeer, changeReading } = instance();
+    const { world, context, monitor, promote, addPeer, changeReading } = instance();
     await (role === "promoted" ? promote() : spec.start(context()));
     addPeer("node2", role === "promoted" ? "running" : "promoted");
     changeReading({ isStreaming: true, links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
-    answers.set("df ", { stdout: "Avail\n1000000000\n0\n" });
+    world.server.freeBytes = (path) => (path === "/data" ? 1e9 : 0);
     await context().state.remove("disk-probe");
 
     const { state, degraded = "" } = await monitor();
@@ -189,8 +187,8 @@ test("a demotion closes every connection that delays it, except those of the sta
 test("a process that has outlived a stray postmaster fails the monitor, and the stop while it lives", async () => {
   const { world, answers, context, monitor, ran } = instance();
   world.files.set("/data/postmaster.pid", "4711\n");
-  answers.set("/proc/4711/cwd", { code: 1 }).set("pgrep -x", { stdout: "12\n13\n" }).set("kill ", {});
-  answers.set("%d:%i:%n", { stdout: "8:1:/data\n8:1:/proc/12/cwd\n8:2:/proc/13/cwd\n" });
+  answers.set("pgrep -x", { stdout: "12\n13\n" }).set("kill ", {});
+  world.server.inodes.set("/data", "1").set("/proc/12/cwd", "1").set("/proc/13/cwd", "2");
 
   assert.ok((await monitor()).failed);
   await assert.rejects(spec.stop(context()), { code: "generic" });
@@ -233,12 +231,13 @@ test("a server does not start if its configuration leads to other data", async (
 });
 
 test("paths follow includes, authentication files, certificates and links", async () => {
-  const { world, answers, context } = instance({}, { configuration: "/etc/db/main.conf" });
+  const { world, context } = instance({}, { configuration: "/etc/db/main.conf" });
   world.files.set("/etc/db/main.conf", "include_dir 'd'\nhba_file = '/etc/db/hba'\n");
   world.files.set("/etc/db/d/a.conf", "ssl = on\nssl_key_file = 'it''s.key'\ninclude '../main.conf'\n");
   world.files.set("/etc/db/hba", "host all @admins all trust # @nobody\ninclude more\n");
-  answers.set("ls -A /etc/db/d", { stdout: ".b.conf\na.conf\nc.old\n" }).set("-m /data/pg_wal", { stdout: "/wal" });
-  answers.set("ls -A /lib", { stdout: "bitcode\nhstore.so\n" });
+  for (const path of ["/etc/db/d/.b.conf", "/etc/db/d/c.old", "/lib/bitcode", "/lib/hstore.so"])
+    world.files.set(path, "");
+  world.server.links.set("/data/pg_wal", "/wal");
 
   const { configuration = [], individual, optional = [], replicated } = (await spec.paths?.(context())) ?? {};
   assert.deepEqual(replicated, ["/data", "/wal"]);

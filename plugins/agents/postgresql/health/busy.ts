@@ -10,6 +10,7 @@ import type { Ctx } from "../parameters.ts";
 import { serverNotice } from "../server.ts";
 import { HUNG, SILENT_SINCE, type Unavailable } from "../session.ts";
 import { follow } from "../upstream.ts";
+import { userFiles } from "../user-files.ts";
 
 /** A server that completes no login for this long is deadlocked rather than slow. */
 const MAX_SILENCE_MS = 120_000;
@@ -30,7 +31,6 @@ async function isDown(ctx: Ctx, { kind }: Unavailable, isPrimary: boolean): Prom
 }
 
 export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<ResourceState | ResourceReport> {
-  const { dataDirectory, user } = ctx.params;
   const isPrimary = !(await isStandby(ctx));
   if (await isDown(ctx, error, isPrimary)) {
     if (error.kind === "frozen" || (await postmasterStatus(ctx)) !== "stopping") await ctx.state.set(HUNG, "yes");
@@ -38,7 +38,7 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
   }
 
   // A failed disk makes a server refuse logins too. This fails with it.
-  await ctx.run("sync", [`${dataDirectory}/global/pg_control`], { user });
+  await userFiles(ctx).flush(`${ctx.params.dataDirectory}/global/pg_control`);
 
   if (isPrimary) {
     await ctx.promotionScore(SCORES.primary);

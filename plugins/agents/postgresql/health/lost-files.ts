@@ -1,7 +1,9 @@
 // Remembers the relation files that a standby has lost. The next write to such a relation makes replay create its file
 // again, with empty pages, and a scan can tell that from a sound one only for a while.
 
+import { forEachPath, statusOf } from "../../shared/file-queries.ts";
 import type { Ctx } from "../parameters.ts";
+import { userFiles } from "../user-files.ts";
 
 /** State key: paths, one in each line. */
 const LOST_FILES = "lost-files";
@@ -38,11 +40,11 @@ export async function forgetLostFiles({ resource, state }: Ctx): Promise<void> {
 
 /** The lost files that have content again. That of a dropped or rebuilt relation stays away. */
 export async function refilledFiles(ctx: Ctx, timeoutMs: number): Promise<string[]> {
-  const { dataDirectory, user } = ctx.params;
+  const { dataDirectory } = ctx.params;
   const paths = (await lostFiles(ctx)).filter((path) => path.startsWith(`${dataDirectory}/`));
   if (paths.length === 0) return [];
 
-  const options = { user, allowFailure: true, timeoutMs };
-  const result = await ctx.run("stat", ["-c", "%s:%n", ...paths], options).catch(() => undefined);
-  return result === undefined ? paths : (result.stdout.match(/(?<=^[1-9]\d*:).+/gm) ?? []);
+  const options = { followLinks: false, timeoutMs };
+  const statuses = await forEachPath(paths, (path) => statusOf(userFiles(ctx), path, options)).catch(() => undefined);
+  return statuses === undefined ? paths : paths.filter((path) => (statuses.get(path)?.sizeBytes ?? 0) > 0);
 }

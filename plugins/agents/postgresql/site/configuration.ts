@@ -1,7 +1,9 @@
 // Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it runs.
 
+import { namesIn, textOf } from "../../shared/file-queries.ts";
 import { parentOf, resolvePath } from "../../shared/path-names.ts";
 import type { Ctx } from "../parameters.ts";
+import { userFiles } from "../user-files.ts";
 
 const ASSIGNMENT = /^[ \t]*([\w.]+)[ \t=]*(?:'((?:[^'\\\n]|\\.|'')*)'|"([^"\n]*)"|([^\s#]+))/gm;
 /** In pg_hba.conf, a file with names of users or databases. */
@@ -25,15 +27,10 @@ interface Credentials {
   readonly hostCredentials: string[];
 }
 
-/** As the server's user, since the files may be anywhere. Empty for one that it cannot read. */
-export async function outputOf({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<string> {
-  return (await run(program, args, { user: params.user, allowFailure: true })).stdout;
-}
-
 async function include(ctx: Ctx, file: string, found: Configuration, hasNameLists = false): Promise<void> {
   if (found.files.has(file) || found.files.size >= MAX_FILES) return;
   found.files.add(file);
-  const text = await outputOf(ctx, "cat", file);
+  const text = await textOf(userFiles(ctx), file);
 
   const included: string[] = hasNameLists ? (text.replace(/#.*/g, "").match(NAME_LIST) ?? []) : [];
   for (const name of included) await include(ctx, resolvePath(parentOf(file), name), found, hasNameLists);
@@ -48,7 +45,7 @@ async function include(ctx: Ctx, file: string, found: Configuration, hasNameList
     if (name !== "include_dir") continue;
 
     found.directories.add(path);
-    const entries = (await outputOf(ctx, "ls", "-A", path)).match(/^[^.\n].*\.conf$/gm) ?? [];
+    const entries = (await namesIn(userFiles(ctx), path)).filter((entry) => /^[^.].*\.conf$/.test(entry));
     for (const entry of entries) await include(ctx, `${path}/${entry}`, found, hasNameLists);
   }
 }

@@ -1,9 +1,11 @@
 // Classifies the entries of a data directory: the database comes from the primary, and all else belongs to the node.
 
+import { forEachPath, ifFailed } from "../../shared/file-queries.ts";
 import { resolvePath } from "../../shared/path-names.ts";
-import { entriesOf, lines, linkedPaths, realPath } from "../layout.ts";
+import { entriesOf, linkedPaths, realPath } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
-import { outputOf, readConfiguration } from "./configuration.ts";
+import { userFiles } from "../user-files.ts";
+import { readConfiguration } from "./configuration.ts";
 
 /** These always come from the primary, even if they are links or hold a configuration file. */
 const DATABASE_ENTRIES = [
@@ -34,13 +36,16 @@ export function below(directory: string, names: readonly string[]): string[] {
 
 /** Searches as far as the user can read. */
 export async function find(ctx: Ctx, path: string, ...expression: readonly string[]): Promise<string[]> {
-  return (await outputOf(ctx, "find", path, ...expression)).match(/.+/g) ?? [];
+  const { stdout } = await ctx.run("find", [path, ...expression], { user: ctx.params.user, allowFailure: true });
+  return stdout.match(/.+/g) ?? [];
 }
 
 /** The smallest of these paths that fit into the limit together. */
 async function smallest(ctx: Ctx, paths: readonly string[]): Promise<string[]> {
-  const usage = paths.length === 0 ? "" : await outputOf(ctx, "du", "-skl", ...paths);
-  const sizes = [...usage.matchAll(/^(\d+)\t(.+)$/gm)].map(([, size, path = ""]) => ({ path, sizeKib: Number(size) }));
+  const usage = await forEachPath(paths, (path) => userFiles(ctx).treeSize(path).catch(ifFailed));
+  const sizes = [...usage].flatMap(([path, size]) =>
+    size ? { path, sizeKib: Math.ceil(size.allocatedBytes / 1024) } : [],
+  );
 
   const fitting: string[] = [];
   let totalKib = 0;
@@ -64,7 +69,7 @@ export async function localEntries(ctx: Ctx): Promise<LocalEntries> {
   const linked = await linkedEntries(ctx);
   const isLocal = (name: string) => !linked.includes(name) && !DATABASE_ENTRIES.some((pattern) => pattern.test(name));
   const entriesWith = async (paths: readonly string[]): Promise<string[]> => {
-    const resolved = paths.length === 0 ? [] : [...paths, ...(await lines(ctx, "realpath", "-m", ...paths))];
+    const resolved = [...paths, ...(await forEachPath(paths, (path) => realPath(ctx, path))).values()];
     const within = (root: string) =>
       resolved.flatMap((path) => (path.startsWith(`${root}/`) ? path.slice(root.length + 1).split("/", 1) : []));
     return [data, dataDirectory].flatMap(within).filter(isLocal);

@@ -8,6 +8,7 @@ import { readRecord } from "../../shared/replication/record.ts";
 import { hasData, readControl } from "../files.ts";
 import { canWrite, entriesOf, lines, realPath, renameProblem, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
+import { userFiles } from "../user-files.ts";
 import { readSettings } from "./configuration.ts";
 import { below, find, type LocalEntries, linkedEntries, localEntries } from "./entries.ts";
 
@@ -48,7 +49,7 @@ async function copyDurably(ctx: Ctx, names: readonly string[], source: string, t
   await lines(ctx, "cp", "-a", "-t", target, ...below(source, names));
   const copies: string[] = [];
   for (const path of below(target, names)) copies.push(...(await lines(ctx, "find", path, "-type", "f,d")));
-  await lines(ctx, "sync", "--", ...copies, target, parentOf(target));
+  for (const path of [...copies, target, parentOf(target)]) await userFiles(ctx).flush(path);
 }
 
 /** Called once the data directory is complete, and has the files again. */
@@ -115,7 +116,7 @@ export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: Loca
   const kept = data + keptSuffix();
   await lines(ctx, "mkdir", "-m", "700", kept);
   await lines(ctx, "mv", "-t", kept, ...below(data, names));
-  await lines(ctx, "sync", "--", kept, data, parentOf(data));
+  for (const path of [kept, data, parentOf(data)]) await userFiles(ctx).flush(path);
   ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
 }
 

@@ -1,12 +1,14 @@
 // Lists the programs, configuration files, extensions and the data directories of an instance.
 
 import type { ResourcePaths } from "systole/sdk";
+import { namesIn } from "../../shared/file-queries.ts";
 import { parentOf, resolvePath } from "../../shared/path-names.ts";
 import { hasData } from "../files.ts";
 import { findDamage } from "../health/damage.ts";
 import { linkedPaths } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
-import { outputOf, readConfiguration } from "./configuration.ts";
+import { userFiles } from "../user-files.ts";
+import { readConfiguration } from "./configuration.ts";
 
 const PROGRAMS = ["postgres", "psql", "pg_ctl", "pg_isready", "pg_controldata", "pg_rewind", "pg_basebackup"];
 const SHARED_DIRECTORIES = ["extension", "timezonesets", "tsearch_data"];
@@ -34,7 +36,7 @@ function installationOf(binaries: string): { libraries: string; shared: string }
 /** A standby replays without most of these, and misses them only after its promotion. */
 async function installedFiles(ctx: Ctx, settings: ReadonlyMap<string, string>): Promise<string[]> {
   const { libraries, shared } = installationOf(ctx.params.binaries);
-  const modules = (await outputOf(ctx, "ls", "-A", libraries)).match(/^.+\.so$/gm) ?? [];
+  const modules = (await namesIn(userFiles(ctx), libraries)).filter((name) => /.\.so$/.test(name));
   const zones = ["timezone", "log_timezone"].flatMap((name) => settings.get(name) || []);
   return [
     ...modules.map((name) => `${libraries}/${name}`),
