@@ -20,7 +20,7 @@ import { userFiles } from "./user-files.ts";
 
 /** State key: inode and birth time of the control file. A restore replaces that file. */
 const CONTROL_FILE = "control-file";
-/** State key: the start of the last server that the cluster has made its primary. */
+/** State key: the start of the cluster's last server, if that has become the primary. */
 const PRIMARY_START = "primary-start";
 
 /** Every start of a server rewrites this file, whoever causes it. */
@@ -30,7 +30,13 @@ async function lastStart({ fs, params }: Ctx): Promise<string> {
 
 /** Called when the running server is the cluster's primary, or is about to be. */
 export async function recordPrimaryStart(ctx: Ctx): Promise<void> {
-  await ctx.state.set(PRIMARY_START, await lastStart(ctx));
+  const start = await lastStart(ctx);
+  if (start !== (await ctx.state.get(PRIMARY_START))) await ctx.state.set(PRIMARY_START, start);
+}
+
+/** Called when the cluster starts another server. */
+export async function forgetPrimaryStart({ state }: Ctx): Promise<void> {
+  await state.remove(PRIMARY_START);
 }
 
 /** Notes a control file that has been replaced. Resolves with its birth time, or 0 if the file system does not tell. */
@@ -44,13 +50,14 @@ async function checkControlFile(ctx: Ctx): Promise<number> {
   const known = await ctx.state.get(CONTROL_FILE);
   const isReplaced = known !== undefined && known !== identity;
   if (isReplaced && (await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
-  await ctx.state.set(CONTROL_FILE, identity);
+  if (known !== identity) await ctx.state.set(CONTROL_FILE, identity);
   return 1_000 * bornSeconds;
 }
 
-/** Called when the data is a new copy, has a catch-up target, or was promoted. */
+/** Called when the data is a new copy, or has a catch-up target. */
 export async function trustData(ctx: Ctx): Promise<void> {
   await checkControlFile(ctx);
+  await forgetPrimaryStart(ctx);
   await setProvenance(ctx, undefined);
 }
 
@@ -58,6 +65,13 @@ export async function trustData(ctx: Ctx): Promise<void> {
 async function hasRunAsOtherPrimary(ctx: Ctx, control: Control, restoredAtMs: number): Promise<boolean> {
   if (!control.isPrimary || control.writtenAtMs <= restoredAtMs || (await hasFile(ctx, "backup_label"))) return false;
   return (await ctx.state.get(PRIMARY_START)) !== (await lastStart(ctx));
+}
+
+/** A former primary that someone has started since may have taken writes, even if it is a standby now. */
+async function checkForOtherStart(ctx: Ctx): Promise<void> {
+  const start = await ctx.state.get(PRIMARY_START);
+  if (start === undefined || start === (await lastStart(ctx))) return;
+  if ((await provenanceOf(ctx)) === undefined) await setProvenance(ctx, "unexplained");
 }
 
 /** Whether this is the data of the record's primary, as after a restart by hand. */
@@ -79,7 +93,7 @@ export async function examineData(ctx: Ctx, control: Control, isRunning = false)
 
   if (isRunning && !control.isPrimary) await noteNoPrimary(ctx);
   if (isRunning && control.isPrimary && wasUnmanaged(ctx)) await noteRunningPrimary(ctx, true);
-  if (!(await hasRunAsOtherPrimary(ctx, control, restoredAtMs))) return;
+  if (!(await hasRunAsOtherPrimary(ctx, control, restoredAtMs))) return await checkForOtherStart(ctx);
   if (!(await continuesRecord(ctx, record, control))) return await noteUnknownWrites(ctx);
 
   const { history, offset } = control.checkpoint;

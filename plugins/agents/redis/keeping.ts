@@ -2,7 +2,7 @@
 
 import { AgentError, pollUntil, systemCalls } from "systole/sdk";
 import { statusOf } from "../shared/file-queries.ts";
-import { endOf } from "../shared/replication/histories.ts";
+import { endOf, isFailedPrimary } from "../shared/replication/histories.ts";
 import { highWaterOf, provenanceOf } from "../shared/replication/provenance.ts";
 import type { Position, ReplicationRecord } from "../shared/replication/record.ts";
 import type { Connection } from "./client.ts";
@@ -21,14 +21,15 @@ const RETRY_MS = 15_000;
 
 /** `position`: that of a copy of the record's database. */
 export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, reading: Reading, position: Position) {
-  if ((await provenanceOf(ctx)) !== undefined) return true;
+  const provenance = await provenanceOf(ctx);
+  if (provenance !== undefined) return provenance !== "kept";
 
   // A restarted server without a marker has no position.
   const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;
-  if (history === record.history) return false;
+  if (history === record.history || isFailedPrimary(record, ctx.node, history)) return false;
   const end = endOf(record, history);
   if (end === undefined) return true;
-  if (end.isLossless || end.failedPrimary === ctx.node) return false;
+  if (end.isLossless) return false;
 
   // After a restart, the offset is a lower bound. Only an election has compared it with the others.
   return offset > end.offset || (!isHistoryOf(reading, history) && end.failedPrimary === undefined);

@@ -47,6 +47,18 @@ const SITUATIONS = [
     LATER,
     "rewound",
   ],
+  [
+    "a failed primary whose timeline its successor never saw",
+    { ...FAILOVER, parent: { history: "00000000", offset: 0, failedPrimary: "node1", failedHistory: "00000001" } },
+    {},
+    "rewound",
+  ],
+  [
+    "a replica whose node was the failed primary of another timeline",
+    { ...FAILOVER, parent: { ...FAILOVER.parent, failedHistory: "00000005" } },
+    {},
+    "kept",
+  ],
   ["a replica that was ahead in a failover", { ...FAILOVER, parent: { ...FORK, failedPrimary: "node3" } }, {}, "kept"],
   ["a primary whose loss the operator has accepted", { ...FAILOVER, parent: FORK }, {}, "kept"],
   [
@@ -93,6 +105,17 @@ test("a failed primary that was started by hand after the failover is kept", asy
   assert.equal(standby.stored().rival, undefined, "it stops no election, since the primary runs");
 });
 
+test("a failed primary is kept if anyone has started it since, even as a standby", async () => {
+  for (const [start, expected] of [
+    ["undefined", "rewound"],
+    ["1000", "kept"],
+  ] as const) {
+    const standby = standbyOf(FAILOVER);
+    await standby.context().state.set("primary-start", start);
+    assert.equal(await outcomeOf(standby), expected);
+  }
+});
+
 test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
   for (const [bytes, expected] of [
     ["az", "follows"],
@@ -102,6 +125,43 @@ test("a standby follows only if its last WAL is the primary's, whatever the time
     standby.world.files.set("/data/pg_wal/000000010000000000000001", `${"-".repeat(242)}${bytes}--`);
     assert.equal(await outcomeOf(standby), expected);
   }
+});
+
+test("a standby compares its WAL again if its primary returns with restored data, and gets no slot there", async () => {
+  const standby = standbyOf({ inSync: [] }, { history: "00000001", forks: "" });
+  assert.equal(await outcomeOf(standby), "follows");
+
+  standby.world.record.value = JSON.stringify({ ...standby.stored(), rival: "node2" });
+  standby.world.instances.length = 0;
+  standby.addPeer("node2", "running");
+  await standby.monitor();
+  assert.equal(isConnected(standby), false);
+
+  standby.world.commands.length = 0;
+  standby.addPeer("node2", "promoted");
+  standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, forks: "1\t0/300", tails: ["abcd"] }) });
+  standby.answers.set("-vtx1", { stdout: " ab 00\n" });
+  assert.equal(await outcomeOf(standby), "kept");
+  assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot")], [false, []]);
+});
+
+test("a standby whose data the newest history file excludes starts in its own timeline, until a later one includes it", async () => {
+  const standby = standbyOf({ history: "00000003", inSync: [] }, { history: "00000003", forks: "1\t0/300" });
+  const lastOption = () => standby.world.daemon()?.args.at(-1);
+  standby.world.files.set("/data/pg_wal/00000002.history", "1\t0/80\n");
+  assert.equal(await outcomeOf(standby), "follows");
+  assert.equal(lastOption(), "--recovery_target_timeline=1");
+
+  standby.changeReading({ isPinned: true });
+  standby.world.files.set("/data/pg_wal/00000003.history", "1\t0/300\n");
+  await standby.monitor();
+  assert.equal(lastOption(), "--hot_standby=on");
+});
+
+test("a standby creates its slot on a primary that was promoted by hand, before it follows", async () => {
+  const standby = standbyOf({ primary: "node3", followers: ["node1"] }, { forks: "1\t0/200" });
+  await spec.start(standby.context());
+  assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot").length], [true, 1]);
 });
 
 test("a standby does not connect until the record has it as a follower", async () => {
