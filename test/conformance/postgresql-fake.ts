@@ -73,6 +73,8 @@ function diskOf(server: FakeServer, original: SystemCalls): Partial<SystemCalls>
   return {
     freeBytes: async (path) => server.freeBytes(path),
     realPath: async (path) => server.links.get(path) ?? path,
+    // The node has no files of its own there.
+    listNames: async (path) => (path === "/data" ? [] : await original.listNames(path)),
     flush: async () => undefined,
     async status(path) {
       const inode = server.inodes.get(path);

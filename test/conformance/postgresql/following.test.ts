@@ -140,7 +140,7 @@ test("a standby compares its WAL again if its primary returns with restored data
   standby.world.commands.length = 0;
   standby.addPeer("node2", "promoted");
   standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, forks: "1\t0/300", tails: ["abcd"] }) });
-  standby.answers.set("-vtx1", { stdout: " ab 00\n" });
+  standby.world.files.set("/data/pg_wal/000000010000000000000001", "-".repeat(1_000));
   assert.equal(await outcomeOf(standby), "kept");
   assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot")], [false, []]);
 });
