@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 import type { Installation, Parameters } from "../../plugins/agents/redis/parameters.ts";
 import agent from "../../plugins/agents/redis.ts";
 import { newReplicationId, redisWorld } from "./redis-fake.ts";
+import { SOME_FILE } from "./system-calls-fake.ts";
 
 export const { spec } = agent;
 export const PARAMS: Parameters & Installation = {
@@ -29,10 +30,11 @@ export function twoNodes() {
   const route = { stdout: "192.0.2.0/24 dev eth0", code: 0 };
   const nodeOf = (node: string) => {
     const hasSaved = () => redis.commands.includes("BGSAVE");
-    const stat = ([, , path]: readonly string[]) => ({
-      stdout: `${(path === "/dump.rdb" && hasSaved() ? Date.now() : manifest.changedAtMs) / 1_000}`,
+    const status = async (path: string) => ({
+      ...SOME_FILE,
+      modifiedAtMs: path === "/dump.rdb" && hasSaved() ? Date.now() : manifest.changedAtMs,
     });
-    const commands = { stat, ln: () => ({}), ip: () => route, ss: () => listeners };
+    const commands = { ln: () => ({}), ip: () => route, ss: () => listeners };
     const { world, redis } = redisWorld({ node, record, commands });
     const hasKeptData = () => world.commands.some((line) => line.startsWith("ln -T /dump.rdb /dump.rdb.kept-"));
     const context = () => {
@@ -43,7 +45,7 @@ export function twoNodes() {
         ),
         ...[...lostAtMs].map(([name, timeMs]) => ({ name, online: false, lostAtMs: timeMs })),
       ];
-      return { ...ctx, cluster: { ...ctx.cluster, nodes } };
+      return { ...ctx, fs: { ...ctx.fs, status }, cluster: { ...ctx.cluster, nodes } };
     };
     const degraded = async (): Promise<string> => {
       const report = await spec.monitor(context());
