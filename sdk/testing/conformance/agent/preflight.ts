@@ -33,7 +33,8 @@ function objectionOf({ outcome: { answer, error } }: CallResult): string | undef
 function isUnanswered(request: CapabilityCall): boolean {
   const { name, error, reply, result } = request;
   if (error !== undefined) return true;
-  return channelOf(request) === "command" ? reply?.code !== 0 : name.startsWith("fs.") && result === undefined;
+  if (channelOf(request) === "command") return reply?.code !== 0;
+  return name.startsWith("fs.") && (result === undefined || result === false);
 }
 
 /** Resolves with the requests of a `preflight` that is ready. */
