@@ -130,11 +130,11 @@ test("the timeline of a copy that is set aside is never used again, since the ar
 
 test("a standby follows only if its last WAL is the primary's, whatever the timelines say", async () => {
   for (const [bytes, expected] of [
-    [" ab cd\n", "follows"],
-    [" ab 00\n", "kept"],
+    ["az", "follows"],
+    ["a!", "kept"],
   ] as const) {
-    const standby = standbyOf({}, { history: "00000001", forks: "", tails: ["0000", "abcd"] });
-    standby.answers.set("-vtx1 -N2 -j242 /data/pg_wal/000000010000000000000001", { stdout: bytes });
+    const standby = standbyOf({}, { history: "00000001", forks: "", tails: ["0000", "617a"] });
+    standby.world.files.set("/data/pg_wal/000000010000000000000001", `${"-".repeat(242)}${bytes}--`);
     assert.equal(await outcomeOf(standby), expected);
   }
 });
@@ -152,7 +152,7 @@ test("a standby compares its WAL again if its primary returns with restored data
   standby.world.commands.length = 0;
   standby.addPeer("node2", "promoted");
   standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, forks: "1\t0/300", tails: ["abcd"] }) });
-  standby.answers.set("-vtx1", { stdout: " ab 00\n" });
+  standby.world.files.set("/data/pg_wal/000000010000000000000001", "-".repeat(1_000));
   assert.equal(await outcomeOf(standby), "kept");
   assert.deepEqual([isConnected(standby), standby.ran("pg_create_physical_replication_slot")], [false, []]);
 });
