@@ -1,12 +1,14 @@
 // The messages between a node and its file helper. Both are the same build, so nothing is validated.
 
+import { serialize } from "node:v8";
 import type { Arguments, CallName, Results } from "./calls.ts";
 
 /**
  * An upgrade replaces the files under a running node, so a helper refuses a node with another value. Raise the number
- * with every change of the calls.
+ * with every change of the calls. Of Node.js, only the version of V8's serialisation counts: agents depend on the
+ * helper, and must outlive an update.
  */
-export const PROTOCOL = `4/${process.version}`;
+export const PROTOCOL = `4/${serialize(undefined).toString("hex")}`;
 
 /** In place of the node's pid: the helper makes the calls of service-calls.ts, and shares no descriptor with the node. */
 export const FOR_SERVICES = "services";

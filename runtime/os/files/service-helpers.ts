@@ -132,7 +132,7 @@ function block(key: string, call: Promise<unknown>): void {
 /** It has no system code, because it says nothing about the file. */
 function helperFailure({ user }: Caller): never {
   const helper = user === undefined ? "The file helper" : `The file helper for the user ${user}`;
-  throw new AgentError("generic", `${helper} has ended. Restart the node if Systole or Node.js was upgraded.`);
+  throw new AgentError("generic", `${helper} has ended. Restart the node if Systole was upgraded.`);
 }
 
 /** Rejects with the system's error, with ETIMEDOUT, or with AgentError if the call could not be made. */
