@@ -128,6 +128,8 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
   const { context, monitor, addPeer, changeReading, ran } = instance();
   addPeer("node2", "promoted");
   await spec.start(context());
+  // The start renews the node's slot on the primary.
+  const dropsOfStart = ran("pg_drop_replication_slot");
   changeReading({
     isStreaming: true,
     unusedSlots: [
@@ -143,7 +145,7 @@ test("a user's slot on a standby is reported with its WAL, and stays", async () 
   const { warning = "", degraded } = await monitor();
   assert.match(warning, /feed \(1024 MiB\)/);
   assert.equal(degraded, undefined);
-  assert.deepEqual(ran("pg_drop_replication_slot"), []);
+  assert.deepEqual(ran("pg_drop_replication_slot"), dropsOfStart);
 });
 
 test("a server whose disk is full is degraded, and keeps its role", async () => {
