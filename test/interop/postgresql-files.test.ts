@@ -10,6 +10,7 @@ import { AgentError, type RunOptions } from "systole/sdk";
 import { advanceTransfer, beginRewind, REPLACE } from "../../plugins/agents/postgresql/copy.ts";
 import { FIXED_DEFAULTS } from "../../plugins/agents/postgresql/parameters.ts";
 import { restoreLocalFiles, saveLocalFiles } from "../../plugins/agents/postgresql/site/local-files.ts";
+import { grantedSystemCalls } from "../../runtime/plugin-host/capabilities/files/system-calls.ts";
 import { instance } from "../conformance/postgresql/instance.ts";
 import { requires } from "../lab/requires.ts";
 
@@ -24,7 +25,7 @@ function onDisk(t: TestContext, database = "7") {
   const fill = (directory: string, text: string, files: string) =>
     sh(`for f in ${files}; do mkdir -p $(dirname ${directory}/$f); echo ${text} > ${directory}/$f; done`);
 
-  const { world, answers, context } = instance({ database }, { dataDirectory: `${root}/data` });
+  const { world, answers, context } = instance({ database }, { dataDirectory: `${root}/data`, user: "nobody" });
   answers.set("psql", { stdout: "t" });
   const fake = context();
   const run = async (program: string, args: readonly string[] = [], options: RunOptions = {}) => {
@@ -33,7 +34,8 @@ function onDisk(t: TestContext, database = "7") {
     if (status !== 0 && !options.allowFailure) throw new AgentError("generic", stderr);
     return { code: status ?? 1, stdout, stderr };
   };
-  return { root, world, sh, fill, ctx: { ...fake, run, params: { ...FIXED_DEFAULTS, ...fake.params } } };
+  const fs = { ...fake.fs, ...grantedSystemCalls({ check() {} }, fake.signal) };
+  return { root, world, sh, fill, ctx: { ...fake, fs, run, params: { ...FIXED_DEFAULTS, ...fake.params } } };
 }
 
 test("a rewind keeps the node's files, and sets aside those that it does not carry over", { skip }, async (t) => {
