@@ -3,10 +3,11 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, readdirSync } from "node:fs";
+import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
+import { bundledAgentNames } from "../lab/bundled-agents.ts";
 import { PROGRAM, pairs, WAIT_MS } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, CorosyncRing } from "../lab/testbed.ts";
@@ -102,12 +103,8 @@ async function pacemakerWith(t: TestContext, agents: Agents, constraints: string
 }
 
 test("every bundled agent is covered", () => {
-  const entries = readdirSync(new URL("../../plugins/agents", import.meta.url));
   const leftOut = ["systemd-unit", "container", "virtual-machine", "mariadb"];
-  assert.deepEqual(
-    [...Object.keys({ ...PLAIN, ...PROMOTABLE }), ...leftOut, "shared"].sort(),
-    entries.map((entry) => entry.replace(/\.ts$/, "")).sort(),
-  );
+  assert.deepEqual([...Object.keys({ ...PLAIN, ...PROMOTABLE }), ...leftOut].sort(), bundledAgentNames());
 });
 
 test("services restart after a crash, and fail over when their node dies", { skip }, async (t) => {

@@ -2,14 +2,13 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { bundledAgentNames } from "../lab/bundled-agents.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
-const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TIME_REPORTING_AGENT = `import { defineResourceAgent, Type } from "systole/sdk";
 export default defineResourceAgent({
   name: "clock", summary: "Tells the time that is left", parameters: Type.Object({}), permissions: {},
@@ -19,7 +18,7 @@ export default defineResourceAgent({
 describe("an exported agent", () => {
   const directory = mkdtempSync(join(tmpdir(), "systole-ocf-"));
   const agents = join(directory, "resource.d/systole");
-  const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
+  const names = bundledAgentNames();
   before(() => {
     for (const name of names) {
       const { status, stderr } = spawnSync(process.execPath, [PROGRAM, "export", "ocf", name, agents], {

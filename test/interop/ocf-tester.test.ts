@@ -3,15 +3,14 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { bundledAgentNames } from "../lab/bundled-agents.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 import { requires } from "../lab/requires.ts";
 
-const OWN = fileURLToPath(new URL("../../plugins/agents", import.meta.url));
 const TIME_MS = 240_000;
 const NETWORK = `ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up && mount -t sysfs sysfs /sys`;
 
@@ -85,8 +84,8 @@ describe("each bundled agent, exported, passes ocf-tester", () => {
   const tried = triedIn(directory);
 
   test("every bundled agent is covered", () => {
-    const names = readdirSync(OWN).flatMap((entry) => (entry === "shared" ? [] : entry.replace(/\.ts$/, "")));
-    assert.deepEqual([...Object.keys(tried), "systemd-unit", "container", "virtual-machine"].sort(), names.sort());
+    const names = bundledAgentNames();
+    assert.deepEqual([...Object.keys(tried), "systemd-unit", "container", "virtual-machine"].sort(), names);
   });
 
   for (const [name, { program, debian, parameters, before }] of Object.entries(tried)) {
