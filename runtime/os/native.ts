@@ -24,7 +24,7 @@ export const RESOURCE = {
   realTime: 15,
 } as const;
 
-// Linux: sched.h, sys/wait.h, sys/prctl.h.
+// Linux: sched.h, sys/wait.h, sys/prctl.h, sys/mman.h.
 const SCHED_OTHER = 0;
 const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x4000_0000;
@@ -39,6 +39,7 @@ const PR_SET_PDEATHSIG = 1;
 const PR_SET_CHILD_SUBREAPER = 36;
 const F_GETFL = 3;
 const F_SETFL = 4;
+const MFD_CLOEXEC = 1;
 
 // Linux: sys/socket.h.
 const AF_UNIX = 1;
@@ -90,6 +91,7 @@ interface CLibrary {
   ) => number;
   readonly setAttribute: (path: string, name: string, value: Uint8Array, size: number, flags: number) => number;
   readonly interfaceIndex: (name: string) => number;
+  readonly memoryFile: (name: string, flags: number) => number;
   readonly close: (descriptor: number) => number;
   readonly end: (code: number) => void;
   /** Only glibc has it. */
@@ -145,6 +147,7 @@ function load(): CLibrary | { readonly problem: string } {
         "int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)",
       ),
       interfaceIndex: c.func("unsigned int if_nametoindex(const char *name)"),
+      memoryFile: c.func("int memfd_create(const char *name, unsigned int flags)"),
       close: c.func("int close(int descriptor)"),
       end: c.func("void _exit(int code)"),
       trim: tryOrUndefined(() => c.func("int malloc_trim(size_t keptBytes)")),
@@ -229,6 +232,12 @@ export function becomeSubreaper(): boolean {
  */
 export function dieWithParent(): boolean {
   return library()?.processOption(PR_SET_PDEATHSIG, constants.signals.SIGKILL) === 0;
+}
+
+/** memfd_create(2): the descriptor of an empty file that is in no directory. Undefined on failure. */
+export function createMemoryFile(name: string): number | undefined {
+  const descriptor = library()?.memoryFile(name, MFD_CLOEXEC) ?? -1;
+  return descriptor === -1 ? undefined : descriptor;
 }
 
 /** Sets O_NONBLOCK. Returns false on failure. */

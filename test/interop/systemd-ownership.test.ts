@@ -28,6 +28,7 @@ function addDaemons(site: Site, mode: Mode, neighbours = NEIGHBOURS) {
   });
 }
 type Daemons = ReturnType<typeof addDaemons>;
+type NeighbourCase = Pick<Daemons[number], "id" | "port" | "neighbour">;
 
 /** The ids of the scripts that the crash interrupts. The fallback needs their first process. */
 function addScripts(site: Site, mode: Mode): string[] {
@@ -45,16 +46,19 @@ function addScripts(site: Site, mode: Mode): string[] {
 }
 
 /** Resolves with the bystanders. */
-async function startNeighbours(site: Site, node: ClusterNode, daemons: Daemons) {
-  const commands = daemons.flatMap(
+async function startNeighbours(site: Site, node: ClusterNode, cases: readonly NeighbourCase[]) {
+  const before = site.workers(node).map(({ pid }) => pid);
+  const started = () => site.workers(node).filter(({ pid }) => !before.includes(pid));
+
+  const commands = cases.flatMap(
     ({ id, port, neighbour }) =>
       neighbour.command?.(`${site.directory}/worker ${id} ${port}`, port, site.directory) ?? [],
   );
   await site.cluster.sh(node, commands.map((command) => `UNGATED=1 setsid -f ${command} &>/dev/null`).join("\n"));
-  await eventually(() => site.workers(node).length === commands.length, "the neighbours run");
+  await eventually(() => started().length === commands.length, "the neighbours run");
 
-  const ports = daemons.filter(({ neighbour }) => neighbour.isBystander).map(({ port }) => port);
-  return site.workers(node).filter(({ port }) => ports.includes(port));
+  const ports = cases.filter(({ neighbour }) => neighbour.isBystander).map(({ port }) => port);
+  return started().filter(({ port }) => ports.includes(port));
 }
 
 /** Waits until the cluster is idle, and each resource runs on that node, or on none. */
@@ -89,14 +93,20 @@ async function untilEqual(names: () => readonly string[], expected: readonly str
 const runningOnce = (daemons: Daemons) =>
   daemons.flatMap(({ id, launch }) => Array<string>(launch.processes ?? 1).fill(id));
 
-/** `starting`: the other resources whose workers run at the crash. */
-async function crashDuringStart(
-  site: Site,
-  node: ClusterNode,
-  starting: readonly string[],
-  scripts: readonly string[],
-) {
+/** Bystanders for a start that has begun: the same commands in containers, and those of the scripts by hand too. */
+function lookalikes(daemons: Daemons, scripts: readonly string[]): NeighbourCase[] {
+  const neighbours = NEIGHBOURS.filter(({ name }) => name !== "alone");
+  const containers = neighbours.filter(({ name }) => name === "container");
+  return [
+    ...daemons.flatMap(({ id, port }) => containers.map((neighbour) => ({ id, port, neighbour }))),
+    ...scripts.flatMap((id) => neighbours.map((neighbour) => ({ id, port: 0, neighbour }))),
+  ];
+}
+
+/** Resolves with the bystanders, which appear during the starts. */
+async function crashDuringStart(site: Site, node: ClusterNode, daemons: Daemons, scripts: readonly string[]) {
   const { cluster } = site;
+  const starting = [...daemons.map(({ id }) => id), "finished"];
   await site.place({ on: "n1", hasFencing: false });
   await untilEqual(() => namesOn(site, node), [...starting, ...scripts], "all starts have begun");
   await eventually(() => runsOn(cluster.status(node)?.resources ?? [], "finished"), "one script has finished");
@@ -105,6 +115,7 @@ async function crashDuringStart(
   await eventually(() => site.followedSessions(node) === sessions, "the node has seen the login sessions");
 
   const interrupted = site.workers(node).filter(({ name }) => scripts.includes(name));
+  const bystanders = await startNeighbours(site, node, lookalikes(daemons, scripts));
   cluster.machine(node).run("kill", "-KILL", site.mainPid(node));
   await eventually(() => cluster.log(node, 200).includes("program-interrupted"), "the next node process runs");
 
@@ -114,6 +125,7 @@ async function crashDuringStart(
     [],
     "unfinished scripts have left nothing",
   );
+  return bystanders;
 }
 
 for (const mode of ["groups", "pam", "fallback"] as const) {
@@ -127,16 +139,22 @@ for (const mode of ["groups", "pam", "fallback"] as const) {
     const scripts = addScripts(site, mode);
     site.addScript("finished", { name: "setsid", script: "" }, "finishes");
 
-    await crashDuringStart(site, node, [...ids, "finished"], scripts);
+    const bystanders = await crashDuringStart(site, node, daemons, scripts);
+    const isBystander = (worker: { pid: number }) => bystanders.some(({ pid }) => pid === worker.pid);
     site.openGate();
     await settled(site, [...ids, ...scripts], "n1");
     // A script that began again before the gate opened has launched another worker.
-    const workers = () => namesOn(site, node).filter((name) => !scripts.includes(name));
+    const workers = () =>
+      site
+        .workers(node)
+        .flatMap((worker) => (isBystander(worker) || scripts.includes(worker.name) ? [] : worker.name))
+        .sort();
     await untilEqual(workers, [...runningOnce(daemons), "finished"], "each runs once");
 
     await site.place({});
     await settled(site, [...ids, ...scripts, "finished"], undefined);
     assert.deepEqual(workers(), ["finished"], "only what a finished script has left is alive");
+    assert.deepEqual(site.workers(node).filter(isBystander), bystanders, "all bystanders live");
   });
 
   test(`${mode}: a stop and a move leave nothing of ours, and spare all bystanders`, { skip }, async (t) => {

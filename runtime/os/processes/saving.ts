@@ -4,8 +4,9 @@
 // The files themselves are never touched: their file system may hang.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { processTrees } from "./descendants.ts";
 import { SCAN_SLICE } from "./find.ts";
-import { childrenOf, descriptorsOf, procLink, procText } from "./proc.ts";
+import { descriptorsOf, procLink, procText } from "./proc.ts";
 
 /** Less than this between two samples may be a log. */
 const MIN_WRITTEN_BYTES = 64 * 1024;
@@ -37,13 +38,9 @@ async function writableFiles(pid: number): Promise<ReadonlyMap<string, number>> 
   return files;
 }
 
-function withDescendants(pid: number): number[] {
-  return [pid, ...(childrenOf(pid) ?? []).flatMap(withDescendants)];
-}
-
 async function sampleAll(roots: readonly number[]): Promise<ReadonlyMap<number, Sample>> {
   const samples = new Map<number, Sample>();
-  for (const pid of new Set(roots.flatMap(withDescendants))) {
+  for (const { pid } of processTrees(roots)) {
     const stat = procText(`${pid}/stat`);
     if (stat === undefined) continue;
 

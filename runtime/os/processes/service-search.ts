@@ -4,15 +4,13 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { concurrencyLimit } from "../concurrency.ts";
+import { TOKEN_NAME, tokenInDescriptor } from "./daemon-token.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { mayBeReused, mayHaveForked, type PidCursor, pidCursor } from "./pid-reuse.ts";
-import { allPids, bootId, isPidInUse, type ProcessFacts, processFacts, procLink } from "./proc.ts";
+import { allPids, bootId, isPidInUse, type ProcessFacts, processFacts } from "./proc.ts";
 
-/** The environment variable that holds a service's token. */
-export const TOKEN_NAME = "SYSTOLE_DAEMON";
-
-/** Identifies a service's processes: by the token in their environment, and by a mark if there is one. */
+/** Identifies a service's processes: by their token, and by a mark if there is one. */
 export interface ServiceTags {
   readonly token: string;
   readonly mark?: Mark | undefined;
@@ -25,6 +23,11 @@ interface Search {
   /** Decides for a process that has no token. */
   readonly isRelated: (facts: ProcessFacts) => boolean;
   readonly found: ProcessFacts[];
+}
+
+/** The token of the daemon from which a process descends. */
+export async function tokenOf(pid: number, nowTicks: number): Promise<string | undefined> {
+  return (await markerOf(pid, TOKEN_NAME, nowTicks)) ?? tokenInDescriptor(pid);
 }
 
 const oneScanAtATime = concurrencyLimit(1);
@@ -104,7 +107,7 @@ async function scan(searches: readonly Search[]): Promise<void> {
     let { tags } = entry;
     if (tags?.startTicks !== startTicks) tags = { startTicks };
     if (tags.token === undefined && startTicks >= oldestTicks)
-      tags = { startTicks, mark: markOf(pid), token: await markerOf(pid, TOKEN_NAME, nowTicks) };
+      tags = { startTicks, mark: markOf(pid), token: await tokenOf(pid, nowTicks) };
 
     entry.tags = tags;
     entry.isVerified = true;
@@ -140,30 +143,14 @@ export async function findService(tags: ServiceTags): Promise<ProcessIdentity | 
   return first === undefined ? undefined : { pid: first.pid, startTicks: first.startTicks, bootId: boot };
 }
 
-function writesTo(pid: number, file: string): boolean {
-  return [1, 2].some((descriptor) => procLink(`${pid}/fd/${descriptor}`) === file);
-}
-
-/** If its parent writes there too, it belongs to that parent, which may be an earlier service that was released. */
-function hasDetachedWith({ pid, parent }: ProcessFacts, output: string): boolean {
-  return writesTo(pid, output) && !writesTo(parent, output);
-}
-
-/**
- * The processes of a service, found by token, mark, process group or session. `output`: a log file that is given to no
- * other service. It identifies what `su -` has started in the background.
- */
-export async function findLeftBehind(
-  leader: ProcessIdentity,
-  tags: ServiceTags & { readonly output: string },
-): Promise<ProcessIdentity[]> {
+/** The processes of a service, found by token, mark, process group or session. */
+export async function findLeftBehind(leader: ProcessIdentity, tags: ServiceTags): Promise<ProcessIdentity[]> {
   if (leader.bootId !== bootId()) return [];
   // The kernel does not reuse the id of a group or session that has members. So if another process has the pid now,
   // nothing of the old group is left.
   const isInSession = ({ group, session }: ProcessFacts): boolean =>
     (group === leader.pid || session === leader.pid) &&
     (processFacts(leader.pid)?.startTicks ?? leader.startTicks) === leader.startTicks;
-  const isRelated = (facts: ProcessFacts): boolean => isInSession(facts) || hasDetachedWith(facts, tags.output);
-  const left = await search({ tags, sinceTicks: leader.startTicks, isRelated });
+  const left = await search({ tags, sinceTicks: leader.startTicks, isRelated: isInSession });
   return left.map(({ pid, startTicks }) => ({ pid, startTicks, bootId: leader.bootId })).sort((a, b) => a.pid - b.pid);
 }

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { withResolvers } from "../concurrency.ts";
+import { startWithToken, TOKEN_NAME } from "../processes/daemon-token.ts";
 import { type Mark, startMarked } from "../processes/marks.ts";
 import { processFacts, trySignal } from "../processes/proc.ts";
 import { startUnprotected } from "../scheduling-priority.ts";
@@ -64,7 +65,8 @@ function spawnForRole(request: ChildRequest): SpawnedProcess {
   if (request.role === "program") return spawn([request.hasInput ? "pipe" : "ignore", "pipe", "pipe"]);
 
   const output = typeof request.output === "number" ? request.output : "ignore";
-  const service = startMarked(request.mark, () => spawn(["ignore", output, output]));
+  const start = () => startWithToken(request.env[TOKEN_NAME], ["ignore", output, output], spawn);
+  const service = startMarked(request.mark, start);
   service.unref();
   return service;
 }

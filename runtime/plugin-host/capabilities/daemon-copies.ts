@@ -11,12 +11,12 @@ import {
 } from "../../../sdk/mod.ts";
 import { backoff } from "../../kernel/backoff.ts";
 import { given } from "../../kernel/objects.ts";
-import { markerOf, SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/processes/find.ts";
+import { SCAN_SLICE, signalProcess, ticksSinceBoot } from "../../os/processes/find.ts";
 import { liveProcess } from "../../os/processes/inspect.ts";
 import { findListeners, type Listener, listeningSockets } from "../../os/processes/listeners.ts";
 import { markOf } from "../../os/processes/marks.ts";
 import { allPids, isAlive, procText } from "../../os/processes/proc.ts";
-import { TOKEN_NAME } from "../../os/processes/service-search.ts";
+import { tokenOf } from "../../os/processes/service-search.ts";
 import { hasConfiguration, hasFurtherConfiguration } from "./copies/configuration.ts";
 import { type Candidate, candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
 import { heldBy, withDescendants } from "./copies/family.ts";
@@ -111,7 +111,7 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
 
   const name = procText(`${pid}/comm`)?.trim();
   const unit = live.parent === 1 ? /\/([^/\n]+\.service)$/m.exec(procText(`${pid}/cgroup`) ?? "")?.[1] : undefined;
-  const isManaged = (markOf(pid) ?? (await markerOf(pid, TOKEN_NAME, ticksSinceBoot()))) !== undefined;
+  const isManaged = (markOf(pid) ?? (await tokenOf(pid, ticksSinceBoot()))) !== undefined;
   const startedBy = isManaged ? "cluster" : "other";
   return { identity: live.identity, ...given({ name, unit, doubt }), startedBy, match, ...addressesOf(held) };
 }

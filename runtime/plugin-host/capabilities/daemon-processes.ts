@@ -40,13 +40,10 @@ export class DaemonProcesses {
   #record: DaemonRecord;
   #seen: readonly ProcessIdentity[] = [];
   readonly #state: InstanceState;
-  readonly #managedOutput: string;
 
-  /** `managedOutput`: the log file that only this instance's daemons have. */
-  constructor(state: InstanceState, record: DaemonRecord, managedOutput: string) {
+  constructor(state: InstanceState, record: DaemonRecord) {
     this.#state = state;
     this.#record = record;
-    this.#managedOutput = managedOutput;
   }
 
   /** Sorted by pid, with the daemon itself while it lives. */
@@ -54,7 +51,7 @@ export class DaemonProcesses {
     const { identity, token, mark } = this.#record;
     if (identity.bootId !== bootId()) return [];
 
-    const tagged = await findLeftBehind(identity, { token, mark, output: this.#managedOutput });
+    const tagged = await findLeftBehind(identity, { token, mark });
     return this.follow(tagged);
   }
 

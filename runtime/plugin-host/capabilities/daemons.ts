@@ -14,10 +14,11 @@ import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
+import { TOKEN_NAME } from "../../os/processes/daemon-token.ts";
 import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
 import { liveFacts } from "../../os/processes/proc.ts";
-import { registerService, TOKEN_NAME } from "../../os/processes/service-search.ts";
+import { registerService } from "../../os/processes/service-search.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
@@ -98,8 +99,8 @@ const lastWords = new WeakMap<DaemonRecord, Promise<string>>();
 /** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */
 const launches = new WeakMap<InstanceState, Promise<unknown>>();
 
-function processesOf(record: DaemonRecord, instance: string, { states, outputFolder }: DaemonDeps): DaemonProcesses {
-  return new DaemonProcesses(states.of(instance), record, managedOutput(outputFolder, instance));
+function processesOf(record: DaemonRecord, instance: string, { states }: DaemonDeps): DaemonProcesses {
+  return new DaemonProcesses(states.of(instance), record);
 }
 
 /** Frees what has identified the processes of a daemon that is gone. */

@@ -31,6 +31,11 @@ export const LAUNCHES: readonly Launch[] = [
   {
     name: "su-detached",
     script: `${SU} "$* >/dev/null 2>&1 &"; ${STAY}`,
+    missedInScript: ["fallback", "pam"],
+  },
+  {
+    name: "su-closed",
+    script: `su - daemon -s /bin/bash -c "$* &>/dev/null 63<&- &"; ${STAY}`,
     missedInDaemon: ["fallback", "pam"],
     missedInScript: ["fallback", "pam"],
   },

@@ -1,19 +1,17 @@
 // Finds the descendants of a process, and the sockets that processes hold.
 
 import type { ProcessIdentity } from "../../../../sdk/mod.ts";
+import { processTrees } from "../../../os/processes/descendants.ts";
 import { liveThread, openFilesOf } from "../../../os/processes/inspect.ts";
-import { childrenOf, isAlive, processFacts, threadsOf } from "../../../os/processes/proc.ts";
+import { isAlive } from "../../../os/processes/proc.ts";
 
 /** The live ones of these processes, and their descendants. */
 export function withDescendants(roots: readonly ProcessIdentity[]): ProcessIdentity[] {
-  const found = new Map(roots.filter(isAlive).map((identity) => [identity.pid, identity]));
-  for (const { pid: parent, bootId } of found.values()) {
-    for (const pid of threadsOf(parent).flatMap((thread) => childrenOf(parent, thread) ?? [])) {
-      const facts = processFacts(pid);
-      if (facts?.parent === parent && !facts.ended) found.set(pid, { pid, startTicks: facts.startTicks, bootId });
-    }
-  }
-  return [...found.values()];
+  const live = roots.filter(isAlive);
+  const [first] = live;
+  if (first === undefined) return [];
+
+  return processTrees(live.map(({ pid }) => pid)).map(({ pid, startTicks }) => ({ ...first, pid, startTicks }));
 }
 
 export async function heldBy<Held extends { socket: string }>(pids: readonly number[], sockets: readonly Held[]) {
