@@ -38,6 +38,10 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       "elapsed and CPU time of status, crm_mon and completion; Pacemaker's crm_mon and pcs status beside them [--rounds N] [--resources N] [--alone]",
     run: async (options) => (await import("./commands.ts")).benchCommands(options),
   },
+  "control-groups": {
+    summary: "a planned move under systemd, with control groups and on the fallback [--runs N]",
+    run: async (options) => (await import("./control-groups.ts")).benchControlGroups(options),
+  },
   corosync: {
     summary:
       "ordered messages of 1 KB through corosync daemons, beside a C program; failover, beside Pacemaker on the same daemons [--rounds N] [--runs N]",
