@@ -17,7 +17,7 @@ const PROGRAMS = { perl: "perl-base", npm: "npm", ps: "procps", runuser: "util-l
 const LOGIND = { "dbus-daemon": "dbus", "/usr/share/pam-configs/systemd": "libpam-systemd" };
 const FIRST_PORT = 7000;
 
-const launchesOf = (mode: Mode) => LAUNCHES.filter(({ missedInDaemon }) => !missedInDaemon?.includes(mode));
+const launchesOf = (mode: Mode) => LAUNCHES.filter(({ missedIn }) => !missedIn?.includes(mode));
 
 function addDaemons(site: Site, mode: Mode, neighbours = NEIGHBOURS) {
   const cases = launchesOf(mode).flatMap((launch) => neighbours.map((neighbour) => ({ launch, neighbour })));
@@ -30,12 +30,11 @@ function addDaemons(site: Site, mode: Mode, neighbours = NEIGHBOURS) {
 type Daemons = ReturnType<typeof addDaemons>;
 type NeighbourCase = Pick<Daemons[number], "id" | "port" | "neighbour">;
 
-/** The ids of the scripts that the crash interrupts. The fallback needs their first process. */
+/** The ids of the scripts that the crash interrupts. */
 function addScripts(site: Site, mode: Mode): string[] {
-  const launches = LAUNCHES.filter(({ missedInScript }) => !missedInScript?.includes(mode));
+  const ending = launchesOf(mode);
   // A node runs at most 32 operations at once.
-  const lasting = mode === "fallback" ? launches : launches.slice(0, 3);
-  const ending = mode === "fallback" ? [] : launches;
+  const lasting = ending.slice(0, 3);
 
   const add = (first: "lives" | "ends") => (launch: Launch) => {
     const id = `script-${launch.name}-${first}`;
@@ -110,9 +109,6 @@ async function crashDuringStart(site: Site, node: ClusterNode, daemons: Daemons,
   await site.place({ on: "n1", hasFencing: false });
   await untilEqual(() => namesOn(site, node), [...starting, ...scripts], "all starts have begun");
   await eventually(() => runsOn(cluster.status(node)?.resources ?? [], "finished"), "one script has finished");
-  // The node misses a session that opens in the last moment before its crash.
-  const sessions = site.mode === "pam" ? scripts.filter((id) => /-(su|runuser)-/.test(id)).length : 0;
-  await eventually(() => site.followedSessions(node) === sessions, "the node has seen the login sessions");
 
   const interrupted = site.workers(node).filter(({ name }) => scripts.includes(name));
   const bystanders = await startNeighbours(site, node, lookalikes(daemons, scripts));

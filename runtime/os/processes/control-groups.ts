@@ -1,7 +1,7 @@
 // Control groups (version 2) in which the kernel keeps all descendants of a daemon or an operation together. A group is
 // named by its directory. They have no controllers, so they limit nothing and cost little:
 //
-//   systole.service/services/daemon-TOKEN      systole.service/services/operation-UUID
+//   systole.service/services/daemon-TOKEN      systole.service/services/operation-TOKEN
 //
 // Source: "Control Group v2" in the kernel's admin guide; "Control Group APIs and Delegation" of systemd.
 
@@ -51,9 +51,9 @@ export function allGroups(): string[] {
 }
 
 /** The group stays until `releaseGroup`. Undefined on the fallback, and if the kernel refuses. */
-export function createGroup(name: string, mode = 0o755): string | undefined {
+export function createGroup(name: string): string | undefined {
   const group = parent && join(parent, name);
-  if (group === undefined || !succeeds(() => mkdirSync(group, { mode }))) return undefined;
+  if (group === undefined || !succeeds(() => mkdirSync(group))) return undefined;
 
   reserved.add(group);
   return group;

@@ -1,19 +1,20 @@
 // Ends what a crash of the node has interrupted. Otherwise an unfinished start could launch its service after a probe
 // has found it stopped.
 //
-// The control group of an operation holds all that it has started. The rest is found by files in the registry of
-// marks.ts: NODE.PID.START_TICKS for each running program, and NODE.session.INODE with the group of each login session.
+// An operation's control group and token identify all that it has started: see operation-groups.ts. On the fallback,
+// the registry of marks.ts also has a file NODE.PID.START_TICKS for each running program, which may close its token.
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { succeeds, tryOrUndefined } from "../best-effort.ts";
-import { killMembers, membersOf, sweepGroups } from "./control-groups.ts";
+import { allGroups, killMembers, membersOf, sweepGroups } from "./control-groups.ts";
 import { processTrees } from "./descendants.ts";
 import { killUntilGone } from "./kill-all.ts";
-import { isOpen, sessionsOpenedBy } from "./login-sessions.ts";
+import { sessionsOpenedBy } from "./login-sessions.ts";
 import { endedNodesOf, nodeNumber, registryDirectory } from "./marks.ts";
-import { unfinishedGroups } from "./operation-groups.ts";
-import { processFacts, trySignal } from "./proc.ts";
+import { operationGroupName } from "./operation-groups.ts";
+import { allPids, processFacts, trySignal } from "./proc.ts";
+import { tokenInDescriptor } from "./tokens.ts";
 
 /** The program must lead its process group. */
 export function registerProgram(program: { pid: number; startTicks: number; exited: Promise<unknown> }): void {
@@ -22,43 +23,41 @@ export function registerProgram(program: { pid: number; startTicks: number; exit
   if (isWritten) void program.exited.then(() => tryOrUndefined(() => rmSync(file)));
 }
 
-/** The pids of programs and the groups of sessions that ended incarnations have left. Removes their files. */
-function takeRegistered(stateDirectory: string): { programs: number[]; sessions: string[] } {
+/** The pids of programs and the tokens of operations that ended incarnations have left. Removes their files. */
+function takeRegistered(stateDirectory: string): { programs: number[]; tokens: string[] } {
   const directory = registryDirectory();
   const ended = endedNodesOf(stateDirectory);
   const programs: number[] = [];
-  const sessions: string[] = [];
+  const tokens: string[] = [];
 
   for (const name of ended.size > 0 ? readdirSync(directory) : []) {
-    const [node, subject, instance] = name.split(".");
+    const [node, subject, instance = ""] = name.split(".");
     if (subject === undefined || !ended.has(Number(node))) continue;
 
-    const file = join(directory, name);
-    if (subject === "session") {
-      const group = tryOrUndefined(() => readFileSync(file, "utf8")) ?? "";
-      if (isOpen({ group, inode: Number(instance) })) sessions.push(group);
-    } else {
-      const facts = processFacts(Number(subject));
-      if (facts?.ended === false && facts.startTicks === Number(instance)) programs.push(facts.pid);
-    }
-    rmSync(file, { force: true });
+    const facts = subject === "operation" ? undefined : processFacts(Number(subject));
+    if (subject === "operation") tokens.push(instance);
+    else if (facts?.ended === false && facts.startTicks === Number(instance)) programs.push(facts.pid);
+    rmSync(join(directory, name), { force: true });
   }
-  return { programs, sessions };
+  return { programs, tokens };
 }
 
 /** Kills all that unfinished operations have started. Resolves with the pid of the first process of each tree. */
 export async function killInterruptedPrograms(stateDirectory: string): Promise<number[]> {
-  const { programs, sessions } = takeRegistered(stateDirectory);
-  const unfinished = [...unfinishedGroups(), ...sessions];
+  const { programs, tokens } = takeRegistered(stateDirectory);
+  const unfinished = allGroups().filter((group) => tokens.map(operationGroupName).includes(basename(group)));
+  const holders = () =>
+    tokens.length === 0 ? [] : allPids().filter((pid) => tokens.includes(tokenInDescriptor(pid) ?? ""));
+
   // A process that has not entered its group by now must not start its program any more.
   sweepGroups();
-  const processes = processTrees([...programs, ...unfinished.flatMap(membersOf)]);
+  const processes = processTrees([...programs, ...holders(), ...unfinished.flatMap(membersOf)]);
   const groups = [...unfinished, ...sessionsOpenedBy(processes).map(({ group }) => group)];
 
   for (const pid of programs) trySignal(-pid, "SIGKILL");
   for (const { pid } of processes) trySignal(pid, "SIGKILL");
   for (const group of groups) killMembers(group);
-  await killUntilGone(() => groups.flatMap(membersOf));
+  await killUntilGone(() => [...groups.flatMap(membersOf), ...holders()]);
   sweepGroups();
 
   const pids = new Set(processes.map(({ pid }) => pid));

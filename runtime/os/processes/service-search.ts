@@ -4,11 +4,11 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { concurrencyLimit } from "../concurrency.ts";
-import { TOKEN_NAME, tokenInDescriptor } from "./daemon-token.ts";
 import { markerOf, SCAN_SLICE, ticksSinceBoot } from "./find.ts";
 import { type Mark, markOf } from "./marks.ts";
 import { mayBeReused, mayHaveForked, type PidCursor, pidCursor } from "./pid-reuse.ts";
 import { allPids, bootId, isPidInUse, type ProcessFacts, processFacts } from "./proc.ts";
+import { TOKEN_NAME, tokenInDescriptor } from "./tokens.ts";
 
 /** Identifies a service's processes: by their token, and by a mark if there is one. */
 export interface ServiceTags {
@@ -25,7 +25,7 @@ interface Search {
   readonly found: ProcessFacts[];
 }
 
-/** The token of the daemon from which a process descends. */
+/** The token of the daemon or operation from which a process descends. */
 export async function tokenOf(pid: number, nowTicks: number): Promise<string | undefined> {
   return (await markerOf(pid, TOKEN_NAME, nowTicks)) ?? tokenInDescriptor(pid);
 }

@@ -5,9 +5,9 @@ import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { ExitStatus } from "../../../sdk/mod.ts";
 import { withResolvers } from "../concurrency.ts";
-import { startWithToken, TOKEN_NAME } from "../processes/daemon-token.ts";
 import { type Mark, startMarked } from "../processes/marks.ts";
 import { processFacts, trySignal } from "../processes/proc.ts";
+import { startWithToken } from "../processes/tokens.ts";
 import { startUnprotected } from "../scheduling-priority.ts";
 import { discardOutput } from "./leftover-output.ts";
 import { type SpawnedProcess, type SpawnRequest, spawnProcess } from "./spawn.ts";
@@ -16,8 +16,7 @@ import { type SpawnedProcess, type SpawnRequest, spawnProcess } from "./spawn.ts
 const OUTPUT_GRACE_MS = 200;
 
 /** Plain data, so that it can be sent to the spawner. */
-export type ChildRequest = Omit<SpawnRequest, "stdio"> &
-  (
+export type ChildRequest = Omit<SpawnRequest, "stdio"> & { readonly token?: string } & (
     | {
         readonly role: "program";
         readonly hasInput: boolean;
@@ -60,13 +59,13 @@ export function killGroup(leader: number, signal: string): void {
 }
 
 function spawnForRole(request: ChildRequest): SpawnedProcess {
-  const spawn = (stdio: SpawnRequest["stdio"]) => startUnprotected(() => spawnProcess({ ...request, stdio }));
+  const spawn = (standard: SpawnRequest["stdio"]) =>
+    startWithToken(request.token, standard, (stdio) => startUnprotected(() => spawnProcess({ ...request, stdio })));
   // Node's pipes are sockets, and a bash whose input is a socket assumes a remote login and reads ~/.bashrc.
   if (request.role === "program") return spawn([request.hasInput ? "pipe" : "ignore", "pipe", "pipe"]);
 
   const output = typeof request.output === "number" ? request.output : "ignore";
-  const start = () => startWithToken(request.env[TOKEN_NAME], ["ignore", output, output], spawn);
-  const service = startMarked(request.mark, start);
+  const service = startMarked(request.mark, () => spawn(["ignore", output, output]));
   service.unref();
   return service;
 }

@@ -7,8 +7,9 @@ import { unlessAborted, withDeadline } from "../deadline.ts";
 import { errorText, systemCode } from "../errors.ts";
 import { visibleFacts } from "../files/resource-files.ts";
 import { trackProgram } from "../processes/lost-marks.ts";
-import { followProgram, operationGroup } from "../processes/operation-groups.ts";
+import { operationTracking, type Tracking } from "../processes/operation-groups.ts";
 import { registerProgram } from "../processes/running-programs.ts";
+import { TOKEN_ENVIRONMENT } from "../processes/tokens.ts";
 import { type Child, type ChildRequest, spawnChild } from "./child.ts";
 import { environmentFor } from "./environment.ts";
 import { checkStart, findProgram, locateStart, type ProgramSearch } from "./find-program.ts";
@@ -74,8 +75,8 @@ export function lostError(program: string): AgentError {
 }
 
 interface StartContext extends Pick<RunContext, "signal" | "forResource" | "isRepeatable"> {
-  /** The control group of a service. A program gets that of its resource's operation. */
-  readonly group?: string | undefined;
+  /** Of a service. A program gets that of its resource's operation. */
+  readonly tracking?: Tracking;
 }
 
 /**
@@ -95,19 +96,20 @@ export async function startChild(program: string, request: ChildRequest, context
   try {
     // Only a monitor is repeatable, and it changes nothing.
     const mayChange = request.role === "program" && resource !== undefined && !isRepeatable;
-    const group = mayChange ? operationGroup(resource) : context.group;
+    const { token, group } = (mayChange ? operationTracking(resource) : context.tracking) ?? {};
     const opensOutput = request.role === "service" && typeof request.output === "string";
     const isIndirect = group !== undefined || opensOutput || isForeign;
     // A shell, setpriv or prlimit would report a missing program on the program's own output.
     if (isIndirect || request.file !== program) await unlessAborted(checkStart(search), signal);
 
-    const start = isIndirect ? indirectStart(request, group) : { ...request, executable };
+    const tracked =
+      token === undefined ? request : { ...request, token, env: { ...TOKEN_ENVIRONMENT, ...request.env } };
+    const start = isIndirect ? indirectStart(tracked, group) : { ...tracked, executable };
     const child = await (resource === undefined
       ? spawnChild(start)
       : resourceStarts.start(start, { resource, signal, isRepeatable }));
     if (request.role === "program") trackProgram(child);
-    if (mayChange) registerProgram(child);
-    if (mayChange) followProgram(resource, child);
+    if (mayChange && group === undefined) registerProgram(child);
     return child;
   } catch (cause) {
     signal.throwIfAborted();

@@ -14,11 +14,11 @@ import { plainText } from "../../model/one-line.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
-import { TOKEN_NAME } from "../../os/processes/daemon-token.ts";
 import { bootId, lives } from "../../os/processes/find.ts";
 import { freeMark, markProcess, newMark } from "../../os/processes/marks.ts";
 import { liveFacts } from "../../os/processes/proc.ts";
 import { registerService } from "../../os/processes/service-search.ts";
+import { TOKEN_NAME } from "../../os/processes/tokens.ts";
 import type { Child } from "../../os/programs/child.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
@@ -257,12 +257,14 @@ async function launch(
     writeRecord(state, { bootId: boot, ...members });
     const { descriptor, path } = output.file;
     const request = { role: "service", ...started, directory, mark, output: descriptor ?? path } as const;
-    child = await startChild(program, request, { signal, forResource, group }).catch((error: unknown) => {
-      // If the process may exist, the intent stays, and the next call searches for it.
-      const mayRun = signal.aborted || isLostWithSpawner(error);
-      if (!mayRun) removeRecord(state);
-      throw error;
-    });
+    child = await startChild(program, request, { signal, forResource, tracking: { token, group } }).catch(
+      (error: unknown) => {
+        // If the process may exist, the intent stays, and the next call searches for it.
+        const mayRun = signal.aborted || isLostWithSpawner(error);
+        if (!mayRun) removeRecord(state);
+        throw error;
+      },
+    );
 
     const identity = { pid: child.pid, startTicks: child.startTicks, bootId: boot };
     try {

@@ -9,9 +9,8 @@ export interface Launch {
   readonly script?: string;
   /** Of the worker. */
   readonly processes?: number;
-  /** The modes that can lose the worker of a daemon, and that of an interrupted script: see docs/node-process.md. */
-  readonly missedInDaemon?: readonly Mode[];
-  readonly missedInScript?: readonly Mode[];
+  /** The modes that can lose the worker: see docs/node-process.md. */
+  readonly missedIn?: readonly Mode[];
 }
 
 const SU = "su - daemon -s /bin/sh -c";
@@ -22,22 +21,20 @@ export const LAUNCHES: readonly Launch[] = [
   { name: "wrapper", script: '"$@"; exit' },
   { name: "su", script: `exec ${SU} "cd / && $*; exit"` },
   { name: "runuser", script: 'runuser -l daemon -s /bin/sh -c "$*; exit"; exit' },
-  { name: "setsid", script: `setsid -f "$@"; ${STAY}`, missedInScript: ["fallback"] },
-  { name: "double-fork", script: `(setsid "$@" >/dev/null 2>&1 &); ${STAY}`, missedInScript: ["fallback"] },
+  { name: "setsid", script: `setsid -f "$@"; ${STAY}` },
+  { name: "double-fork", script: `(setsid "$@" >/dev/null 2>&1 &); ${STAY}` },
   { name: "env", script: 'env -i "$@"; exit' },
   { name: "npm", script: 'cd "$(dirname "$0")"; WORKER="$*" exec npm start --no-update-notifier --logs-max=0' },
   { name: "prefork", script: 'PREFORK=2 exec "$@"', processes: 3 },
-  { name: "su-background", script: `${SU} "$* &"; ${STAY}`, missedInScript: ["fallback", "pam"] },
+  { name: "su-background", script: `${SU} "$* &"; ${STAY}` },
   {
     name: "su-detached",
     script: `${SU} "$* >/dev/null 2>&1 &"; ${STAY}`,
-    missedInScript: ["fallback", "pam"],
   },
   {
     name: "su-closed",
     script: `su - daemon -s /bin/bash -c "$* &>/dev/null 63<&- &"; ${STAY}`,
-    missedInDaemon: ["fallback", "pam"],
-    missedInScript: ["fallback", "pam"],
+    missedIn: ["fallback", "pam"],
   },
 ];
 

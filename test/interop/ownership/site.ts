@@ -110,12 +110,6 @@ export class Site {
     return names.filter((name) => /^(daemon|operation)-/.test(name));
   }
 
-  /** The number of login sessions that the node has recorded for its operations. */
-  followedSessions(node: ClusterNode): number {
-    const registry = this.cluster.machine(node).pathOf("/run/systole-nodes");
-    return readdirSync(registry).filter((name) => name.includes(".session.")).length;
-  }
-
   /** Restarts the node's process, with its services kept. */
   async restart(node: ClusterNode, beforeStart: (machine: SystemdMachine) => void = () => {}): Promise<void> {
     const machine = this.cluster.machine(node);

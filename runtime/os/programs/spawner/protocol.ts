@@ -7,7 +7,7 @@ import type { ChildRequest } from "../child.ts";
  * An upgrade replaces the files under a running node, so a spawner refuses a node with another value. Raise the number
  * with every change of the messages or arguments.
  */
-export const PROTOCOL = `5/${process.version}`;
+export const PROTOCOL = `6/${process.version}`;
 
 export type OutputName = "stdout" | "stderr";
 

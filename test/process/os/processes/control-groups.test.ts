@@ -13,7 +13,7 @@ import {
   useControlGroups,
 } from "../../../../runtime/os/processes/control-groups.ts";
 import { killUntilGone } from "../../../../runtime/os/processes/kill-all.ts";
-import { asOperation, operationGroup, unfinishedGroups } from "../../../../runtime/os/processes/operation-groups.ts";
+import { asOperation, operationTracking } from "../../../../runtime/os/processes/operation-groups.ts";
 import { type RunContext, runTool } from "../../../../runtime/os/programs/run.ts";
 import { eventually } from "../../../eventually.ts";
 import { cgroupRoot, requires } from "../../../lab/requires.ts";
@@ -50,7 +50,7 @@ describe("the control group of an operation", { skip: requires("cgroups", { bash
 
   test("runs no program once it is removed", async () => {
     const { code, stdout } = await asOperation("app", () => {
-      removeGroup(operationGroup("app") ?? "");
+      removeGroup(operationTracking("app")?.group ?? "");
       return run(["echo", "started"]);
     });
     assert.deepEqual([code, stdout], [126, ""]);
@@ -59,10 +59,9 @@ describe("the control group of an operation", { skip: requires("cgroups", { bash
   test("keeps what a finished script has left, and is removed after that has ended", async () => {
     const group = await asOperation("app", async () => {
       await run(["sh", "-c", "setsid sleep 600 >/dev/null 2>&1 &"]);
-      assert.deepEqual(unfinishedGroups(), [operationGroup("app")]);
-      return operationGroup("app") ?? "";
+      return operationTracking("app")?.group ?? "";
     });
-    assert.deepEqual([unfinishedGroups(), membersOf(group).length], [[], 1]);
+    assert.equal(membersOf(group).length, 1);
 
     await asOperation("app", async () => {
       killMembers(group);

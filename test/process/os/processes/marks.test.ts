@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { test } from "node:test";
-import { TOKEN_NAME } from "../../../../runtime/os/processes/daemon-token.ts";
 import { claimNode, markOf, newMark, nodeOf, nodesWith, startMarked } from "../../../../runtime/os/processes/marks.ts";
 import { findService } from "../../../../runtime/os/processes/service-search.ts";
+import { TOKEN_NAME } from "../../../../runtime/os/processes/tokens.ts";
 
 process.env["SYSTOLE_TEST_NODE"] = `${process.pid}`;
 const node = claimNode();

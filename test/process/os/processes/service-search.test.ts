@@ -7,8 +7,8 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { TOKEN_NAME } from "../../../../runtime/os/processes/daemon-token.ts";
 import { findService } from "../../../../runtime/os/processes/service-search.ts";
+import { TOKEN_NAME } from "../../../../runtime/os/processes/tokens.ts";
 
 const COUNTERS = ["/proc/stat", "/proc/sys/kernel/ns_last_pid"];
 

@@ -1,16 +1,21 @@
-// A daemon's token identifies its descendants outside its control group. They inherit it twice: as an environment
-// variable, and as the name of an open file. `su -` clears the environment, but leaves descriptors open.
+// A token identifies the descendants of a daemon or an operation outside its control group. They inherit it as the name
+// of an open file: `su -` clears the environment and the limits, but leaves descriptors open.
 
 import { closeSync } from "node:fs";
 import { createMemoryFile } from "../native.ts";
 import { procLink } from "./proc.ts";
 
+/** A daemon has its token in this environment variable too. */
 export const TOKEN_NAME = "SYSTOLE_DAEMON";
+/** LVM's commands would warn of the file on their error output, which scripts read. */
+export const TOKEN_ENVIRONMENT = { LVM_SUPPRESS_FD_WARNINGS: "1" };
+
 /** Above those that scripts redirect, and still within the kernel's smallest table of descriptors. */
 const TOKEN_DESCRIPTOR = 63;
-const TOKEN_LINK = new RegExp(`^/memfd:${TOKEN_NAME}=(\\S+)`);
+const FILE_PREFIX = "systole-token-";
+const TOKEN_LINK = new RegExp(`^/memfd:${FILE_PREFIX}(\\S+)`);
 
-type Descriptors = readonly ("ignore" | number)[];
+type Descriptors = readonly ("ignore" | "pipe" | number)[];
 
 /** Calls `start` with the standard descriptors, and that of the token. Without native calls, there is none. */
 export function startWithToken<Started>(
@@ -18,7 +23,7 @@ export function startWithToken<Started>(
   standard: Descriptors,
   start: (descriptors: Descriptors) => Started,
 ): Started {
-  const file = token === undefined ? undefined : createMemoryFile(`${TOKEN_NAME}=${token}`);
+  const file = token === undefined ? undefined : createMemoryFile(FILE_PREFIX + token);
   if (file === undefined) return start(standard);
 
   try {
