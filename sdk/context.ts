@@ -350,6 +350,8 @@ export interface Placement {
   readonly wasUnmanaged?: true;
   /** The addresses that groups and mandatory colocations tie to it, unless they could be meant for another server. */
   readonly virtualIps: readonly string[];
+  /** Only for a systemd unit: the sum of its timeouts for stop and start. */
+  readonly restartTimeoutMs?: number;
 }
 
 /** The part of `ctx` that needs no permission. */

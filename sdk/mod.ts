@@ -59,6 +59,7 @@ export type {
 export { defineDaemon } from "./daemon/define.ts";
 export { checkTimeMs, type HealthProblem } from "./daemon/findings.ts";
 export { type ExpectedResponse, urlHealth, urlProblem } from "./daemon/http.ts";
+export { serviceChecks } from "./daemon/service-checks.ts";
 export type {
   DaemonCommand,
   DaemonExchange,
@@ -126,7 +127,9 @@ export {
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
 export * from "./system-calls.ts";
-export { checkUnit, type SystemdAccess, SystemdUnit, unitProperty } from "./systemd-unit.ts";
+export type { SystemdAccess, UnitCall } from "./systemd/access.ts";
+export { checkUnit, unitProperty } from "./systemd/properties.ts";
+export { SystemdUnit } from "./systemd/unit.ts";
 export {
   defineTransport,
   type TransportConnection,

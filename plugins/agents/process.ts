@@ -8,17 +8,22 @@ import {
   type DaemonCommand,
   Duration,
   defineDaemon,
+  findCopies,
   LIMIT_NAMES,
   type ProcessLimits,
   Signal,
   type Static,
   Type,
+  urlProblem,
   Words,
 } from "systole/sdk";
 import { CLIENTS_COMMAND, hasClients } from "./shared/connections.ts";
 import { portOf, ReadyUrl, servingUrl } from "./shared/http.ts";
 
 const ABSOLUTE_PATH = { pattern: "^/", title: "an absolute path" };
+const LOOPBACK_URL = /^https?:\/\/(127\.[\d.]+|localhost|\[::1\])([:/]|$)/;
+/** A server that takes longer is not taken for a healthy one. */
+const STRANGER_TIMEOUT_MS = 1_000;
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
 
 function readLimits(text: string): ProcessLimits {
@@ -96,6 +101,7 @@ export default defineDaemon({
     group: ["{group}"],
     limits: ["*"],
     write: ["{logFile}"],
+    net: ["{readyUrl}"],
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   command: ({ params }) => commandOf(params),
@@ -108,6 +114,18 @@ export default defineDaemon({
       ? { incomplete: "The files of a program are not known. Set configurationFiles and dataPaths." }
       : { configuration: configurationFiles ?? [], data: dataPaths ?? [] },
   health: "{readyUrl}",
+  // A proxy may have the port. But what is healthy before the start is a copy, or would answer in the program's place.
+  async validate(ctx) {
+    const { readyUrl = "" } = ctx.params;
+    const criteria = LOOPBACK_URL.test(readyUrl) ? servingUrl(readyUrl) : undefined;
+    const listeners = criteria === undefined ? [] : await findCopies(ctx, "", [], [], criteria);
+    const stranger = listeners.find(({ startedBy }) => startedBy === "other");
+    if (stranger === undefined || (await urlProblem(ctx.fetch, readyUrl, { timeoutMs: STRANGER_TIMEOUT_MS }))) return;
+
+    const name = `${stranger.name} (pid ${stranger.identity?.pid})`;
+    const remedy = "If it is this service, stop it. Otherwise set readyUrl to a port of the program's own.";
+    throw new AgentError("generic", `${name} already answers ${readyUrl}, but the cluster did not start it. ${remedy}`);
+  },
   // Nothing tells a program that leaves connections waiting from one that hangs.
   isFull: async ({ params, run }, symptom) =>
     symptom === "dropped" && params.readyUrl !== undefined && (await hasClients(run, [portOf(params.readyUrl)])),

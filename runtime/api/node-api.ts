@@ -100,6 +100,12 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     }),
     survey: async ({ calls }) => (await import("../node/rpc/surveys.ts")).collectSurveys(host, config, calls),
     preflight: async (params) => (await import("../node/rpc/surveys.ts")).preflightOn(host, config, params),
+    "unit-inspect": async (params) => {
+      const all = await host.rpc.callAll("unit", params);
+      return {
+        nodes: all.flatMap(({ from, result }) => (result ? { node: nodeName(config.nodes, from), ...result } : [])),
+      };
+    },
     "service-check": async (query) => (await import("../node/rpc/service-check.ts")).relayCheck(host.rpc, query),
     "cluster-tool": async (query, caller) => {
       const { runClusterTool } = await import("./cluster-tool.ts");

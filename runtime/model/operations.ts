@@ -1,7 +1,10 @@
-// Inheritance of operations from a resource template.
+// The defaults of operations, and their inheritance from a resource template.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { isUnpromotedRole, sameText } from "./values/text.ts";
+
+/** Pacemaker's default, on which configurations that give an operation no timeout rely. */
+export const DEFAULT_TIMEOUT_MS = 20_000;
 
 /** Operations that never recur, whatever their interval. */
 export const NOT_RECURRING: ReadonlySet<string> = new Set([

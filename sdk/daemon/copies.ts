@@ -23,7 +23,8 @@ const LIKENESSES = {
 const DOUBTS = {
   mounts:
     "it has other mounts, and may be another installation. If it is this service, stop it. Otherwise run the resource on other nodes.",
-  configuration: "it has further configuration files. If it is this service, add them to the resource, or stop it.",
+  configuration:
+    "it has further configuration files. If it is this service, add them to the resource, or stop it. Otherwise give the resource a health URL on a port of its own.",
   other: "it may be another service. If it is this one, stop it. Otherwise give each its own address and data.",
 };
 
@@ -94,9 +95,13 @@ function vacancyBeside(obstacle: DaemonCopy | undefined): PreflightResult {
     : { notReady: `${describe(obstacle)} ${remedyFor(obstacle)}`, cause: "local" };
 }
 
+export function checkVacancyOf(found: readonly DaemonCopy[]): PreflightResult {
+  return vacancyBeside(found.find(isObstacle));
+}
+
 /** The daemon itself may not notice a taken address: it can share a port, or replace a Unix socket. */
 export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
-  return vacancyBeside((await search(spec, ctx)).find(isObstacle));
+  return checkVacancyOf(await search(spec, ctx));
 }
 
 /** No monitor reports a possible copy, so every start has to look for one. */

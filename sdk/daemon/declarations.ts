@@ -159,14 +159,16 @@ export function commandDigest(spec: AnyDaemonSpec, ctx: DaemonContext): string {
   return (hash >>> 0).toString(16);
 }
 
-export function addressesOf(spec: AnyDaemonSpec, ctx: DaemonContext): ListenAddress[] {
-  return fill(ctx, addressTemplates(spec)).map((address) => {
-    if (address.startsWith("/")) return { protocol: "unix", path: address };
+export function parseAddress(address: string): ListenAddress {
+  if (address.startsWith("/")) return { protocol: "unix", path: address };
 
-    const [, host, port, protocol] = ENDPOINT.exec(address) ?? [];
-    if (host === undefined) throw new AgentError("not-configured", `The socket ${address} needs an absolute path.`);
-    return { protocol: protocol === "udp" ? "udp" : "tcp", host, port: Number(port) };
-  });
+  const [, host, port, protocol] = ENDPOINT.exec(address) ?? [];
+  if (host === undefined) throw new AgentError("not-configured", `The socket ${address} needs an absolute path.`);
+  return { protocol: protocol === "udp" ? "udp" : "tcp", host, port: Number(port) };
+}
+
+export function addressesOf(spec: AnyDaemonSpec, ctx: DaemonContext): ListenAddress[] {
+  return fill(ctx, addressTemplates(spec)).map(parseAddress);
 }
 
 export function formatAddress(address: ListenAddress): string {

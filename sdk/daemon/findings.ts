@@ -13,10 +13,10 @@ export interface HealthProblem {
 
 export type Finding = Exclude<ResourceState, "stopped"> | ResourceReport | HealthProblem;
 
-export interface HealthCheck {
+export interface HealthCheck<State = Finding> {
   /** What has to answer, for messages. */
   readonly subject: string;
-  run(timeoutMs: number): Promise<Finding>;
+  run(timeoutMs: number): Promise<State | HealthProblem>;
 }
 
 const SYMPTOMS: Readonly<Record<string, Symptom>> = {

@@ -4,11 +4,19 @@ import { isAgentError } from "../errors.ts";
 import type { ListenAddress } from "../processes/types.ts";
 import { quotedOutput } from "../quoted-output.ts";
 import { addressesOf, fillUrl, formatAddress } from "./declarations.ts";
-import { type Finding, type HealthCheck, problemOf } from "./findings.ts";
+import { type Finding, type HealthCheck, type HealthProblem, problemOf } from "./findings.ts";
 import { urlProblem } from "./http.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonExchange, DaemonHealth } from "./spec.ts";
 
-async function exchange(ctx: DaemonContext, address: ListenAddress, script: DaemonExchange): Promise<Finding> {
+export interface Connector extends Pick<DaemonContext, "unix"> {
+  readonly tcp: Pick<DaemonContext["tcp"], "connect">;
+}
+
+async function exchange(
+  ctx: Connector,
+  address: ListenAddress,
+  script: DaemonExchange,
+): Promise<"running" | HealthProblem> {
   const { send = "", expect } = script;
   const connection =
     address.protocol === "unix"
@@ -43,9 +51,9 @@ function isFaultOfAgent(error: unknown): boolean {
 }
 
 /** What a late check has opened ends with the call. */
-async function within(timeoutMs: number, check: () => Promise<Finding>): Promise<Finding> {
+async function within<Found>(timeoutMs: number, check: () => Promise<Found>): Promise<Found | HealthProblem> {
   const timeout = AbortSignal.timeout(timeoutMs);
-  const late = new Promise<Finding>((resolve) => {
+  const late = new Promise<HealthProblem>((resolve) => {
     timeout.onabort = () => resolve({ reason: `It did not answer within ${timeoutMs} ms.`, symptom: "silent" });
   });
 
@@ -59,6 +67,25 @@ async function within(timeoutMs: number, check: () => Promise<Finding>): Promise
   }
 }
 
+export function urlCheck(ctx: Pick<DaemonContext, "fetch">, url: string): HealthCheck<"running"> {
+  return { subject: url, run: async (timeoutMs) => (await urlProblem(ctx.fetch, url, { timeoutMs })) ?? "running" };
+}
+
+/** Undefined without a TCP address or Unix socket. */
+export function exchangeCheck(
+  ctx: Connector,
+  addresses: readonly ListenAddress[],
+  script: DaemonExchange,
+): HealthCheck<"running"> | undefined {
+  const address = addresses.find(({ protocol }) => protocol !== "udp");
+  if (address === undefined) return undefined;
+
+  return {
+    subject: formatAddress(address),
+    run: (timeoutMs) => within(timeoutMs, () => exchange(ctx, address, script)),
+  };
+}
+
 /** Undefined if there is none with these parameters. */
 export function healthCheckOf(spec: AnyDaemonSpec, ctx: DaemonContext): HealthCheck | undefined {
   const { health } = spec;
@@ -66,16 +93,8 @@ export function healthCheckOf(spec: AnyDaemonSpec, ctx: DaemonContext): HealthCh
   if (typeof health === "function")
     return { subject: "the service", run: (timeoutMs) => within(timeoutMs, async () => findingOf(await health(ctx))) };
 
-  if (typeof health === "string") {
-    const url = fillUrl(ctx, health);
-    if (url === undefined) return undefined;
-    return { subject: url, run: async (timeoutMs) => (await urlProblem(ctx.fetch, url, { timeoutMs })) ?? "running" };
-  }
+  if (typeof health !== "string") return exchangeCheck(ctx, addressesOf(spec, ctx), health);
 
-  const address = addressesOf(spec, ctx).find(({ protocol }) => protocol !== "udp");
-  if (address === undefined) return undefined;
-  return {
-    subject: formatAddress(address),
-    run: (timeoutMs) => within(timeoutMs, () => exchange(ctx, address, health)),
-  };
+  const url = fillUrl(ctx, health);
+  return url === undefined ? undefined : urlCheck(ctx, url);
 }

@@ -7,6 +7,7 @@ import type { CopyOptions, DaemonCopy, ListenAddress, ProcessIdentity } from "./
 /**
  * Lists the processes that run this command or listen on one of the addresses, oldest first. The command needs
  * `permissions.daemon`, and each address `net` or `unix`. It scans all processes, so avoid it while the daemon runs.
+ * With an empty `program`, it lists only the listeners, also those at `options.listener`.
  */
 export async function findCopies(
   { daemon }: { readonly daemon: Daemon },

@@ -18,8 +18,9 @@ export function fakeSystemctl(active = "inactive", file = "disabled") {
       const state = states.get(unit) ?? active;
       if (verb === "show")
         return {
-          stdout: `LoadState=loaded\nActiveState=${state}\nSubState=x\nResult=exit-code\nUnitFileState=${file}\n`,
+          stdout: `Id=${unit}\nLoadState=loaded\nActiveState=${state}\nSubState=x\nResult=exit-code\nUnitFileState=${file}\n`,
         };
+      if (verb === "daemon-reload") return {};
       states.set(unit, verb === "start" ? "active" : state === "failed" && verb === "stop" ? "failed" : "inactive");
       return {};
     },

@@ -261,21 +261,15 @@ test("systemd-unit does not mistake the process of another unit for that of the 
   assert.equal(await systemdUnit.spec.monitor(world.context({ unit: "new.service" })), "stopped");
 });
 
-test("systemd-unit does not leave a start waiting for a unit that was active only for an instant", async () => {
-  const params = { unit: "db.service" };
-  /** The unit fails after this many polls have shown it active. */
-  const failingAfter = (polls: number) => {
-    const states = ["inactive", ...Array.from({ length: polls }, () => "active")];
-    const systemctl = (words: readonly string[]) => ({
-      stdout: words[1]?.includes("ActiveState") ? `ActiveState=${states.shift() ?? "failed"}\nResult=exit-code\n` : "",
-    });
-    return createFakeWorld({ commands: { mkdir: () => ({}), systemctl } }).context(params);
-  };
-  await assert.rejects(systemdUnit.spec.start(failingAfter(0)), /has failed \(exit-code\)/);
-  const context = failingAfter(1);
-  await systemdUnit.spec.start(context);
-  const answer = parseMonitorResult(await systemdUnit.spec.monitor(context));
-  assert.equal(answer?.state === "failed" && answer.final, true);
+test("systemd-unit fails the start of a unit that was active only for an instant", async () => {
+  // The job ends after the third reading.
+  for (const activePolls of [0, 1]) {
+    const states = ["inactive", "inactive", ...Array<string>(activePolls).fill("active")];
+    const show = () => `Id=db.service\nActiveState=${states.shift() ?? "failed"}\nResult=exit-code\n`;
+    const systemctl = (words: readonly string[]) => ({ stdout: words[1]?.includes("ActiveState") ? show() : "" });
+    const context = createFakeWorld({ commands: { mkdir: () => ({}), systemctl } }).context({ unit: "db.service" });
+    await assert.rejects(systemdUnit.spec.start(context), /db.service has failed \(exit-code\)/);
+  }
 });
 
 test("a health page that refuses the agent or limits its rate is degraded; any other error is a failure", async () => {

@@ -6,7 +6,7 @@ import { createEdits, type GroupPlace, type NewResource } from "../../model/edit
 import { findStatus } from "../../model/edits/move.ts";
 import { pairSet } from "../../model/edits/new-elements.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
-import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
+import { type EditResult, resourcePlaces, withCautions } from "../../model/edits/plan.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { type Agent, findAgent, findDevice, refuseMissing } from "../agents.ts";
 import { type Pairs, toPairs } from "../arguments.ts";
@@ -17,6 +17,7 @@ import type { IfMissing } from "../existing/compare.ts";
 import { existingResource } from "../existing/elements.ts";
 import type { Session } from "../session.ts";
 import { siteDefaultsFor } from "./site-defaults.ts";
+import { type UnitAdvice, unitAdvice } from "./unit-advice.ts";
 
 const SERVICE_MONITOR = "10s";
 /** Each monitor logs in to the device, and many devices tolerate few logins. */
@@ -48,14 +49,15 @@ export async function createDevice(session: Session, options: CreateOptions): Pr
   return create(session, options, await findDevice(session, options.agent, options.force), DEVICE_MONITOR);
 }
 
-function createWithSiteDefaults(cib: Element, resource: NewResource): EditResult {
+function createAsAdvised(cib: Element, resource: NewResource, advice: UnitAdvice): EditResult {
   const { id, agent, params } = resource;
   const primitive = element("primitive", { id, ...agent }, pairSet("instance_attributes", id, params, String));
-  const { parameters, warnings } = siteDefaultsFor(primitive, cib);
+  const site = siteDefaultsFor(primitive, cib);
+  const warnings = [...site.warnings, ...advice.warnings];
 
-  const planned = createEdits(cib, { ...resource, params: [...params, ...Object.entries(parameters)] });
-  if ("refused" in planned || warnings.length === 0) return planned;
-  return { ...planned, cautions: [...(planned.cautions ?? []), ...warnings] };
+  const { timeouts } = advice;
+  const planned = createEdits(cib, { ...resource, timeouts, params: [...params, ...Object.entries(site.parameters)] });
+  return "refused" in planned ? planned : withCautions(planned, warnings);
 }
 
 /** A repeated request does not wait for a resource that an operator has stopped. */
@@ -94,9 +96,15 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
   if (!force) refuseMissing(agent, new Set(resource.params.map(([name]) => name)));
 
   const otherwise = `"${id}" stays in the configuration.`;
+  let advice: UnitAdvice | undefined;
   return new Change(session, {
-    edit: (cib) =>
-      (options.ifMissing && existingResource(cib, resource, options.monitor)) || createWithSiteDefaults(cib, resource),
+    async edit(cib) {
+      const existing = options.ifMissing && existingResource(cib, resource, options.monitor);
+      if (existing) return existing;
+
+      advice ??= await unitAdvice(session, cib, { ...resource, agent });
+      return createAsAdvised(cib, resource, advice);
+    },
     check: checkAgents(session, force),
     goal: (cib) => (disabled || isDisabled(cib, id) ? undefined : { kind: "running", resources: [id], otherwise }),
     force,

@@ -1,17 +1,21 @@
 // What the configuration says about a resource on one node: `ctx.placement` of its agent.
 
 import type { Placement } from "../../../sdk/mod.ts";
-import type { Element } from "../../kernel/cib/element.ts";
-import { groupBy, memoize } from "../../kernel/objects.ts";
+import { type Element, element } from "../../kernel/cib/element.ts";
+import { given, groupBy, memoize } from "../../kernel/objects.ts";
 import { partnersOf } from "../dependencies.ts";
+import { defaultTimeouts } from "../edits/advised-timeouts.ts";
+import { DEFAULT_TIMEOUT_MS } from "../operations.ts";
 import { traitsOf } from "../plugins/traits.ts";
 import { isOnOneNode, runnableOn } from "../preflight/targets.ts";
 import { primitivesById } from "../records/preflight.ts";
+import { parseIntervalMs } from "../values/duration.ts";
+import { literalValue } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import { isInMaintenance, unmanagedPrimitives } from "./guest-holds.ts";
 import type { Moment } from "./moment.ts";
 import { propertiesIn } from "./properties.ts";
-import { agentOf, baseId, type ConfiguredResource, isDisabled } from "./resources.ts";
+import { agentOf, baseId, type ConfiguredResource, isDisabled, writtenOperations } from "./resources.ts";
 import { bindingOn, virtualIpsOf } from "./virtual-ips.ts";
 
 /** A remote node has its name as its id. */
@@ -57,6 +61,22 @@ function virtualIpsFor(resource: ConfiguredResource, cib: Element, configuration
   return [...tied].flatMap((id) => addresses.get(id) ?? []);
 }
 
+/** Undefined unless the resource is a systemd unit. */
+function restartTimeoutMs(resource: ConfiguredResource, configuration: Configuration): number | undefined {
+  const { attributes } = resource.config;
+  const hasUnitClass = ["systemd", "service"].includes(attributes["class"] ?? "");
+  if (!hasUnitClass && traitsOf(agentOf(resource), configuration).unitParameter === undefined) return undefined;
+
+  const defaults = defaultTimeouts(configuration.element);
+  const timeoutMs = (name: string): number => {
+    const written = writtenOperations(resource.config).find((operation) => operation.attributes["name"] === name);
+    const operation = written ?? element("op", { name });
+    const timeout = operation.attributes["timeout"] ?? literalValue(operation, "meta_attributes", "timeout");
+    return parseIntervalMs(timeout ?? defaults(attributes, operation)) || DEFAULT_TIMEOUT_MS;
+  };
+  return timeoutMs("stop") + timeoutMs("start");
+}
+
 function readerFor(node: NodeName, cib: Element, moment: Moment): (resource: ConfiguredResource) => Placement {
   const configuration = configurationAt(cib, moment);
   const mayRun = runnableOn(cib, node.name, moment, "lasting");
@@ -68,6 +88,7 @@ function readerFor(node: NodeName, cib: Element, moment: Moment): (resource: Con
     virtualIps: virtualIpsFor(resource, cib, configuration).flatMap(
       (virtualIp) => bindingOn(node, virtualIp, configuration).addresses,
     ),
+    ...given({ restartTimeoutMs: restartTimeoutMs(resource, configuration) }),
   }));
 }
 

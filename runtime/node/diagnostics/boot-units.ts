@@ -1,6 +1,7 @@
-// Finds the systemd units that start at boot although the cluster decides where their services run.
+// Finds the systemd units that start by themselves although the cluster decides where their services run.
 
-import type { Systemctl } from "../../../sdk/systemd-ordering.ts";
+import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
+import { unitProperty } from "../../../sdk/systemd/properties.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { traitValues } from "../../model/plugins/traits.ts";
@@ -9,12 +10,10 @@ import { type Definition, definitionOn, primitivesById } from "../../model/recor
 import { parseBoolean } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
-import { propertyOf } from "./own-unit.ts";
+import { familyOf, restartFindings, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Half of the findings that a health check may have. */
 const MAX_UNITS = 512;
-/** Neither a pattern nor a template, for which systemctl would not print exactly one unit. */
-const UNIT_NAME = /^[\w:.\\-]+(@[\w:\\-][\w:.\\-]*)?$/;
 
 interface ServiceUnit {
   readonly resource: string;
@@ -40,26 +39,20 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
     .filter(({ meta, parent }) => parseBoolean(meta.get("is-managed")) !== false && parent?.config.name !== "bundle")
     .flatMap((resource) => unitsOf(definitionOn(cib, resource, node, moment)));
   const units = all.filter(({ name }) => UNIT_NAME.test(name)).slice(0, MAX_UNITS);
-  if (units.length === 0) return [];
 
-  const shown = await systemctl([
-    "show",
-    "--property=Id,UnitFileState,SubState",
-    "--",
-    ...units.map(({ name }) => name),
-  ]);
-  const blocks = shown.split("\n\n");
+  const read = unitReader(systemctl);
+  const findingsOf = async ({ resource, name, isPackaged }: ServiceUnit): Promise<Finding[]> => {
+    const family = await familyOf(read, name);
+    if (family === undefined) return [];
+    if (!isPackaged) return [...(await starterFindings(read, family, resource)), ...restartFindings(family, resource)];
 
-  // By id, because a unit has aliases.
-  const findings = new Map<string, Finding>();
-  for (const [index, { resource, isPackaged }] of units.entries()) {
-    const value = (property: string) => propertyOf(blocks[index] ?? "", property);
-    // A packaged unit that runs is either another instance, or a stray copy that the agent reports.
-    if (value("UnitFileState") !== "enabled" || (isPackaged && value("SubState") === "running")) continue;
+    // A packaged unit that runs is either another instance, or a stray copy that the agent reports. Its parts may be
+    // other instances too.
+    const isRunning = unitProperty(family.main, "SubState") === "running";
+    return isRunning ? [] : await starterFindings(read, { ...family, parts: [] }, resource);
+  };
 
-    const unit = value("Id");
-    const text = `${unit} starts at boot, so the service of ${resource} can run outside the cluster's control, or on two nodes. Disable the unit.`;
-    findings.set(unit, { topic: "cluster", text, command: `systemctl disable ${unit}` });
-  }
-  return [...findings.values()];
+  // Several resources can have one cause.
+  const findings = (await Promise.all(units.map(findingsOf))).flat();
+  return [...new Map(findings.map((finding) => [finding.command, finding])).values()].slice(0, MAX_UNITS);
 }

@@ -1,7 +1,7 @@
 // Finds the systemd unit in which the node runs, and checks its settings.
 
 import { readFileSync } from "node:fs";
-import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts";
+import { orderingCycle, type Systemctl } from "../../../sdk/systemd/ordering.ts";
 import { hasControlGroups } from "../../os/processes/control-groups.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";

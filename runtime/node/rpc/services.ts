@@ -56,6 +56,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   rpc.serve("proof", runTrial);
   serveEvents(rpc, deps.findEvents);
   serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
+  rpc.serve("unit", async (query) => (await import("../diagnostics/unit-inspection.ts")).inspectUnitHere(query));
   serveLinks(rpc, () => deps.network.report());
   rpc.serve("output", async ({ query }) => (await import("./output.ts")).awaitOutput(query, deps));
   const machine = thisMachine();

@@ -2,7 +2,7 @@
 // systemd would stop at once. So a transient unit is ordered between that scope and the node. Unlike a drop-in, it needs
 // no reload of systemd, and it disappears with the scope.
 
-import { NODE_UNITS, ORDER_UNIT_PREFIX, orderingCycle } from "../../../sdk/systemd-ordering.ts";
+import { NODE_UNITS, ORDER_UNIT_PREFIX, orderingCycle } from "../../../sdk/systemd/ordering.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";
 import { processFacts, procText } from "../../os/processes/proc.ts";

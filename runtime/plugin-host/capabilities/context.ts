@@ -270,7 +270,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallP
     signal: guard((name) => daemon.signal(name)),
     stop: guard((options = {}) => daemon.stop(withSignal(options, log), stopCall())),
     findCopies: guard(async (program, args, addresses, options = {}) => {
-      await permitted(program, args, options);
+      if (program !== "") await permitted(program, args, options);
       for (const address of addresses) grants.check(listenerRequest(address));
 
       const { findCopies } = await import("./daemon-copies.ts");

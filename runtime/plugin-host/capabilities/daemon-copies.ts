@@ -106,7 +106,8 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   if (likeness === undefined) return undefined;
 
   // No likeness is a proof while the process may have other files.
-  const doubt = await doubtOf(candidate, likeness.targets, scan.files);
+  const proven = likeness.match === "possible" ? [] : likeness.targets;
+  const doubt = await doubtOf(candidate, proven, scan.files);
   const match = doubt === undefined || likeness.match === "address" ? likeness.match : "possible";
 
   const name = procText(`${pid}/comm`)?.trim();
@@ -128,11 +129,13 @@ export async function findCopies(
   signal: AbortSignal,
 ): Promise<DaemonCopy[]> {
   const required = search.listener && (await findListeners([withoutName(search.listener)]));
-  const listeners = await findListeners(search.addresses);
-  if (needsListener(search) && required?.length === 0 && listeners.length === 0) return [];
+  const hasProgram = search.program !== "";
+  const listeners = [...(await findListeners(search.addresses)), ...((!hasProgram && required) || [])];
+  const needsSocket = !hasProgram || (needsListener(search) && required?.length === 0);
+  if (needsSocket && listeners.length === 0) return [];
 
   const files = new Files();
-  const targets = await resolveTargets(search, files);
+  const targets = hasProgram ? await resolveTargets(search, files) : [];
   const scan = { targets, files, listeners, required };
   const unheld = new Set(listeners.map(({ socket }) => socket));
 

@@ -50,12 +50,12 @@ export async function callDirectly(written: AgentCall, options: DirectOptions): 
     try {
       const call = { ...written, parameters: (await resolveSecrets(written.parameters, written.resource.id)).given };
       const command = await kind.command(call, run, () => {});
-      if ("code" in command) return { ...command, ...silent };
+      if ("perform" in command) return { ...(await command.perform(signal)), ...silent };
 
       const args = options.action === undefined ? command.args : [options.action];
-      const result = command.result ?? (await run(command.path, args, command.environment));
+      const result = await run(command.path, args, command.environment);
       const ended = { code: OCF.genericError, reason: signal.aborted ? "Timed out" : "Killed by a signal" };
-      return { ...result, ...(result.code < 0 ? ended : kind.interpret(result, call)) };
+      return { ...result, ...(result.code < 0 ? ended : command.interpret(result)) };
     } catch (error) {
       if (signal.aborted) return { code: OCF.genericError, reason: "Timed out", ...silent };
       if (!isAgentError(error)) throw error;

@@ -36,9 +36,15 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
       const reload = metadata === undefined ? undefined : reloadAction(metadata);
       const action = call.verb === "reload" && reload !== undefined ? reload : actionOf(call.verb);
       const environment = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf(call) };
-      return { path: found.path, args: [action], environment, ...given({ notes: metadata && notesOf(metadata) }) };
+      const interpret = (result: RunResult) => ({ code: result.code, reason: reasonOf(result) });
+      return {
+        path: found.path,
+        args: [action],
+        environment,
+        interpret,
+        ...given({ notes: metadata && notesOf(metadata) }),
+      };
     },
-    interpret: (result) => ({ code: result.code, reason: reasonOf(result) }),
     async preflight(call, { run, redact }) {
       const { id, provider = "", type } = call.resource;
       const found = await agents.find(id, { provider, type }).catch((error: unknown) => {

@@ -10,7 +10,6 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { oneLine, plainText } from "../../model/one-line.ts";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import { isDistinctive, isPasswordName, secretsInParameter } from "../../model/secrets.ts";
-import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { type CommandResult, type RunContext, runCommand } from "../../os/programs/run.ts";
 import type { AgentCall, AgentOutcome, ParameterNotes } from "../../services/calls.ts";
 import type { Invocation } from "../../services/start-records/invocation.ts";
@@ -26,8 +25,12 @@ export interface ScriptCommand {
   readonly args: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly notes?: ParameterNotes;
-  /** Present if the class has already run the command. */
-  readonly result?: RunResult;
+  interpret(result: RunResult): ScriptResult;
+}
+
+/** A call that the class carries out itself, with several programs. */
+export interface Procedure {
+  perform(signal: AbortSignal): Promise<ScriptResult>;
 }
 
 /** An OCF exit code, with the script's reason if it gave one. */
@@ -48,25 +51,17 @@ export interface ScriptCheck {
 
 /** A built-in class of resource agents, such as `ocf` or `systemd`. */
 export interface AgentClass {
-  /**
-   * Prepares the call, using `run` if needed. Returns a result directly if nothing has to run. Rejects with AgentError
-   * if the agent cannot run here.
-   */
+  /** Prepares the call. Rejects with AgentError if the agent cannot run here. */
   command(
     call: AgentCall,
     run: RunProgram,
     warn: (text: string) => void,
     configured?: Invocation["configured"],
-  ): Promise<ScriptCommand | ScriptResult>;
-  interpret(result: RunResult, call: AgentCall): ScriptResult;
+  ): Promise<ScriptCommand | Procedure>;
   /** Whether a start could succeed on this node. Changes nothing. Rejects like `command`. */
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
-  /** For a result that is not a success: a better reason, if the system has one. `run` has a short deadline. */
-  explain?(result: RunResult, call: AgentCall, run: RunProgram): Promise<string | undefined>;
-  /** After a successful stop: resolves when nothing of the service is left. */
-  confirmStop?(type: string, run: RunProgram, warn: (text: string) => void): Promise<void>;
   /** Undoes what the class has set up for a service that keeps running outside the cluster. */
-  release?(type: string, run: RunProgram): Promise<void>;
+  release?(type: string, run: RunProgram, signal: AbortSignal): Promise<void>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
 }
@@ -76,10 +71,8 @@ const LOGGED_LINES = 50;
 const LOGGED_CHARACTERS = 500;
 
 const MAX_REASON_CHARACTERS = 300;
-/** Room for the output that an explanation quotes. */
+/** Room for the output that a procedure quotes. */
 const MAX_EXPLANATION_CHARACTERS = 900;
-/** Recovery does not wait longer for an explanation. */
-const EXPLAIN_TIMEOUT_MS = 1_000;
 /** Far more than is quoted, because it is redacted first. */
 const KEPT_ERROR_BYTES = 16_384;
 
@@ -125,13 +118,17 @@ export class ScriptAgents implements ScriptRunner {
     const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, deps);
     const warn = (text: string) => this.#deps.log({ level: "warn", text, plugin, resource: resource.id });
     const command = await kind.command(call, run, warn, invocation.configured);
-    if ("code" in command) return { outcome: "exit", ...command };
 
     signal.throwIfAborted();
     invocation.begin({ permissions: {} });
+    if ("perform" in command) {
+      const { code, reason } = await command.perform(signal);
+      return { outcome: "exit", code, reason: oneLine(redact(reason, secrets), MAX_EXPLANATION_CHARACTERS) };
+    }
+
     const { path, notes } = command;
     const hidden = [...secrets, ...secretValues(parameters, notes)];
-    const result: CommandResult = command.result ?? (await this.#runScript(resource.id, command, deps, hidden));
+    const result = await this.#runScript(resource.id, command, deps, hidden);
 
     if (result.code < 0) {
       this.#log(call, result, result.code, hidden);
@@ -140,16 +137,12 @@ export class ScriptAgents implements ScriptRunner {
       return { outcome: "unknown", reason, ...given({ notes }) };
     }
 
-    const { code, reason } = kind.interpret(result, call);
+    const { code, reason } = command.interpret(result);
     this.#log(call, result, code, hidden);
-    if (verb === "stop" && code === OCF.ok) await kind.confirmStop?.(resource.type, run, warn);
-
-    const explanation = code === OCF.ok ? undefined : await explanationOf(kind, result, call, deps);
-    const limit = explanation === undefined ? MAX_REASON_CHARACTERS : MAX_EXPLANATION_CHARACTERS;
     return {
       outcome: "exit",
       code,
-      reason: oneLine(redact(explanation ?? reason, hidden), limit),
+      reason: oneLine(redact(reason, hidden), MAX_REASON_CHARACTERS),
       ...given({ notes }),
     };
   }
@@ -160,11 +153,12 @@ export class ScriptAgents implements ScriptRunner {
     signal: AbortSignal,
   ): Promise<void> {
     const context = { signal, childEnvironment: this.#deps.childEnvironment };
-    const run: RunProgram = (program, args) => runCommand(program, args, {}, context);
+    const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, context);
 
     // No plugin is called for a release. One that runs a unit has the same drop-in as the class.
     const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
-    await this.#classes.get(unit === undefined ? resource.class : "systemd")?.release?.(unit ?? resource.type, run);
+    const kind = this.#classes.get(unit === undefined ? resource.class : "systemd");
+    await kind?.release?.(unit ?? resource.type, run, signal);
   }
 
   async preflight(
@@ -223,24 +217,6 @@ export class ScriptAgents implements ScriptRunner {
       this.#deps.log({ level, text, plugin, resource: resource.id });
     }
   }
-}
-
-/** Never rejects, and leaves most of the call's time: an explanation must not change the result. */
-async function explanationOf(
-  { explain }: AgentClass,
-  result: RunResult,
-  call: AgentCall,
-  context: RunContext,
-): Promise<string | undefined> {
-  if (explain === undefined) return undefined;
-  const perform = (signal: AbortSignal) => {
-    const run: RunProgram = (path, args) =>
-      unlessAborted(runCommand(path, args, { allowFailure: true }, { ...context, signal }), signal);
-    return explain(result, call, run);
-  };
-  return await withDeadline(Math.min(EXPLAIN_TIMEOUT_MS, call.timeoutMs / 4), perform, context.signal).catch(
-    () => undefined,
-  );
 }
 
 /**

@@ -6,10 +6,10 @@ import type { AgentCall, AgentVerb } from "../../services/calls.ts";
 import { ResourceError } from "../plugin-error.ts";
 
 /** Translates the verb. Throws AgentError if it is unsupported, or the service name is invalid. */
-export function verbFor(
+export function verbFor<Action extends string>(
   { resource, verb }: Pick<AgentCall, "resource" | "verb">,
-  verbs: Partial<Record<AgentVerb, string>>,
-): string {
+  verbs: Partial<Record<AgentVerb, Action>>,
+): Action {
   const action = verbs[verb];
   if (action === undefined) throw new ResourceError("unimplemented", resource.id, `a system service cannot "${verb}".`);
   const problem = serviceNameProblem({ class: resource.class, type: resource.type });

@@ -3,11 +3,12 @@
 
 import { join } from "node:path";
 import { AgentError } from "../../../sdk/errors.ts";
-import { assert } from "../../kernel/assert.ts";
+import type { RunResult } from "../../../sdk/mod.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { ANYBODY_MAY_EXECUTE } from "../../os/programs/find-program.ts";
-import type { AgentClass, ScriptCommand } from "./script-agents.ts";
+import type { AgentCall } from "../../services/calls.ts";
+import type { AgentClass, ScriptCommand, ScriptResult } from "./script-agents.ts";
 import { lastLine, SYSTEM_PATHS, verbFor } from "./service-common.ts";
 import type { SystemdPaths } from "./systemd-units.ts";
 
@@ -28,11 +29,8 @@ export function systemServices(
   const present = () => (ownFacts(paths.runtimeDirectory) === undefined ? lsb : systemd);
   const service: AgentClass = {
     command: (call, run, warn) => present().command(call, run, warn),
-    interpret: (result, call) => present().interpret(result, call),
     preflight: (call, check) => present().preflight(call, check),
-    explain: async (result, call, run) => present().explain?.(result, call, run),
-    confirmStop: async (type, run, warn) => present().confirmStop?.(type, run, warn),
-    release: async (type, run) => present().release?.(type, run),
+    release: async (...args) => present().release?.(...args),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };
@@ -46,19 +44,12 @@ function lazySystemdUnits(paths: SystemdPaths): Required<AgentClass> {
     loaded ??= systemdUnits(paths);
     return loaded;
   };
-  const afterCommand = () => {
-    assert(loaded !== undefined, "a result of the class systemd before its first command");
-    return loaded;
-  };
 
   return {
     command: async (...args) => (loaded ?? (await load())).command(...args),
     preflight: async (...args) => (await load()).preflight(...args),
     release: async (...args) => (await load()).release(...args),
-    interpret: (...args) => afterCommand().interpret(...args),
-    explain: (...args) => afterCommand().explain(...args),
-    confirmStop: (...args) => afterCommand().confirmStop(...args),
-    watchesOf: (type) => afterCommand().watchesOf(type),
+    watchesOf: (type) => loaded?.watchesOf(type) ?? [],
   };
 }
 
@@ -72,7 +63,7 @@ function initScripts(
       const path = join(directory, call.resource.type);
       if ((await visibleFacts(path)) === undefined)
         throw new AgentError("not-installed", `${call.resource.id}: this node has no ${path}.`);
-      return { path, args: [action], environment };
+      return { path, args: [action], environment, interpret: (result) => scriptResult(result, call) };
     },
     async preflight({ resource }) {
       verbFor({ resource, verb: "start" }, { start: "start" });
@@ -81,12 +72,14 @@ function initScripts(
       if (facts?.type === "file" && (facts.mode & ANYBODY_MAY_EXECUTE) !== 0) return "ready";
       return { notReady: `${path} ${facts === undefined ? "does not exist" : "is not executable"}.`, cause: "local" };
     },
-    interpret(result, { verb }) {
-      // A script may report a stopped service as a failure.
-      if (verb === "monitor")
-        return { code: DEAD.has(result.code) ? OCF.notRunning : result.code, reason: lastLine(result) };
-      const isDone = result.code === OCF.ok || (verb === "stop" && result.code === OCF.notRunning);
-      return { code: isDone ? OCF.ok : result.code, reason: isDone ? "" : lastLine(result) };
-    },
   };
+}
+
+function scriptResult(result: RunResult, { verb }: AgentCall): ScriptResult {
+  // A script may report a stopped service as a failure.
+  if (verb === "monitor")
+    return { code: DEAD.has(result.code) ? OCF.notRunning : result.code, reason: lastLine(result) };
+
+  const isDone = result.code === OCF.ok || (verb === "stop" && result.code === OCF.notRunning);
+  return { code: isDone ? OCF.ok : result.code, reason: isDone ? "" : lastLine(result) };
 }

@@ -5,7 +5,7 @@
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
-import { unitProperty } from "../../../sdk/systemd-unit.ts";
+import { listProperty, unitProperty } from "../../../sdk/systemd/properties.ts";
 import type { FilesRequest } from "../../model/preflight/survey.ts";
 import { fileCall, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
@@ -40,11 +40,6 @@ export function showArguments(unit: string): string[] {
 
 export function showUnit(unit: string, signal: AbortSignal): Promise<RunResult> {
   return runCommand("systemctl", showArguments(unit), {}, { signal, childEnvironment: {} });
-}
-
-/** systemctl quotes the items of a list as a shell would. */
-function listProperty(shown: RunResult, name: string): string[] {
-  return (unitProperty(shown, name).match(/"(\\.|[^"\\])*"|\S+/g) ?? []).map((word) => word.replace(/"|\\(.)/g, "$1"));
 }
 
 /** None if the unit sees other files than the node does. */

@@ -20,7 +20,7 @@ import { activitySchema } from "../peer/activity.ts";
 import { agentRequestSchema } from "../peer/agent-requests.ts";
 import { sha512 } from "../peer/bundle.ts";
 import { eventQuerySchema } from "../peer/events.ts";
-import { healthCheckSchema } from "../peer/health-check.ts";
+import { healthCheckSchema, unitInspectionSchema, unitRequest } from "../peer/health-check.ts";
 import {
   changeOutcomeSchema,
   changeRequestSchema,
@@ -217,6 +217,12 @@ export const API = {
     params: closed({ node: Type.String(), ...preflightRequest }),
     result: closed(preflightResponse),
     access: { role: "change", acl: "writes-all", reveals: "what agents find with any parameters" },
+  },
+  /** Feature level 8. Asks systemd on each member for the timeouts of a unit, and for what else can start it. */
+  "unit-inspect": {
+    params: closed(unitRequest),
+    result: closed({ nodes: Type.Array(closed({ node: Type.String(), ...unitInspectionSchema.properties })) }),
+    access: { role: "change", acl: "writes-all", reveals: "how any systemd unit is configured" },
   },
   /** Feature level 7. Has a member check a service at a virtual IP of the configuration, for a drill. */
   "service-check": {

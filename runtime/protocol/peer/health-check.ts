@@ -14,6 +14,16 @@ export const findingSchema = closed({
 });
 export type Finding = Infer<typeof findingSchema>;
 
+const name = Type.String({ maxLength: 256 });
+export const unitRequest = { unit: name, resource: name };
+/** The timeouts are the longest finite ones of the unit and its parts. */
+export const unitInspectionSchema = closed({
+  findings: Type.Array(findingSchema, { maxItems: 1_024 }),
+  startTimeoutMs: Type.Optional(Type.Number()),
+  stopTimeoutMs: Type.Optional(Type.Number()),
+});
+export type UnitInspection = Infer<typeof unitInspectionSchema>;
+
 /** The result of one node, for clients. `answer` is absent if the node is busy or too old. */
 export const healthCheckSchema = closed({
   node: Type.String(),

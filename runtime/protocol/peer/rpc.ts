@@ -16,7 +16,7 @@ import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
-import { findingSchema } from "./health-check.ts";
+import { findingSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
@@ -116,6 +116,8 @@ const METHODS = {
     timeoutMs: 15_000,
     isDiagnostic: true,
   },
+  /** Asks systemd about a unit that is not configured yet. */
+  unit: { params: unitRequest, result: unitInspectionSchema.properties, timeoutMs: 5_000, isDiagnostic: true },
   /** Lists the resources with a pending operation, and the version of the CIB that has all other results. */
   pending: {
     params: {},

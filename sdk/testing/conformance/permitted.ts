@@ -156,7 +156,7 @@ function requestsOf({ name, args }: CapabilityCall, permissions: Permissions, va
       return [{ kind: "unix", path: absolutePath(String(first)) }];
     case "daemon.findCopies":
       return [
-        { kind: "daemon", program: String(first), args: texts(second) },
+        ...(first === "" ? [] : [{ kind: "daemon", program: String(first), args: texts(second) } as const]),
         ...(Array.isArray(third) ? third.map(listenerRequest) : []),
         ...optionRequests(args[3], values),
       ];

@@ -147,9 +147,18 @@ function commandEvidence(
   return { program: isOpaque || hidesScript || isRelated ? "unknown" : "other", hasArguments };
 }
 
+function uidOf({ thread }: Candidate): number {
+  return Number(/^Uid:\s+(\d+)/m.exec(procText(`${thread}/status`) ?? "")?.[1]);
+}
+
+/** Another instance can have the same command, and take its data from its user or from an undeclared variable. */
+function needsMore(candidate: Candidate, { data = [], user }: Target): boolean {
+  return data.length > 0 || (user === undefined && uidOf(candidate) !== process.getuid?.());
+}
+
 async function settingsOf(candidate: Candidate, target: Target, files: Files): Promise<Evidence["settings"]> {
   const { env = {}, directory, user } = target;
-  const uid = Number(/^Uid:\s+(\d+)/m.exec(procText(`${candidate.thread}/status`) ?? "")?.[1]);
+  const uid = uidOf(candidate);
   // Without a declared user, the daemon may change to any.
   const hasUser = user === undefined || uid === findAccount(user)?.uid;
   const differing = Object.keys(env).filter((name) => candidate.variable(name) !== env[name]);
@@ -248,5 +257,6 @@ export async function evidenceOf(
     files: candidate.isInContainer ? "unknown" : named === "unknown" && isInPath ? "same" : named,
     address: isAlike && address === "absent" && (await listensAnywhere(candidate)) ? "other" : address,
     usesData,
+    needsMore: needsMore(candidate, target),
   };
 }

@@ -20,11 +20,13 @@ export interface Evidence {
   readonly address: "same" | "wider" | "narrower" | "other" | "absent" | "undeclared";
   /** It has a file of the data open for writing, or works in a declared path and hides its arguments. */
   readonly usesData: boolean;
+  /** Its command alone does not identify the service: it has declared data, or the process runs as an undeclared user. */
+  readonly needsMore: boolean;
 }
 
 /** Undefined if it is something else. */
 export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "address"> | undefined {
-  const { program, hasArguments, settings, files, address, usesData } = evidence;
+  const { program, hasArguments, settings, files, address, usesData, needsMore } = evidence;
   if (program === "other" || files === "other") return undefined;
 
   const listens = address === "same" || address === "wider";
@@ -33,7 +35,7 @@ export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "addre
   const isIdentical = hasCommand && settings === "same";
   const usesFiles = files === "same" || usesData;
   if (hasCommand && address === "same") return "command";
-  if (isIdentical && (overlaps || address === "undeclared")) return "command";
+  if (isIdentical && (overlaps || (address === "undeclared" && !needsMore))) return "command";
   if (hasCommand && settings !== "unset" && usesFiles && address !== "other") return "command";
 
   // Another command needs the address: a second instance, a backup or a check may use the same files.

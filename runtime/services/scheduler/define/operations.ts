@@ -3,6 +3,7 @@
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { flatMap, sortInPlace } from "../../../kernel/objects.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../../model/operations.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";
 import { parseInstant } from "../../../model/values/iso8601.ts";
 import { compareText, parseBoolean } from "../../../model/values/text.ts";
@@ -11,8 +12,6 @@ import { parametersOf } from "./parameters.ts";
 import { parseRole } from "./roles.ts";
 import { choiceOf } from "./settings.ts";
 
-/** Pacemaker's default, on which configurations that give an operation no timeout rely. */
-const DEFAULT_TIMEOUT_MS = 20_000;
 /** An <op> with the old name "migrate" configures both. */
 const MIGRATIONS = new Set(["migrate_to", "migrate_from"]);
 const POLICIES = ["ignore", "block", "stop", "demote", "restart", "fence", "standby", "restart-container"] as const;

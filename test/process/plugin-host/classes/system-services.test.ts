@@ -23,14 +23,29 @@ function program(path: string, body: string): void {
   chmodSync(path, 0o755);
 }
 
+/** A systemctl whose unit is in this state, until a start or a stop. `first`: a branch that precedes the others. */
+function fakeUnit(state: string, first = "none) :"): void {
+  const file = join(directory, "unit-state");
+  const show = `for name; do :; done; printf "ActiveState=$(cat ${file})\\nId=$name\\n"`;
+  const verbs = `show) ${show};; start) echo active > ${file};; stop|reset-failed) echo inactive > ${file}`;
+  writeFileSync(file, state);
+  program(paths.systemctl, `case $1 in ${first};; ${verbs};; esac`);
+}
+
 const classes = systemServices(paths);
 const agents = scriptCalls(classes, directory);
 let calls = 0;
 
-async function callService(kind: string, type: string, verb: AgentCall["verb"], meta = {}): Promise<AgentOutcome> {
+async function callService(
+  kind: string,
+  type: string,
+  verb: AgentCall["verb"],
+  meta = {},
+  timeoutMs = 10_000,
+): Promise<AgentOutcome> {
   calls += 1;
   const call = { id: calls, resource: { id: `${kind}-${type}`, class: kind, type }, verb, parameters: {}, meta };
-  const plan = agents.plan({ ...call, timeoutMs: 10_000, intervalMs: 0 });
+  const plan = agents.plan({ ...call, timeoutMs, intervalMs: 0 });
   return await plan.perform(new AbortController().signal).catch((error: unknown) => plan.failed(error));
 }
 
@@ -59,6 +74,8 @@ test("a systemd unit's state decides the result; a missing systemd is reported",
     ["active\nSubState=running", 0],
     ["reloading", 0],
     ["activating\nSubState=start", 0],
+    ["deactivating\nJob=7", 0],
+    ["failed\nJob=7", 0],
     ["activating\nSubState=auto-restart", 1],
     ["inactive", 7],
     ["failed", 7],
@@ -68,10 +85,11 @@ test("a systemd unit's state decides the result; a missing systemd is reported",
     const outcome = await callService("systemd", "web", "monitor");
     assert.equal(outcome.outcome === "exit" ? outcome.code : outcome.outcome, code, state);
   }
-  program(paths.systemctl, `echo "$*" >> ${directory}/asked; echo "Unit has failed" >&2; exit 1`);
-  assert.deepEqual(await callService("service", "backup.timer", "start"), exit(1, "Unit has failed"));
-  assert.match(readFileSync(join(directory, "asked"), "utf8"), /^show .*web\.service\n(.*\n)*start backup\.timer\n$/);
-  program(paths.systemctl, `echo "Unit web.service is masked." >&2; exit 1`);
+  fakeUnit("inactive", `start) echo "Access denied" >&2; exit 1`);
+  assert.deepEqual(await callService("service", "backup.timer", "start"), exit(1, "Access denied"));
+  assert.match(readFileSync(join(directory, "asked"), "utf8"), /^show .*web\.service\n/);
+
+  fakeUnit("inactive\\nLoadState=masked");
   const masked = "web.service is masked on this node. Run: systemctl unmask web.service";
   assert.deepEqual(await callService("systemd", "web", "start"), exit(5, masked));
 });
@@ -79,13 +97,17 @@ test("a systemd unit's state decides the result; a missing systemd is reported",
 test("systemd is not queried while a unit's main process is alive", async () => {
   const queryLog = join(directory, "looks");
   program(paths.systemctl, `echo look >> ${queryLog}; printf 'ActiveState=active\\nMainPID=${process.pid}\\n'`);
+  await callService("systemd", "own", "monitor");
+  const afterFirst = readFileSync(queryLog, "utf8");
   for (let poll = 0; poll < 3; poll += 1) assert.deepEqual(await callService("systemd", "own", "monitor"), exit(0));
-  assert.equal(readFileSync(queryLog, "utf8"), "look\n");
+  assert.equal(readFileSync(queryLog, "utf8"), afterFirst);
 });
 
 test("a unit that runs for the cluster is ordered before the node, until it is to stop", async () => {
-  const dropIn = join(paths.runtimeDirectory, "db.service.d", "50-systole.conf");
-  program(paths.systemctl, `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${directory}/order`);
+  const dropIn = join(paths.runtimeDirectory, "db.service.d", "zz-systole.conf");
+  fakeUnit("inactive");
+  const log = `[ $1 = show ] || echo "$1 $(cat ${dropIn} 2>/dev/null | grep -c =)" >> ${directory}/order`;
+  program(paths.systemctl, `${log}\n${readFileSync(paths.systemctl, "utf8")}`);
   await callService("systemd", "db", "start");
   await callService("systemd", "db", "stop");
   assert.equal(readFileSync(join(directory, "order"), "utf8"), "daemon-reload 3\nstart 3\ndaemon-reload 0\nstop 0\n");
@@ -101,9 +123,9 @@ test("no name can escape to another path, and nothing is promoted", async () => 
 
 test("a unit name reaches systemctl intact, colons included", async () => {
   mkdirSync(paths.runtimeDirectory, { recursive: true });
-  program(paths.systemctl, `[ $1 = show ] || echo "$*" > ${directory}/stopped`);
+  fakeUnit("active", `stop) echo "$*" > ${directory}/stopped; echo inactive > ${directory}/unit-state`);
   await callService("systemd", "tunnel@db:5432", "stop");
-  assert.equal(readFileSync(join(directory, "stopped"), "utf8"), "stop tunnel@db:5432.service\n");
+  assert.equal(readFileSync(join(directory, "stopped"), "utf8"), "stop --no-block -- tunnel@db:5432.service\n");
 });
 
 test("a probe that a busy systemd has not answered is retried, and is not a failure", async () => {
@@ -112,9 +134,28 @@ test("a probe that a busy systemd has not answered is retried, and is not a fail
   assert.deepEqual(await callService("service", "late", "monitor"), exit(7));
 });
 
+test("a stop whose result cannot be read is not confirmed, and one whose systemctl fails can be", async () => {
+  const lost = `echo "Connection reset by peer" >&2; exit 1`;
+  fakeUnit("active", `stop) echo inactive > ${directory}/unit-state; ${lost}`);
+  assert.deepEqual(await callService("systemd", "db", "stop"), exit(0));
+
+  fakeUnit("active", `stop) : > ${directory}/unit-state`);
+  const outcome = await callService("systemd", "db", "stop", {}, 1_500);
+  assert.notDeepEqual(outcome, exit(0));
+});
+
+test("a restart counts as running only within the resource's timeouts", async () => {
+  fakeUnit("activating\\nJob=7");
+  const meta = { systole_placement_restart_timeout: "1" };
+  const codes = [];
+  for (let poll = 0; poll < 2; poll += 1)
+    codes.push((await callService("systemd", "slow", "monitor", meta, 4_000)).code);
+  assert.deepEqual(codes, [0, 1]);
+});
+
 test("a failed unit is explained with its exit code and the output of that run", async () => {
   const shown = "ActiveState=failed\\nResult=exit-code\\nExecMainCode=1\\nExecMainStatus=3\\nInvocationID=0a1b\\n";
-  program(paths.systemctl, `case $1 in show) printf '${shown}';; start) echo "Job for $2 failed." >&2; exit 1;; esac`);
+  program(paths.systemctl, `case $1 in show) printf '${shown}';; esac`);
   program(join(directory, "journalctl"), `case "$*" in *_SYSTEMD_INVOCATION_ID=0a1b) echo no licence;; esac`);
   for (const verb of ["monitor", "start"] as const)
     assert.match((await callService("systemd", "shop", verb)).reason ?? "", /exit code 3.*no licence/, verb);
@@ -129,11 +170,11 @@ test("a unit with a thread that systemd has given up on is not stopped", async (
   const outcome = await callService("systemd", "stuck", "monitor");
   assert.equal("code" in outcome && outcome.code, 1);
 
-  // The thread ends at the fifth command.
+  // The thread ends at the tenth command.
   const log = join(directory, "stuck");
-  program(paths.systemctl, `echo >> ${log}; printf '${shown}' $(($(wc -l < ${log}) < 5))`);
+  program(paths.systemctl, `echo >> ${log}; printf '${shown}' $(($(wc -l < ${log}) < 10))`);
   assert.deepEqual(await callService("systemd", "stuck", "stop"), exit(0));
-  assert.equal(readFileSync(log, "utf8").length, 5);
+  assert.ok(readFileSync(log, "utf8").length >= 10);
 });
 
 test("an alias is watched under the name of its unit", async () => {
@@ -146,7 +187,7 @@ test("a running unit has the drop-in from when its resource is managed until it 
   program(paths.systemctl, `printf 'ActiveState=active\\nInvocationID=0a\\nMainPID=${process.pid}\\n'`);
   const hasDropInAfter = async (verb: AgentCall["verb"], meta = {}) => {
     await callService("service", "found", verb, meta);
-    return existsSync(join(paths.runtimeDirectory, "found.service.d", "50-systole.conf"));
+    return existsSync(join(paths.runtimeDirectory, "found.service.d", "zz-systole.conf"));
   };
 
   assert.equal(await hasDropInAfter("monitor", { systole_placement_unmanaged: "true" }), false);

@@ -14,7 +14,9 @@ const CIB = parseXml(`<cib><configuration><nodes><node id="1" uname="n1"/></node
 </resources><constraints><rsc_location id="ban" rsc="elsewhere" node="n1" score="-INFINITY"/></constraints></configuration></cib>`);
 
 async function commandsFor(fileState: string, subState: string): Promise<string[]> {
-  const show = (name: string) => `Id=${name}.service\nSubState=${subState}\nUnitFileState=${fileState}\n`;
+  const boot = fileState === "enabled" ? "multi-user.target" : "";
+  const show = (name: string) =>
+    `Id=${name}.service\nLoadState=loaded\nActiveState=x\nSubState=${subState}\nUnitFileState=${fileState}\nWantedBy=${boot}\n`;
   const systemctl = async (args: readonly string[]) =>
     args
       .slice(args.indexOf("--") + 1)

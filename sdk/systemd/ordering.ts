@@ -5,6 +5,8 @@
 // the node's, and then unmounts file systems under running services. So no ordering is added that would close a cycle.
 // Sources: systemd.unit(5), systemd.mount(5), systemd.special(7).
 
+import { listProperty } from "./properties.ts";
+
 /**
  * Runs `systemctl` with these arguments, and resolves to its output. Needs the permission
  * `systemctl show --property=* -- ...`.
@@ -30,17 +32,11 @@ const EARLY_UNITS = [
 /** No service is ordered before a device or slice, or after the shutdown. */
 const DEAD_END = /\.(device|slice)$|^shutdown\.target$/;
 
-/** systemctl quotes a name that has a backslash, as in a shell. */
-function unitNames(list: string): string[] {
-  const names = list.split(" ").filter((name) => name !== "");
-  return names.map((name) => (name.startsWith('"') ? name.slice(1, -1).replaceAll("\\\\", "\\") : name));
-}
-
 /** The direct ordering dependencies of each unit. */
 async function neighbours(systemctl: Systemctl, units: readonly string[], direction: Direction): Promise<string[][]> {
   const shown = await systemctl(["show", `--property=${direction}`, "--", ...units]);
   const lines = shown.split("\n").filter((line) => line.startsWith(`${direction}=`));
-  return lines.map((line) => unitNames(line.slice(direction.length + 1)));
+  return lines.map((stdout) => listProperty({ stdout }, direction));
 }
 
 interface Search {
@@ -116,7 +112,7 @@ export async function planUnitDropIn(
  */
 export async function unitStopArguments(systemctl: Systemctl, unit: string): Promise<readonly string[]> {
   const shown = await systemctl(["show", "--property=Job,Before", "--", unit]);
-  const later = unitNames(/^Before=(.*)$/m.exec(shown)?.[1] ?? "");
+  const later = listProperty({ stdout: shown }, "Before");
   const precedesNode = later.some((name) => NODE_UNITS.includes(name) || name.startsWith(ORDER_UNIT_PREFIX));
   const waitsForNode = /^Job=[1-9]/m.test(shown) && (precedesNode || (await isEarly(systemctl, unit)));
   return waitsForNode ? ["stop", "--job-mode=ignore-dependencies", unit] : ["stop", unit];

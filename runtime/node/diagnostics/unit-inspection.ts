@@ -1,0 +1,51 @@
+// Asks systemd about the unit of a resource that is being created.
+
+import { membersOf } from "../../../sdk/systemd/family.ts";
+import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
+import { unitProperty } from "../../../sdk/systemd/properties.ts";
+import { given } from "../../kernel/objects.ts";
+import { runTool } from "../../os/programs/run.ts";
+import type { UnitInspection } from "../../protocol/peer/health-check.ts";
+import type { RpcParams } from "../../protocol/peer/rpc.ts";
+import { familyOf, restartFindings, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
+
+/** Below the timeout of the request. */
+const TIMEOUT_MS = 4_000;
+const DAY_MS = 86_400_000;
+/** The units in which systemctl prints a time span: systemd.time(7). */
+const UNITS_MS: Readonly<Record<string, number>> = {
+  ...{ us: 0.001, ms: 1, s: 1_000, min: 60_000, h: 3_600_000 },
+  ...{ d: DAY_MS, w: 7 * DAY_MS, month: 30 * DAY_MS, y: 365 * DAY_MS },
+};
+
+/** Undefined for "infinity", and for a unit without that property. */
+export function parseTimeSpan(text: string): number | undefined {
+  const terms = [...text.matchAll(/([\d.]+)([a-z]+)/g)].map(
+    ([, count, unit = ""]) => Number(count) * (UNITS_MS[unit] ?? 0),
+  );
+  const totalMs = terms.reduce((sum, termMs) => sum + termMs, 0);
+  return totalMs > 0 ? Math.ceil(totalMs) : undefined;
+}
+
+/** Empty if systemd does not know the unit. */
+async function inspectUnit(systemctl: Systemctl, name: string, resource: string): Promise<UnitInspection> {
+  const read = unitReader(systemctl);
+  const family = UNIT_NAME.test(name) ? await familyOf(read, name) : undefined;
+  if (family === undefined) return { findings: [] };
+
+  const longestMs = (property: string) => {
+    const finite = membersOf(family).flatMap((unit) => parseTimeSpan(unitProperty(unit, property)) ?? []);
+    return finite.length === 0 ? undefined : Math.max(...finite);
+  };
+  return {
+    findings: [...(await starterFindings(read, family, resource)), ...restartFindings(family, resource)],
+    ...given({ startTimeoutMs: longestMs("TimeoutStartUSec"), stopTimeoutMs: longestMs("TimeoutStopUSec") }),
+  };
+}
+
+/** A machine without systemd has nothing to tell. */
+export function inspectUnitHere({ unit, resource }: RpcParams<"unit">): Promise<UnitInspection> {
+  const systemctl: Systemctl = async (args) =>
+    (await runTool(["systemctl", ...args], { timeoutMs: TIMEOUT_MS })).stdout;
+  return inspectUnit(systemctl, unit, resource).catch(() => ({ findings: [] }));
+}

@@ -1,0 +1,79 @@
+// Decides which units a resource covers, and what their states mean.
+//
+// A part is a unit that starts and stops with the resource's unit, such as `postfix@-.service` of `postfix.service`. A
+// trigger is a socket, timer or path that starts one of them. A unit with the drop-in of a resource is that resource's.
+
+import { isResource } from "./drop-ins.ts";
+import { idOf, listProperty, type ReadUnits, type ShownUnit, unitProperty } from "./properties.ts";
+
+export interface Family {
+  readonly main: ShownUnit;
+  readonly parts: readonly ShownUnit[];
+}
+
+/** `changing`: systemd starts, stops or restarts it, or has a job queued for that. */
+export type Phase = "up" | "changing" | "down" | "failed";
+
+export function membersOf({ main, parts }: Family): ShownUnit[] {
+  return [main, ...parts];
+}
+
+/** The units that the start of these brings up. */
+export function pulledInBy(units: readonly ShownUnit[]): string[] {
+  return units.flatMap((unit) => listProperty(unit, "Wants", "Requires", "BindsTo", "Upholds"));
+}
+
+export function triggersOf(units: readonly ShownUnit[]): string[] {
+  return [...new Set(units.flatMap((unit) => listProperty(unit, "TriggeredBy")))];
+}
+
+export async function readFamily(read: ReadUnits, main: ShownUnit): Promise<Family> {
+  const parts: ShownUnit[] = [];
+  const seen = new Set([idOf(main)]);
+
+  for (;;) {
+    const members = [main, ...parts];
+    const followers = members.flatMap((unit) => listProperty(unit, "ConsistsOf", "BoundBy", "PropagatesStopTo"));
+    const triggers = triggersOf(members);
+    const isNewPart = (name: string) => !seen.has(name) && followers.includes(name) && !triggers.includes(name);
+    const names = [...new Set(pulledInBy(members))].filter(isNewPart);
+    if (names.length === 0) return { main, parts };
+
+    for (const name of names) seen.add(name);
+    parts.push(...(await read(names)).filter((unit) => !isResource(unit)));
+  }
+}
+
+export function hasJob(unit: ShownUnit): boolean {
+  return unitProperty(unit, "Job") !== "";
+}
+
+export function phaseOf(unit: ShownUnit): Phase {
+  const state = unitProperty(unit, "ActiveState");
+  if (unitProperty(unit, "SubState").startsWith("auto-restart")) return "failed";
+  if (["active", "reloading", "refreshing"].includes(state)) return "up";
+  if (hasJob(unit)) return "changing";
+  // Without a job, a unit deactivates because its process has ended.
+  if (state === "failed" || state === "deactivating") return "failed";
+  return state === "inactive" ? "down" : "changing";
+}
+
+/** Whether systemd has finished with it. Processes may still be left. */
+export function hasEnded(unit: ShownUnit): boolean {
+  return !hasJob(unit) && ["inactive", "failed"].includes(unitProperty(unit, "ActiveState"));
+}
+
+/**
+ * Whether a part has to be active while the resource runs. `isStarted`: the start has just run. Otherwise, a part that
+ * systemd has never tried was added since, and is not expected before the next start.
+ */
+export function isExpected(part: ShownUnit, isStarted: boolean): boolean {
+  const value = (name: string) => unitProperty(part, name);
+  if (value("Type") === "oneshot" && value("RemainAfterExit") !== "yes") return false;
+  if (phaseOf(part) !== "down") return true;
+  if (value("LoadState") !== "loaded" || value("Result") === "exec-condition") return false;
+
+  // A trigger starts it on demand.
+  if (value("TriggeredBy") !== "") return false;
+  return value("ConditionResult") === "yes" || (isStarted && value("ConditionTimestampMonotonic") === "0");
+}

@@ -1,0 +1,63 @@
+// Asks the kernel about the processes of a unit, and says how its main process has ended. Source: proc(5).
+
+import { quotedOutput } from "../quoted-output.ts";
+import type { SystemdAccess } from "./access.ts";
+import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
+
+/** Where version 2 of the control groups is mounted: alone, or beside version 1. */
+const CGROUP_ROOTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
+/** By `ExecMainCode`, which is the `si_code` of waitid(2). */
+const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by signal", 3: "by signal" };
+
+/** systemd may forget the group of a stopped unit. The slice a-b.slice lies in a.slice. */
+function controlGroup(unit: ShownUnit): string {
+  const [group, slice] = [unitProperty(unit, "ControlGroup"), unitProperty(unit, "Slice")];
+  if (group !== "" || slice === "") return group;
+
+  const slices = [...slice.matchAll(/-|\.slice$/g)].map(({ index }) => `/${slice.slice(0, index)}.slice`);
+  return `${slices.join("")}/${idOf(unit)}`;
+}
+
+export async function hasProcesses(access: SystemdAccess, unit: ShownUnit): Promise<boolean> {
+  const group = controlGroup(unit);
+  if (group === "") return false;
+
+  for (const root of CGROUP_ROOTS) {
+    const events = await access.readText(`${root}${group}/cgroup.events`);
+    if (events !== undefined) return /^populated 1/m.test(events);
+  }
+  // For an unknown number, older versions print 2^64 - 1.
+  return /^[1-9]\d{0,9}$/.test(unitProperty(unit, "TasksCurrent"));
+}
+
+/** Whether systemd signals only the main process at a stop, as for the sessions of sshd. */
+export function sparesProcesses(unit: ShownUnit): boolean {
+  return ["process", "none"].includes(unitProperty(unit, "KillMode"));
+}
+
+/** systemd gives up on a process that hangs. The control group rules out a reused pid. */
+export async function mainLives(access: SystemdAccess, unit: ShownUnit): Promise<boolean> {
+  const group = await access.readText(`/proc/${unitProperty(unit, "ExecMainPID")}/cgroup`);
+  return group?.includes(`/${idOf(unit)}`) === true;
+}
+
+/** Distinguishes a process from a later one with the same pid. Undefined if it has exited. */
+export async function startTicksOf(access: SystemdAccess, pid: string): Promise<string | undefined> {
+  const stat = Number(pid) > 0 ? await access.readText(`/proc/${pid}/stat`) : undefined;
+  const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ") ?? [];
+  return /^[ZXx]/.test(fields[0] ?? "") ? undefined : fields[19];
+}
+
+export async function describeFailure(access: SystemdAccess, name: string, unit: ShownUnit): Promise<string> {
+  const how = ENDINGS[unitProperty(unit, "ExecMainCode")];
+  const status = unitProperty(unit, "ExecMainStatus");
+  const ending = how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
+
+  const invocation = unitProperty(unit, "InvocationID");
+  const args = ["--quiet", "--no-pager", "--output=cat", "--lines=5", `_SYSTEMD_INVOCATION_ID=${invocation}`];
+  const output = invocation === "" ? undefined : await access.journalctl?.(args).catch(() => undefined);
+
+  const result = unitProperty(unit, "Result");
+  const failure = result === "success" ? `${name} has ended` : `${name} has failed (${result})`;
+  return `${failure}${ending}${quotedOutput(output ?? "")}. See: journalctl -u ${name}`;
+}

@@ -1,0 +1,61 @@
+// Starts or reloads a unit: queues a job, and reads the state of the unit and its parts until their jobs have ended.
+
+import { AgentError } from "../errors.ts";
+import { type Family, hasJob, isExpected, membersOf, phaseOf } from "./family.ts";
+import { describeFailure } from "./processes.ts";
+import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
+import type { UnitDeps } from "./stop.ts";
+
+/** Throws unless systemd could load the unit. */
+export function requireLoaded(name: string, unit: ShownUnit): void {
+  const load = unitProperty(unit, "LoadState");
+  if (load === "not-found") throw new AgentError("not-installed", `This node has no unit ${name}.`);
+  if (load === "masked")
+    throw new AgentError("not-installed", `${name} is masked on this node. Run: systemctl unmask ${name}`);
+}
+
+/** Resolves with the units, in the order of the family. */
+async function runJob({ manager }: UnitDeps, verb: "start" | "reload", family: Family): Promise<ShownUnit[]> {
+  const names = membersOf(family).map(idOf);
+  const [name = ""] = names;
+
+  // A second start would run a unit again that has already failed.
+  const isTaken = async () => {
+    const unit = await manager.readUnit(name);
+    const isNewRun = unitProperty(unit, "InvocationID") !== unitProperty(family.main, "InvocationID");
+    return hasJob(unit) || (verb === "start" && isNewRun);
+  };
+  const refusal = await manager.request([verb, "--no-block", "--", name], isTaken);
+  if (refusal !== undefined) throw new AgentError("generic", refusal);
+
+  for (;;) {
+    const units = await manager.read(names);
+    if (!units.some((unit) => hasJob(unit) || phaseOf(unit) === "changing")) return units;
+    await manager.pause();
+  }
+}
+
+export async function startFamily(deps: UnitDeps, family: Family): Promise<void> {
+  const units = await runJob(deps, "start", family);
+  const missing = units.filter((unit, index) => phaseOf(unit) !== "up" && (index === 0 || isExpected(unit, true)));
+
+  // The failure of a part explains why the unit that requires it is down.
+  const failed = missing.find((unit) => phaseOf(unit) === "failed");
+  if (failed !== undefined) throw new AgentError("generic", await describeFailure(deps.access, idOf(failed), failed));
+
+  const [name] = missing.map(idOf);
+  if (name !== undefined)
+    throw new AgentError(
+      "generic",
+      `${name} is not running: it has exited or was stopped, a dependency has failed, or a condition in its file is not met. See: journalctl -u ${name}`,
+    );
+}
+
+export async function reloadFamily(deps: UnitDeps, family: Family): Promise<void> {
+  const units = await runJob(deps, "reload", family);
+  const hasFailed = (unit: ShownUnit) => !["", "success"].includes(unitProperty(unit, "ReloadResult"));
+
+  const [name] = units.filter((unit, index) => hasFailed(unit) || (index === 0 && phaseOf(unit) !== "up")).map(idOf);
+  if (name !== undefined)
+    throw new AgentError("generic", `The reload of ${name} has failed. See: journalctl -u ${name}`);
+}

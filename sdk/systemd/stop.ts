@@ -1,0 +1,153 @@
+// Stops a unit with its parts, and whatever would start them again. It ends only when their state was read as stopped.
+
+import { AgentError } from "../errors.ts";
+import type { SystemdAccess, UnitCall } from "./access.ts";
+import { isResource } from "./drop-ins.ts";
+import { type Family, hasEnded, hasJob, membersOf, triggersOf } from "./family.ts";
+import type { Manager } from "./manager.ts";
+import { unitStopArguments } from "./ordering.ts";
+import { hasProcesses, mainLives, sparesProcesses } from "./processes.ts";
+import { idOf, listProperty, type ShownUnit, unitProperty } from "./properties.ts";
+
+/** Share of the stop's timeout after which the units are killed. */
+const GRACEFUL_SHARE = 0.8;
+
+export interface UnitDeps {
+  readonly access: SystemdAccess;
+  readonly call: UnitCall;
+  readonly manager: Manager;
+}
+
+/** Whether a unit that has ended leaves processes that count as the service. */
+export function hasSurvivors({ access, call }: UnitDeps, unit: ShownUnit): Promise<boolean> {
+  return call.neverKills && sparesProcesses(unit) ? mainLives(access, unit) : hasProcesses(access, unit);
+}
+
+export function survivorText(unit: ShownUnit): string {
+  return `${idOf(unit)} has stopped, but processes of it are left. See: systemctl status ${idOf(unit)}`;
+}
+
+/** A unit that is deactivating may have a job to start again. */
+function needsRequest(unit: ShownUnit): boolean {
+  return !hasEnded(unit) && unitProperty(unit, "ActiveState") !== "deactivating";
+}
+
+export class UnitStop {
+  readonly #deps: UnitDeps;
+  readonly #family: Family;
+  /** The time that is left when the units are killed. */
+  readonly #killAtMs: number;
+  /** By unit that another resource can trigger: the run that has to end. */
+  readonly #triggeredRuns = new Map<string, string>();
+  /** The units whose leftover processes have been dealt with. */
+  readonly #signalled = new Set<string>();
+  #isKilling = false;
+
+  constructor(deps: UnitDeps, family: Family) {
+    const remainingMs = deps.call.remainingMs();
+    this.#deps = deps;
+    this.#family = family;
+    this.#killAtMs = deps.call.neverKills || !Number.isFinite(remainingMs) ? -1 : remainingMs * (1 - GRACEFUL_SHARE);
+  }
+
+  /** Resolves with whether another resource may trigger the unit again at once. */
+  async run(): Promise<boolean> {
+    const { manager } = this.#deps;
+    const targets = await this.#findTargets();
+
+    for (;;) {
+      const units = await this.#read(targets);
+      const busy = units.filter((unit) => !hasEnded(unit));
+      const left = busy.length > 0 ? busy : await this.#withSurvivors(units);
+      if (left.length === 0) {
+        await this.#resetFailures(units);
+        return this.#triggeredRuns.size > 0;
+      }
+
+      // Again at each poll: an administrator's start replaces the job.
+      await this.#requestStop(busy.filter(needsRequest));
+      await this.#killIfLate(left);
+      await manager.pause();
+    }
+  }
+
+  /** The triggers come first. A socket, timer or path also takes down what it has started. */
+  async #findTargets(): Promise<string[]> {
+    const { manager } = this.#deps;
+    const members = membersOf(this.#family);
+    const ids = members.map(idOf);
+    const others = (names: readonly string[]) => manager.read(names.filter((name) => !ids.includes(name)));
+    const triggers = await others(triggersOf(members));
+    const triggered = await others(members.flatMap((unit) => listProperty(unit, "Triggers")));
+
+    const resources = triggers.filter((unit) => isResource(unit) && !hasEnded(unit)).map(idOf);
+    for (const unit of members.filter((member) => triggersOf([member]).some((name) => resources.includes(name))))
+      this.#triggeredRuns.set(idOf(unit), unitProperty(unit, "InvocationID"));
+
+    const isFree = (unit: ShownUnit) => !isResource(unit) && unitProperty(unit, "CanStop") !== "no";
+    return [...new Set([...triggers.filter(isFree).map(idOf), ...ids, ...triggered.filter(isFree).map(idOf)])];
+  }
+
+  /** Without the units that another resource has started again. */
+  async #read(targets: readonly string[]): Promise<ShownUnit[]> {
+    const isRetriggered = (unit: ShownUnit) => {
+      const run = this.#triggeredRuns.get(idOf(unit));
+      return run !== undefined && !hasEnded(unit) && unitProperty(unit, "InvocationID") !== run;
+    };
+    return (await this.#deps.manager.read(targets)).filter((unit) => !isRetriggered(unit));
+  }
+
+  async #requestStop(units: readonly ShownUnit[]): Promise<void> {
+    if (units.length === 0) return;
+    const { access, manager } = this.#deps;
+    const names = units.map(idOf);
+
+    // Only a queued job can be waiting for the node.
+    const output = async (args: readonly string[]) => (await access.systemctl(args)).stdout;
+    const options = new Set<string>();
+    for (const name of units.filter(hasJob).map(idOf))
+      for (const option of (await unitStopArguments(output, name)).slice(1, -1)) options.add(option);
+
+    const isTaken = async () => (await this.#read(names)).every((unit) => hasJob(unit) || !needsRequest(unit));
+    const refusal = await manager.request(["stop", "--no-block", ...options, "--", ...names], isTaken);
+    if (refusal !== undefined) throw new AgentError("generic", refusal);
+  }
+
+  /** Processes that outlive their unit may still be saving data. */
+  async #withSurvivors(units: readonly ShownUnit[]): Promise<ShownUnit[]> {
+    const { access, call } = this.#deps;
+    const left: ShownUnit[] = [];
+
+    for (const unit of units) {
+      if (!(await hasProcesses(access, unit))) continue;
+      if (await hasSurvivors(this.#deps, unit)) left.push(unit);
+      if (this.#signalled.has(idOf(unit))) continue;
+
+      this.#signalled.add(idOf(unit));
+      if (call.neverKills) access.warn(survivorText(unit));
+      // In the other modes, systemd has signalled them, and some programs give up their clean stop at a second signal.
+      else if (sparesProcesses(unit)) await access.systemctl(["kill", "--signal=SIGTERM", "--", idOf(unit)]);
+    }
+    return left;
+  }
+
+  /** A failed stop would get the node fenced. */
+  async #killIfLate(units: readonly ShownUnit[]): Promise<void> {
+    const { access, call } = this.#deps;
+    if (call.remainingMs() > this.#killAtMs) return;
+
+    const names = units.map(idOf);
+    if (!this.#isKilling) access.warn(`${names.join(", ")} does not stop in time, so its processes are killed.`);
+    this.#isKilling = true;
+    await access.systemctl(["kill", "--signal=SIGKILL", "--", ...names]);
+  }
+
+  /** A unit stays failed until it is reset, although nothing of it runs. */
+  async #resetFailures(units: readonly ShownUnit[]): Promise<void> {
+    const { manager } = this.#deps;
+    const isFailed = (unit: ShownUnit) => unitProperty(unit, "ActiveState") === "failed";
+    const names = units.filter(isFailed).map(idOf);
+    if (names.length > 0)
+      await manager.request(["reset-failed", "--", ...names], async () => !(await manager.read(names)).some(isFailed));
+  }
+}

@@ -1,0 +1,378 @@
+// Control of one systemd unit through `systemctl`, shared by the class `systemd` and by agents that run units.
+
+import type { Placement, RunResult } from "../context.ts";
+import type { ResourceReport } from "../resource-agent.ts";
+import type { SystemdAccess, UnitCall } from "./access.ts";
+import { type DropIn, dropInOf, exists, hasLoaded, removeDropIns, writeDropIn } from "./drop-ins.ts";
+import { type Family, hasEnded, hasJob, isExpected, membersOf, phaseOf, readFamily } from "./family.ts";
+import { Manager } from "./manager.ts";
+import { unitStopArguments } from "./ordering.ts";
+import { describeFailure, hasProcesses, startTicksOf } from "./processes.ts";
+import { idOf, type ShownUnit, STATE_PROPERTIES, unitProperty } from "./properties.ts";
+import { reloadFamily, requireLoaded, startFamily } from "./start.ts";
+import { hasSurvivors, survivorText, type UnitDeps, UnitStop } from "./stop.ts";
+
+/** A unit that has failed. `hasEnded`: nothing of it runs. */
+interface UnitFailure {
+  readonly failed: string;
+  readonly final?: boolean;
+  readonly hasEnded?: boolean;
+}
+
+type Health = "running" | ResourceReport | UnitFailure;
+
+/** What the monitors of a unit remember. It only saves queries, and bounds the wait for a restart. */
+interface Memory {
+  /** The main names of the unit and of its parts that are active. */
+  ids?: readonly string[];
+  /** A unit is active while its main process lives, and reading /proc costs a thirtieth of a query to systemd. */
+  main?: { readonly pid: string; readonly startTicks: string; readonly dropIn: DropIn | undefined } | undefined;
+  /** The invocation ids of the run for which no drop-in could be written, and of the last healthy run. */
+  refusedRun?: string;
+  healthyRun?: string;
+  restartSinceMs?: number | undefined;
+  /** The deadline of a stop after which another resource may trigger the unit. That run must not fail the stop. */
+  stoppedUntilMs?: number;
+}
+
+/** A monitor waits at most this long for a restart, and then reports it. */
+const RESTART_POLL_MS = 3_000;
+/** For a node that does not tell the resource's timeouts: twice the usual one. */
+const RESTART_TIMEOUT_MS = 200_000;
+
+/** By unit name. */
+const memories = new Map<string, Memory>();
+/** Adoptions share a reload of systemd. One for each unit could make their probes time out. */
+let sharedReload: Promise<RunResult> | undefined;
+
+/** The names to watch: the unit's and those of its parts, once a monitor has read them. */
+export function watchedUnits(name: string): readonly string[] {
+  return memories.get(name)?.ids ?? [name];
+}
+
+function runOf(units: readonly ShownUnit[]): string {
+  return units.map((unit) => unitProperty(unit, "InvocationID")).join();
+}
+
+/** The unit, and the parts that have to be active. */
+function expectedOf({ main, parts }: Family): ShownUnit[] {
+  return [main, ...parts.filter((part) => isExpected(part, false))];
+}
+
+/**
+ * A systemd unit that the cluster runs, with the parts that start and stop with it. Drop-ins keep systemd from
+ * restarting them, and from stopping them before the node at shutdown. The agent `systemd-unit` shows the permissions.
+ */
+export class SystemdUnit {
+  readonly #name: string;
+  readonly #access: SystemdAccess;
+  readonly #runtimeDirectory: string;
+  readonly #olderDropIn: DropIn;
+
+  constructor(name: string, access: SystemdAccess, runtimeDirectory = "/run/systemd/system") {
+    this.#name = name;
+    this.#access = access;
+    this.#runtimeDirectory = runtimeDirectory;
+    this.#olderDropIn = dropInOf(runtimeDirectory, name, "older");
+  }
+
+  /** The names to watch: the unit's and those of its parts, once a monitor has read them. */
+  get ids(): readonly string[] {
+    return watchedUnits(this.#name);
+  }
+
+  /** The name of the unit itself, once a monitor has resolved an alias. */
+  get id(): string {
+    return this.ids[0] || this.#name;
+  }
+
+  /**
+   * The result of a monitor. `check` tests the health of an active unit. A unit that systemd restarts counts as running,
+   * within the resource's timeouts. An active unit gets its drop-ins, unless the resource is unmanaged.
+   */
+  async state(call: UnitCall, check?: () => Promise<Health>): Promise<Health | "stopped"> {
+    const deps = this.#depsFor(call);
+    const memory = this.#memory();
+    if (performance.now() < (memory.stoppedUntilMs ?? 0)) {
+      this.#forget();
+      return "stopped";
+    }
+
+    let health = (await this.#mainLives()) ? ((await check?.()) ?? "running") : undefined;
+    if (health !== undefined && !isFailure(health)) return health;
+
+    const family = await this.#settledFamily(deps);
+    const outage = await this.#outageOf(deps, family);
+    if (outage !== undefined) return outage;
+
+    const expected = expectedOf(family);
+    memory.main = undefined;
+    memory.ids = expected.map(idOf);
+    if (expected.some((unit) => phaseOf(unit) === "changing")) return this.#restarting(call, "It is not active yet.");
+
+    const isAdopted = await this.#adopt(family, this.#dropInsOf(family), call.placement);
+    health ??= (await check?.()) ?? "running";
+    if (isFailure(health)) {
+      // A restart may have begun during the check.
+      const now = await deps.manager.read(memory.ids);
+      const isRestart = now.some(hasJob) || (memory.healthyRun ?? runOf(now)) !== runOf(now);
+      return isRestart ? this.#restarting(call, health.failed) : health;
+    }
+
+    memory.healthyRun = runOf(expected);
+    memory.restartSinceMs = undefined;
+    if (isAdopted && family.parts.length === 0) await this.#rememberMain(family.main, this.#dropInsOf(family)[0]);
+    return health;
+  }
+
+  /** Resolves when the unit and its parts are active. */
+  async start(call: UnitCall): Promise<void> {
+    const deps = this.#depsFor(call);
+    this.#forget();
+    const family = await this.#family(deps);
+    requireLoaded(this.#name, family.main);
+
+    const dropIns = this.#dropInsOf(family);
+    const results: string[] = [];
+    for (const dropIn of dropIns) results.push(await writeDropIn(this.#access, dropIn));
+    if (results.includes("written")) await this.#reloadUnitFiles(deps);
+
+    await startFamily(deps, family);
+  }
+
+  /**
+   * Resolves when nothing of the unit and its parts is left. It first stops the sockets, timers and paths that would
+   * start them again, unless they are other resources. At 80% of the timeout, it kills what remains.
+   */
+  async stop(call: UnitCall): Promise<void> {
+    const deps = this.#depsFor(call);
+    const stop = new UnitStop(deps, await this.#family(deps));
+
+    // With the drop-in, a stopping node and the unit would wait for each other.
+    await this.handBack(call);
+    const mayBeRetriggered = await stop.run();
+    if (mayBeRetriggered) this.#memory().stoppedUntilMs = performance.now() + call.remainingMs();
+  }
+
+  /** Resolves when the unit has reloaded its configuration. */
+  async reload(call: UnitCall): Promise<void> {
+    const deps = this.#depsFor(call);
+    // A reload may fail or replace the main process.
+    this.#memory().main = undefined;
+    await reloadFamily(deps, await this.#family(deps));
+  }
+
+  /** Removes the drop-ins, which leaves the unit to systemd. */
+  async handBack(call: UnitCall): Promise<void> {
+    const deps = this.#depsFor(call);
+    this.#forget();
+    const dropIns = [this.#olderDropIn, ...this.#dropInsOf(await this.#family(deps))];
+    if (await removeDropIns(this.#access, dropIns)) await this.#reloadUnitFiles(deps);
+  }
+
+  /**
+   * Runs `systemctl show`. Retries while systemd is busy: systemctl gives up after 25 s, whatever the operation's
+   * timeout is.
+   */
+  async show(): Promise<RunResult> {
+    const result = await this.#access.systemctl(["show", `--property=${STATE_PROPERTIES}`, this.#name]);
+    return /Failed to get properties: Connection timed out/.test(result.stderr) ? await this.show() : result;
+  }
+
+  /**
+   * Like `show`, but resolves to "running" without a query while the last known main process lives.
+   * @deprecated Use `state`.
+   */
+  async monitor(placement?: Placement): Promise<RunResult | "running"> {
+    if (await this.#mainLives()) return "running";
+
+    const main = await this.show();
+    if (unitProperty(main, "ActiveState") !== "active") return main;
+
+    this.#memory().ids = [idOf(main)];
+    if (await this.#adopt({ main, parts: [] }, [this.#olderDropIn], placement))
+      await this.#rememberMain(main, this.#olderDropIn);
+    return main;
+  }
+
+  /**
+   * Whether a thread is left in the unit's control group. `shown` is the result of `show`.
+   * @deprecated Use `state` and `stop`.
+   */
+  hasProcesses(shown: RunResult): Promise<boolean> {
+    return hasProcesses(this.#access, shown);
+  }
+
+  /**
+   * Says how the unit has failed, with the last output of that run. `shown` is the result of `show`.
+   * @deprecated Use `state`.
+   */
+  describeFailure(shown: RunResult): Promise<string> {
+    return describeFailure(this.#access, this.#name, shown);
+  }
+
+  /**
+   * Installs the drop-in `50-systole.conf`, and returns the arguments of `systemctl` that start the unit.
+   * @deprecated Use `start`.
+   */
+  async prepareStart(): Promise<readonly string[]> {
+    this.#forget();
+    if ((await writeDropIn(this.#access, this.#olderDropIn)) === "written")
+      await this.#access.systemctl(["daemon-reload"]);
+    return ["start", this.#name];
+  }
+
+  /**
+   * Removes that drop-in, and returns the arguments that stop the unit.
+   * @deprecated Use `stop`.
+   */
+  async prepareStop(): Promise<readonly string[]> {
+    await this.release();
+    return await unitStopArguments(async (args) => (await this.#access.systemctl(args)).stdout, this.#name);
+  }
+
+  /**
+   * Removes that drop-in.
+   * @deprecated Use `handBack`.
+   */
+  async release(): Promise<void> {
+    this.#forget();
+    if (await removeDropIns(this.#access, [this.#olderDropIn])) await this.#access.systemctl(["daemon-reload"]);
+  }
+
+  /**
+   * Returns the arguments that reload the unit.
+   * @deprecated Use `reload`.
+   */
+  prepareReload(): readonly string[] {
+    this.#memory().main = undefined;
+    return ["reload", this.#name];
+  }
+
+  #memory(): Memory {
+    const memory = memories.get(this.#name) ?? {};
+    memories.set(this.#name, memory);
+    return memory;
+  }
+
+  #forget(): void {
+    memories.delete(this.#name);
+  }
+
+  #depsFor(call: UnitCall): UnitDeps {
+    return { access: this.#access, call, manager: new Manager(this.#access, call) };
+  }
+
+  async #family({ manager }: UnitDeps): Promise<Family> {
+    return await readFamily(manager.read, await manager.readUnit(this.#name));
+  }
+
+  /** Most restarts end while it waits. */
+  async #settledFamily(deps: UnitDeps): Promise<Family> {
+    const limitMs = Math.min(RESTART_POLL_MS, deps.call.remainingMs() / 4);
+    for (;;) {
+      const family = await this.#family(deps);
+      const isChanging = expectedOf(family).some((unit) => phaseOf(unit) === "changing");
+      if (!isChanging || deps.manager.waitedMs >= limitMs) return family;
+      await deps.manager.pause();
+    }
+  }
+
+  /** Undefined if all that is expected runs, or is being restarted. */
+  async #outageOf(deps: UnitDeps, family: Family): Promise<UnitFailure | "stopped" | undefined> {
+    const expected = expectedOf(family);
+    const failed = expected.find((unit) => phaseOf(unit) === "failed");
+    const down = expected.find((unit) => phaseOf(unit) === "down");
+    if ((failed ?? down) === undefined) return undefined;
+
+    this.#forget();
+    const left: ShownUnit[] = [];
+    for (const unit of membersOf(family)) if (!hasEnded(unit) || (await hasSurvivors(deps, unit))) left.push(unit);
+
+    // systemd keeps a failure until the next start.
+    const [first] = left;
+    const lost = down === family.main ? failed : (failed ?? down);
+    if (lost !== undefined)
+      return { failed: await describeFailure(this.#access, idOf(lost), lost), final: true, hasEnded: !first };
+    if (first === undefined) return "stopped";
+    if (hasEnded(first)) return { failed: survivorText(first) };
+    return { failed: `${this.#name} is inactive, but its part ${idOf(first)} runs.` };
+  }
+
+  #restarting({ placement }: UnitCall, problem: string): Health {
+    const memory = this.#memory();
+    memory.restartSinceMs ??= performance.now();
+    const timeoutMs = placement?.restartTimeoutMs ?? RESTART_TIMEOUT_MS;
+    if (performance.now() - memory.restartSinceMs > timeoutMs)
+      return { failed: `The restart of ${this.#name} has not ended within ${timeoutMs / 1_000} s. ${problem}` };
+
+    return { state: "running", detail: "restarting", unavailable: `systemd is stopping or starting ${this.#name}.` };
+  }
+
+  #dropInsOf({ main, parts }: Family): DropIn[] {
+    const loaded = parts.filter((part) => unitProperty(part, "LoadState") === "loaded");
+    return [
+      dropInOf(this.#runtimeDirectory, idOf(main) || this.#name, "resource"),
+      ...loaded.map((part) => dropInOf(this.#runtimeDirectory, idOf(part), "part")),
+    ];
+  }
+
+  async #reloadUnitFiles({ manager }: UnitDeps): Promise<void> {
+    const refusal = await manager.reloadUnitFiles(this.#name);
+    if (refusal !== undefined) this.#access.warn(`systemd has not read the drop-ins of ${this.#name}: ${refusal}`);
+  }
+
+  /** The release of a resource removes the drop-in, possibly in another process. */
+  async #mainLives(): Promise<boolean> {
+    const { main } = this.#memory();
+    if (main === undefined) return false;
+
+    const isReleased = main.dropIn !== undefined && !(await exists(this.#access, main.dropIn));
+    return !isReleased && (await startTicksOf(this.#access, main.pid)) === main.startTicks;
+  }
+
+  async #rememberMain(unit: ShownUnit, wanted: DropIn | undefined): Promise<void> {
+    const pid = unitProperty(unit, "MainPID");
+    const startTicks = await startTicksOf(this.#access, pid);
+    const dropIn = wanted !== undefined && (await exists(this.#access, wanted)) ? wanted : undefined;
+    this.#memory().main = startTicks === undefined ? undefined : { pid, startTicks, dropIn };
+  }
+
+  /** Gives active units the drop-ins that they lack. False if a later monitor has to do that. */
+  async #adopt(family: Family, dropIns: readonly DropIn[], placement: Placement | undefined): Promise<boolean> {
+    if (placement?.isUnmanaged) return false;
+
+    const memory = this.#memory();
+    const members = membersOf(family);
+    if (memory.refusedRun === runOf(members)) return true;
+
+    try {
+      const results: string[] = [];
+      for (const dropIn of dropIns) {
+        const isLoaded = members.some((unit) => hasLoaded(unit, dropIn)) && (await exists(this.#access, dropIn));
+        if (!isLoaded) results.push(await writeDropIn(this.#access, dropIn));
+      }
+
+      if (results.includes("refused")) memory.refusedRun = runOf(members);
+      else if (results.length > 0) await this.#shareReload();
+      return true;
+    } catch (error) {
+      this.#access.warn(`${this.#name} lacks its drop-in, so the next monitor tries again: ${error}`);
+      return false;
+    }
+  }
+
+  async #shareReload(): Promise<void> {
+    // A reload that has begun may miss the file.
+    await sharedReload;
+    sharedReload ??= this.#access.systemctl(["daemon-reload"]).finally(() => {
+      sharedReload = undefined;
+    });
+    const { code, stderr } = await sharedReload;
+    if (code !== 0) throw new Error(stderr.trim());
+  }
+}
+
+function isFailure(health: Health): health is UnitFailure {
+  return typeof health === "object" && "failed" in health;
+}

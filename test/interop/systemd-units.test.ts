@@ -1,0 +1,194 @@
+// Tests what the cluster asks a real systemd about a unit, with the class `systemd` and with the agent `systemd-unit`: its
+// parts, its triggers, its restarts and its timeouts.
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { eventually } from "../eventually.ts";
+import { Cluster } from "../lab/cluster.ts";
+import { SYSTEMD, systemdMachines } from "../lab/machines/systemd.ts";
+import { requires } from "../lab/requires.ts";
+
+const skip = requires(...SYSTEMD, { perl: "perl-base" });
+
+const SLEEP = "[Service]\nExecStart=/bin/sleep infinity\n";
+const ONESHOT = "[Service]\nType=oneshot\nExecStart=/bin/true\n";
+const WRAPPER = `${ONESHOT}RemainAfterExit=yes\n`;
+const PART = "[Unit]\nPartOf=mail.service\n";
+
+/** It greets each client, once the gate exists. */
+const SERVER = `#!/usr/bin/perl
+use Socket;
+sleep 1 until -e "/run/gate";
+socket(my $server, PF_INET, SOCK_STREAM, 0);
+setsockopt($server, SOL_SOCKET, SO_REUSEADDR, 1);
+bind($server, sockaddr_in(7000, INADDR_LOOPBACK)) and listen($server, 8) or die "port: $!";
+while (accept(my $client, $server)) { syswrite $client, "220 ready\\r\\n" }
+`;
+
+const AGENTS = {
+  class: (unit: string) => `systemd:${unit}`,
+  agent: (unit: string) => `systemd-unit --param unit=${unit}`,
+};
+
+async function startSite(t: TestContext, units: (directory: string) => Readonly<Record<string, string>>) {
+  const cluster = await Cluster.create(t, { nodes: 1, networks: true, machines: systemdMachines() });
+  const node = cluster.node("n1");
+  const machine = cluster.machine(node);
+  writeFileSync(join(cluster.directory, "server"), SERVER, { mode: 0o755 });
+  for (const [name, text] of Object.entries(units(cluster.directory))) machine.unit(name, text);
+  await cluster.startAll();
+
+  const sh = (script: string) => cluster.sh(node, `{ ${script}\n} 2>&1`);
+  await sh("systole property set stonith-enabled false");
+  const show = (property: string, unit: string) =>
+    machine.run("systemctl", "show", "--value", `--property=${property}`, "--", unit);
+  const failures = () => cluster.watch.events.filter(({ code }) => /-failed$/.test(code));
+
+  /** Runs the script, and waits until the cluster has started the resource again. */
+  const recovers = async (resource: string, script: string): Promise<void> => {
+    const since = cluster.watch.events.length;
+    await sh(script);
+    await cluster.event(`${resource} starts again`, since, { code: "start-done", resource });
+  };
+  return { cluster, machine, sh, show, failures, recovers };
+}
+
+for (const [kind, agent] of Object.entries(AGENTS)) {
+  test(`${kind}: a resource covers the parts of its unit, and its stop takes down their triggers`, {
+    skip,
+  }, async (t) => {
+    const { machine, sh, show, failures, recovers } = await startSite(t, () => ({
+      "mail.service": `[Unit]\nWants=mail@-.service setup.service optional.service other.service\n${WRAPPER}`,
+      "mail@.service": `${PART}Requires=mail.socket\n${SLEEP}ExecStop=/bin/sleep 1\n`,
+      "mail@.service.d/override.conf": "[Service]\nRestart=always\n",
+      "mail.socket": "[Socket]\nListenStream=7001\nService=mail@-.service\n",
+      "setup.service": PART + ONESHOT,
+      "optional.service": `${PART}ConditionPathExists=/none\n${SLEEP}`,
+      "other.service": SLEEP,
+    }));
+    await sh(`systole resource create mail ${agent("mail.service")} --monitor 1h --wait`);
+    assert.deepEqual([show("Restart", "mail@-"), show("ActiveState", "mail.socket")], ["no", "active"]);
+
+    // Neither a part that is added later, nor a unit that is merely wanted, fails the resource.
+    machine.unit("mail.service.d/more.conf", "[Unit]\nWants=mail@new.service\n");
+    await sh("systemctl daemon-reload; systemctl stop other; systole resource refresh mail");
+    await sh("systemctl restart mail@-; systole resource refresh mail");
+    assert.deepEqual(failures(), []);
+
+    await recovers("mail", "systemctl kill --signal=KILL mail@-");
+    assert.match(failures()[0]?.text ?? "", /mail@-\.service has failed/);
+
+    await sh("systole resource stop mail --wait");
+    const states = ["mail", "mail@-", "mail@new", "mail.socket", "other"].map((unit) => show("ActiveState", unit));
+    assert.deepEqual(states, ["inactive", "inactive", "inactive", "inactive", "active"]);
+    assert.equal(show("Restart", "mail@-"), "always");
+  });
+
+  test(`${kind}: a re-execution of systemd and an administrator's start fail no operation`, { skip }, async (t) => {
+    const until = (file: string) => `/bin/sh -c 'until [ -e /run/${file} ]; do sleep 0.1; done; rm /run/${file}'`;
+    const { cluster, sh, show, failures } = await startSite(t, () => ({
+      "app.service": `${SLEEP}ExecStartPre=${until("go")}\nExecStop=${until("end")}\n`,
+    }));
+    const reaches = (state: string) => eventually(() => show("ActiveState", "app") === state, `app is ${state}`);
+
+    await sh(`systole resource create app ${agent("app.service")} --monitor 1s --no-wait`);
+    await reaches("activating");
+    await sh("systemctl daemon-reexec; touch /run/go");
+    await cluster.event("app runs", 0, { code: "start-done", resource: "app" });
+
+    // A restart that outlasts a monitor.
+    await sh("systemctl restart --no-block app; sleep 5; touch /run/end; sleep 5; touch /run/go");
+    await reaches("active");
+
+    await sh("systole resource stop app --no-wait");
+    await reaches("deactivating");
+    await sh("systemctl daemon-reexec; systemctl start --no-block app; touch /run/end");
+    await cluster.event("app has stopped", 0, { code: "stop-done", resource: "app" });
+    assert.deepEqual([failures(), show("ActiveState", "app")], [[], "inactive"]);
+  });
+
+  test(`${kind}: a socket that is another resource stays, and takes its service along at its own stop`, {
+    skip,
+  }, async (t) => {
+    const { sh, show, failures } = await startSite(t, () => ({
+      "web.service": SLEEP,
+      "web.socket": "[Socket]\nListenStream=7001\n",
+    }));
+    await sh(`systole resource create socket ${agent("web.socket")} --group site --wait`);
+    await sh(`systole resource create web ${agent("web.service")} --group site --wait`);
+
+    // The service never accepts this client, so the socket starts it again at once.
+    await sh(": </dev/tcp/127.0.0.1/7001; systole resource stop web --wait");
+    assert.equal(show("ActiveState", "web.socket"), "active");
+    await eventually(() => show("ActiveState", "web") === "active", "the socket has started its service");
+
+    await sh("systole resource stop site --wait");
+    assert.deepEqual(
+      [failures(), show("ActiveState", "web.socket"), show("ActiveState", "web")],
+      [[], "inactive", "inactive"],
+    );
+  });
+}
+
+test("the creation takes the unit's timeouts, and names what else starts it, as doctor does", { skip }, async (t) => {
+  const { cluster, sh } = await startSite(t, () => ({
+    "slow.service": `${SLEEP}TimeoutStartSec=infinity\nTimeoutStopSec=4min\n`,
+    "endless.service": `${SLEEP}TimeoutStopSec=1h\n`,
+    "wanted.service": SLEEP,
+    "booted.service": `[Unit]\nWants=wanted.service\n${WRAPPER}`,
+    "multi-user.target.d/more.conf": "[Unit]\nWants=booted.service\n",
+    "job.service": SLEEP,
+    "job.timer": "[Timer]\nOnActiveSec=1h\n",
+    "stubborn.service": SLEEP,
+    "stubborn.service.d/zzz.conf": "[Service]\nRestart=always\n",
+  }));
+  await sh("systemctl start job.timer");
+  const create = (id: string, agent = AGENTS.agent) =>
+    sh(`systole resource create ${id} ${agent(`${id}.service`)} --disabled`);
+
+  assert.doesNotMatch(await create("slow"), /Warning/);
+  assert.match(await create("endless"), /shutdown-escalation/);
+  const operations = await sh("systole cib query");
+  for (const id of ["slow-start-advised-100s", "slow-stop-advised-5m", "endless-stop-advised-100s"])
+    assert.ok(operations.includes(id), `${id} in ${operations}`);
+
+  const causes = {
+    wanted: /starts wanted\.service/,
+    job: /disable --now job\.timer/,
+    stubborn: /zzz\.conf sets Restart=always/,
+  };
+  for (const [id, cause] of Object.entries(causes)) assert.match(await create(id, AGENTS.class), cause);
+  const { out } = await cluster.attempt(cluster.node("n1"), "systole doctor");
+  for (const cause of Object.values(causes)) assert.match(out, cause);
+});
+
+test("systemd-unit waits for its address, names a taken port, and detects a hang but not a restart", {
+  skip,
+}, async (t) => {
+  const { cluster, sh, show, failures, recovers } = await startSite(t, (directory) => ({
+    "app.service": `[Service]\nExecStart=${directory}/server\n`,
+    "stranger.service": `[Service]\nExecStart=${directory}/server\n`,
+  }));
+  const checks = '--param address=127.0.0.1:7000/tcp --param expect=220 --op "monitor interval=1s timeout=4s"';
+  await sh("touch /run/gate; systemctl start stranger");
+  await eventually(async () => (await sh("ss -Hltn")).includes(":7000"), "the stranger listens");
+
+  await cluster.attempt(
+    cluster.node("n1"),
+    `systole resource create app ${AGENTS.agent("app.service")} ${checks} --wait`,
+  );
+  assert.match(failures()[0]?.text ?? "", /of stranger\.service\) listens on 127\.0\.0\.1:7000/);
+  assert.equal(show("ActiveState", "stranger"), "active");
+
+  await recovers("app", "systemctl stop stranger; systole resource cleanup app");
+  const before = failures().length;
+  await sh("rm /run/gate; systemctl restart app");
+  await eventually(async () => (await sh("systole status || true")).includes("restarting"), "the status tells");
+  await sh("touch /run/gate");
+  await eventually(async () => !(await sh("systole status || true")).includes("restarting"), "it serves again");
+  assert.equal(failures().length, before);
+
+  await recovers("app", "systemctl kill --signal=STOP app");
+});
