@@ -1,6 +1,6 @@
 // The capabilities of `ctx.fs`: text, bytes, directories and modes.
 
-import type { FileType, SystemFlushes, SystemReads } from "./system-calls.ts";
+import type { FileType, SystemChanges, SystemFlushes, SystemReads } from "./system-calls.ts";
 
 /** Reads files. A missing file is `undefined`; any other error rejects with AgentError. */
 export interface ReadFiles {
@@ -87,7 +87,7 @@ export interface WriteOptions {
 }
 
 /** Under `permissions.write`. */
-export interface FileWriter extends WriteFiles, Partial<SystemFlushes> {
+export interface FileWriter extends WriteFiles, Partial<SystemFlushes>, Partial<SystemChanges> {
   writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
   writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
   /** Default mode 0o700. With `recursive`, creates missing parents and accepts an existing directory. */

@@ -47,7 +47,7 @@ export interface Permissions {
   readonly read?: readonly string[];
   /**
    * Files that `ctx.fs` may write and remove, in the form of `read`. Writing does not include reading.
-   * `"flush /srv/**"` allows only the calls of `SystemFlushes`.
+   * `"flush /srv/**"` allows only the calls of `SystemFlushes`. Each of `SystemChanges` has its own word.
    */
   readonly write?: readonly string[];
   /**

@@ -1,5 +1,5 @@
-// The system calls of `ctx.fs`: what programs such as `stat`, `df` and `sync` would be run for. They follow symbolic
-// links, as those programs do, so each needs a pattern that begins with its use: `status`, `content` or `flush`.
+// The system calls of `ctx.fs`: what programs such as `stat`, `df` and `mv` would be run for. They follow symbolic
+// links, as those programs do, so each needs a pattern that begins with its use, such as `status`.
 
 import { AgentError } from "./errors.ts";
 
@@ -92,8 +92,57 @@ export interface SystemFlushes {
   probeWrites(paths: readonly string[], options?: SystemCallOptions): Promise<readonly ProbeFailure[]>;
 }
 
+/** Options of `createDirectory`. */
+export interface DirectoryOptions extends SystemCallOptions {
+  /** Permission bits up to 0o777, whatever the umask. Default 0o700. */
+  readonly mode?: number;
+  /** The user who gets the directory. Needs `permissions.user`. */
+  readonly owner?: string;
+}
+
+/** Options of `changeMode`: permission bits up to 0o777. */
+export interface ModeChange extends SystemCallOptions {
+  readonly add?: number;
+  readonly remove?: number;
+}
+
+/**
+ * Under `permissions.write`: the name of the call and a pattern, as in `"unlink /srv/*.pid"`, or two patterns, as in
+ * `"move /srv/*.new -> /srv/*"`. The changes of an operation are made one at a time. One that is given up is killed, and
+ * later changes of its paths wait until it has ended.
+ */
+export interface SystemChanges {
+  /** Creates an empty file. An existing one keeps its content. */
+  createFile(path: string, options?: SystemCallOptions): Promise<void>;
+  /** Creates a file or replaces its content in place, and flushes it. At most 1 MiB. */
+  overwrite(path: string, text: string, options?: SystemCallOptions): Promise<void>;
+  /** Rejects with the system code `EEXIST` if the path exists. */
+  createDirectory(path: string, options?: DirectoryOptions): Promise<void>;
+  /** Keeps the other bits. */
+  changeMode(path: string, change: ModeChange): Promise<void>;
+  /** Removes anything but a directory. A missing file is no error. */
+  unlink(path: string, options?: SystemCallOptions): Promise<void>;
+  /** A missing one is no error. */
+  removeEmptyDirectory(path: string, options?: SystemCallOptions): Promise<void>;
+  /** Removes a path and all that is below it, and follows no link there. A missing one is no error. */
+  removeTree(path: string, options?: SystemCallOptions): Promise<void>;
+  /** With rename(2): it is atomic, replaces `to`, and rejects with the system code `EXDEV` across file systems. */
+  move(from: string, to: string, options?: SystemCallOptions): Promise<void>;
+  /** Rejects with the system code `EEXIST` if `to` exists. */
+  hardLink(from: string, to: string, options?: SystemCallOptions): Promise<void>;
+  /** Makes `path` a link to the absolute `target`. Replaces anything but a directory atomically. */
+  symbolicLink(target: string, path: string, options?: SystemCallOptions): Promise<void>;
+  /** Copies the content and the mode of a file over `to`, and flushes it. */
+  copyFile(from: string, to: string, options?: SystemCallOptions): Promise<void>;
+  /**
+   * Copies a path and all that is below it to the new path `to`, and flushes the copies. Keeps symbolic links, modes and
+   * times, and as far as the user may set them, owners, ACLs and extended attributes. Hard links become separate files.
+   */
+  copyTree(from: string, to: string, options?: SystemCallOptions): Promise<void>;
+}
+
 /** All system calls of `ctx.fs`. */
-export type SystemCalls = SystemReads & SystemFlushes;
+export type SystemCalls = SystemReads & SystemFlushes & SystemChanges;
 
 /** The system calls of `ctx.fs`, made as `user` if there is one. Those that a fake lacks reject with `unimplemented`. */
 export function systemCalls({ fs }: { readonly fs: Partial<SystemCalls> }, user?: string): SystemCalls {
@@ -112,5 +161,20 @@ export function systemCalls({ fs }: { readonly fs: Partial<SystemCalls> }, user?
     readRange: (path, range, options) => fs.readRange?.(path, range, { ...asUser, ...options }) ?? absent("readRange"),
     flush: (path, options) => fs.flush?.(path, { ...asUser, ...options }) ?? absent("flush"),
     probeWrites: (paths, options) => fs.probeWrites?.(paths, { ...asUser, ...options }) ?? absent("probeWrites"),
+    createFile: (path, options) => fs.createFile?.(path, { ...asUser, ...options }) ?? absent("createFile"),
+    overwrite: (path, text, options) => fs.overwrite?.(path, text, { ...asUser, ...options }) ?? absent("overwrite"),
+    createDirectory: (path, options) =>
+      fs.createDirectory?.(path, { ...asUser, ...options }) ?? absent("createDirectory"),
+    changeMode: (path, options) => fs.changeMode?.(path, { ...asUser, ...options }) ?? absent("changeMode"),
+    unlink: (path, options) => fs.unlink?.(path, { ...asUser, ...options }) ?? absent("unlink"),
+    removeEmptyDirectory: (path, options) =>
+      fs.removeEmptyDirectory?.(path, { ...asUser, ...options }) ?? absent("removeEmptyDirectory"),
+    removeTree: (path, options) => fs.removeTree?.(path, { ...asUser, ...options }) ?? absent("removeTree"),
+    move: (from, to, options) => fs.move?.(from, to, { ...asUser, ...options }) ?? absent("move"),
+    hardLink: (from, to, options) => fs.hardLink?.(from, to, { ...asUser, ...options }) ?? absent("hardLink"),
+    symbolicLink: (target, path, options) =>
+      fs.symbolicLink?.(target, path, { ...asUser, ...options }) ?? absent("symbolicLink"),
+    copyFile: (from, to, options) => fs.copyFile?.(from, to, { ...asUser, ...options }) ?? absent("copyFile"),
+    copyTree: (from, to, options) => fs.copyTree?.(from, to, { ...asUser, ...options }) ?? absent("copyTree"),
   };
 }

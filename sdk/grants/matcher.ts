@@ -7,7 +7,7 @@ import { isIP } from "node:net";
 import { posix } from "node:path";
 import type { Permissions } from "../permissions.ts";
 import { ANY, normalizeArgument, normalizeHost, normalizePath, normalizeUrlPath, toLiteral } from "./normalize.ts";
-import { type GrantRequest, needsFlag, type PathRequest, PROXY_PREFIX } from "./requests.ts";
+import { type GrantRequest, needsFlag, PAIR_SEPARATOR, type PathRequest, PROXY_PREFIX } from "./requests.ts";
 
 /** The parameters and the built-in placeholders. */
 type Values = Readonly<Record<string, unknown>>;
@@ -199,21 +199,54 @@ function segmentsOf(path: string): string[] {
   return path === "/" ? [""] : path.split("/");
 }
 
-/** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
-function matchingPaths(line: string, { path, scope, use }: PathRequest, values: Values): string[] {
-  const [, grantedUse, pattern = ""] = /^(?:(status|content|flush) )?(.*)$/s.exec(line) ?? [];
-  if (grantedUse !== use) return [];
-
+/** Fills in a path pattern. `everything`: it ended with `/**`, which the expansions lack. */
+function expandPath(pattern: string, values: Values): { everything: boolean; expansions: string[] } {
   const everything = pattern.endsWith("/**");
-  const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values).map(
-    (one) => one && normalizePath(one),
+  const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values);
+  return { everything, expansions: expansions.map((one) => one && normalizePath(one)) };
+}
+
+/** Begins a pattern for a system call that matches in any directory. */
+const ANY_DIRECTORY = "/**/";
+
+/** For a system call, a tree includes its top. */
+function callPathMatches(pattern: string, path: string, values: Values): boolean {
+  const isFloating = pattern.startsWith(ANY_DIRECTORY);
+  const { everything, expansions } = expandPath(isFloating ? pattern.slice(ANY_DIRECTORY.length - 1) : pattern, values);
+  const [, ...requested] = segmentsOf(path);
+
+  return expansions.some((expanded) => {
+    const depth = segmentsOf(expanded).length - 1;
+    const lastStart = requested.length - depth;
+    for (let start = 0; start <= (isFloating ? lastStart : Math.min(0, lastStart)); start += 1) {
+      if (!everything && start < lastStart) continue;
+      const part = ["", ...requested.slice(start, start + depth)].join("/");
+      if (globMatches(expanded === "/" ? "" : expanded, part, "/")) return true;
+    }
+    return false;
+  });
+}
+
+function systemCallMatches(line: string, { use, source, path }: PathRequest, values: Values): boolean {
+  if (!line.startsWith(`${use} `)) return false;
+
+  const patterns = line.slice(`${use} `.length).split(PAIR_SEPARATOR);
+  const paths = source === undefined ? [path] : [source, path];
+  return (
+    patterns.length === paths.length &&
+    patterns.every((pattern, index) => callPathMatches(pattern, paths[index] ?? "", values))
   );
+}
+
+/** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
+function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
+  if (/^\w+ /.test(pattern)) return [];
+
+  const { everything, expansions } = expandPath(pattern, values);
   const requested = segmentsOf(path);
   return expansions.flatMap((expanded) => {
     const granted = segmentsOf(expanded);
-    // For a system call, a tree includes its top.
-    const leastDepth = granted.length + (use === undefined ? 1 : 0);
-    const itself = everything ? requested.length >= leastDepth : requested.length === granted.length;
+    const itself = everything ? requested.length > granted.length : requested.length === granted.length;
     const content = everything || requested.length < granted.length;
     const tree = everything && requested.length >= granted.length;
     if (!{ itself, content, tree, visible: itself || content }[scope ?? "itself"]) return [];
@@ -261,7 +294,9 @@ function allows(
     case "read":
     case "write":
     case "unix":
-      return matchingPaths(pattern, request, values).length > 0;
+      return request.use === undefined
+        ? matchingPaths(pattern, request, values).length > 0
+        : systemCallMatches(pattern, request, values);
     case "attributes":
       return expand(pattern, forAttributes(values)).some((expanded) => globMatches(expanded, request.name, ""));
     case "processes":

@@ -22,12 +22,29 @@ export interface PathRequest {
   readonly scope?: "content" | "visible" | "tree";
   /** Of a system call. Only a pattern that begins with this word grants it. */
   readonly use?: PathUse;
+  /** The first path of a system call that has two. */
+  readonly source?: string;
 }
+
+/** Separates the two paths of a pattern. */
+export const PAIR_SEPARATOR = " -> ";
 
 const PATH_USES = {
   status: { kind: "read", verb: "examine" },
   content: { kind: "read", verb: "read a part of" },
   flush: { kind: "write", verb: "flush" },
+  createFile: { kind: "write", verb: "create" },
+  overwrite: { kind: "write", verb: "overwrite" },
+  createDirectory: { kind: "write", verb: "create the directory" },
+  changeMode: { kind: "write", verb: "change the mode of" },
+  unlink: { kind: "write", verb: "remove" },
+  removeEmptyDirectory: { kind: "write", verb: "remove the directory" },
+  removeTree: { kind: "write", verb: "remove the tree" },
+  move: { kind: "write", verb: "move", isPair: true },
+  hardLink: { kind: "write", verb: "link", isPair: true },
+  symbolicLink: { kind: "write", verb: "link", isPair: true },
+  copyFile: { kind: "write", verb: "copy", isPair: true },
+  copyTree: { kind: "write", verb: "copy the tree", isPair: true },
 } as const;
 type PathUse = keyof typeof PATH_USES;
 
@@ -41,21 +58,50 @@ const SYSTEM_CALL_USES = {
   readRange: "content",
   flush: "flush",
   probeWrites: "flush",
+  createFile: "createFile",
+  overwrite: "overwrite",
+  createDirectory: "createDirectory",
+  changeMode: "changeMode",
+  unlink: "unlink",
+  removeEmptyDirectory: "removeEmptyDirectory",
+  removeTree: "removeTree",
+  move: "move",
+  hardLink: "hardLink",
+  symbolicLink: "symbolicLink",
+  copyFile: "copyFile",
+  copyTree: "copyTree",
 } as const satisfies Record<keyof SystemCalls, PathUse>;
 
 export function isSystemCall(name: string): name is keyof SystemCalls {
   return Object.hasOwn(SYSTEM_CALL_USES, name);
 }
 
-/** Requests for the paths of a system call, and for its user. */
+/** Whether the first two arguments of the call are paths. */
+export function hasTwoPaths(name: keyof SystemCalls): boolean {
+  return "isPair" in PATH_USES[SYSTEM_CALL_USES[name]];
+}
+
+/** What the call does, for a message. */
+export function verbOf(name: keyof SystemCalls): string {
+  return PATH_USES[SYSTEM_CALL_USES[name]].verb;
+}
+
+/** Requests for the paths of a system call, and for the users that it names. */
 export function systemCallRequests(
   name: keyof SystemCalls,
   paths: readonly string[],
-  user: string | undefined,
+  ...users: readonly (string | undefined)[]
 ): GrantRequest[] {
   const use = SYSTEM_CALL_USES[name];
-  const requests = paths.map((path): GrantRequest => ({ kind: PATH_USES[use].kind, path: absolutePath(path), use }));
-  return user === undefined ? requests : [...requests, { kind: "user", user }];
+  const { kind } = PATH_USES[use];
+  const plain = paths.map(absolutePath);
+  const [source = "", target = ""] = plain;
+  const requests: GrantRequest[] = hasTwoPaths(name)
+    ? [{ kind, path: target, use, source }]
+    : plain.map((path) => ({ kind, path, use }));
+
+  for (const user of users) if (user !== undefined) requests.push({ kind: "user", user });
+  return requests;
 }
 
 /** An access that needs a permission. */
@@ -226,8 +272,10 @@ export function describeRequest(request: GrantRequest): { readonly action: strin
       return { action: `connect to the Unix socket ${request.path}`, line: request.path };
     case "read":
     case "write": {
-      const { use, path } = request;
-      if (use !== undefined) return { action: `${PATH_USES[use].verb} ${path}`, line: `${use} ${path}` };
+      const { use, path, source } = request;
+      const paths = source === undefined ? [path] : [source, path];
+      if (use !== undefined)
+        return { action: `${PATH_USES[use].verb} ${paths.join(" to ")}`, line: `${use} ${paths.join(PAIR_SEPARATOR)}` };
 
       const line = request.path + scopeSuffix(request);
       return { action: request.scope === "content" ? `list ${request.path}` : `${request.kind} ${line}`, line };

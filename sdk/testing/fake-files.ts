@@ -64,6 +64,10 @@ export class FakeFileSystem {
       stat: (path: string) => this.#stat(path),
       list: (path: string) => this.#list(path),
       bytes: (path: string) => this.#file(path)?.bytes,
+      write: (path: string, bytes: Buffer) => this.#write(path, bytes, { preserve: true }),
+      setMode: (path: string, mode: number) => this.#setMode(path, mode),
+      setOwner: (path: string, owner: FileOwner) => this.#setOwner(path, owner),
+      remove: (path: string) => (this.#texts.has(path) ? this.#remove(path) : this.#removeDirectory(path)),
     };
 
     return {
@@ -106,17 +110,23 @@ export class FakeFileSystem {
       }),
       chmod: guarded((path, mode: number) => {
         checkMode(mode, path);
-        const file = this.#file(path);
-        if (file !== undefined) this.#store(path, { ...file, mode });
-        else if (this.#stat(path) !== undefined) this.#directories.set(path, mode);
-        else throw systemFailure(`Cannot change the mode of ${path}`, "ENOENT");
+        if (this.#stat(path) === undefined) throw systemFailure(`Cannot change the mode of ${path}`, "ENOENT");
+        this.#setMode(path, mode);
       }),
-      chown: guarded((path, { user, group }: FileOwner) => {
-        const before = this.#stat(path);
-        if (before === undefined) throw systemFailure(`Cannot change the owner of ${path}`, "ENOENT");
-        this.#owners.set(path, { uid: accountId(user, before.uid), gid: accountId(group, before.gid) });
-      }),
+      chown: guarded(files.setOwner),
     };
+  }
+
+  #setMode(path: string, mode: number): void {
+    const file = this.#file(path);
+    if (file === undefined) this.#directories.set(path, mode);
+    else this.#store(path, { ...file, mode });
+  }
+
+  #setOwner(path: string, { user, group }: FileOwner): void {
+    const before = this.#stat(path);
+    if (before === undefined) throw systemFailure(`Cannot change the owner of ${path}`, "ENOENT");
+    this.#owners.set(path, { uid: accountId(user, before.uid), gid: accountId(group, before.gid) });
   }
 
   #file(path: string): Details | undefined {

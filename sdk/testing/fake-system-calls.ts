@@ -1,8 +1,17 @@
-// The system calls of the fake file system. It has no symbolic links, every user may use every file, and its disk works.
+// The system calls of the fake file system. Every user may use every file, and its disk works. It has no links: a hard
+// link is a copy, and a symbolic link a file that holds its target.
 
 import { posix } from "node:path";
-import type { DirectoryEntry, FileStatus } from "../files.ts";
-import type { ByteRange, InodeStatus, SystemCalls } from "../system-calls.ts";
+import type { DirectoryEntry, FileOwner, FileStatus } from "../files.ts";
+import { checkMode, DIRECTORY_MODE } from "../grants/modes.ts";
+import type {
+  ByteRange,
+  DirectoryOptions,
+  InodeStatus,
+  ModeChange,
+  SystemCalls,
+  SystemChanges,
+} from "../system-calls.ts";
 import { systemFailure } from "./fake-pipe.ts";
 
 const FREE_BYTES = 2 ** 40;
@@ -11,6 +20,13 @@ interface Files {
   stat(path: string): FileStatus | undefined;
   list(path: string): readonly DirectoryEntry[] | undefined;
   bytes(path: string): Buffer | undefined;
+  /** An existing file keeps its mode. */
+  write(path: string, bytes: Buffer): void;
+  /** Creates a directory where there is nothing. */
+  setMode(path: string, mode: number): void;
+  setOwner(path: string, owner: FileOwner): void;
+  /** A file, or an empty directory. */
+  remove(path: string): void;
 }
 
 type Guarded = <Args extends unknown[], Result>(
@@ -20,6 +36,69 @@ type Guarded = <Args extends unknown[], Result>(
 function statusOf({ type, sizeBytes, modifiedAtMs, details }: FileStatus): InodeStatus {
   const identity = { device: "0:1", inode: details?.ino ?? "0", specialDevice: "0:0" };
   return { type, sizeBytes, ...identity, modifiedAtMs: Math.floor(modifiedAtMs), bornAtMs: 0 };
+}
+
+function fakeChanges(files: Files, guarded: Guarded): SystemChanges {
+  const fail = (path: string, code: string): never => {
+    throw systemFailure(`Cannot change ${path}`, code);
+  };
+  const existing = (path: string): FileStatus => files.stat(path) ?? fail(path, "ENOENT");
+  const requireNew = (path: string) => files.stat(path) && fail(path, "EEXIST");
+  const requireNoDirectory = (path: string) => files.stat(path)?.type === "directory" && fail(path, "EISDIR");
+  const namesIn = (path: string): string[] =>
+    files.stat(path)?.type === "directory" ? (files.list(path) ?? []).map(({ name }) => name) : [];
+
+  const write = (path: string, content: string | Buffer): void => {
+    requireNoDirectory(path);
+    files.write(path, Buffer.from(content));
+  };
+  const removeTree = (path: string): void => {
+    for (const name of namesIn(path)) removeTree(`${path}/${name}`);
+    files.remove(path);
+  };
+  const copyTree = (from: string, to: string): void => {
+    const { mode, uid, gid } = existing(from);
+    const names = namesIn(from);
+    requireNew(to);
+
+    const bytes = files.bytes(from);
+    if (bytes !== undefined) write(to, bytes);
+    files.setMode(to, mode);
+    files.setOwner(to, { user: uid, group: gid });
+    for (const name of names) copyTree(`${from}/${name}`, `${to}/${name}`);
+  };
+
+  return {
+    createFile: guarded((path) => write(path, files.bytes(path) ?? "")),
+    overwrite: guarded((path, text: string) => write(path, text)),
+    createDirectory: guarded((path, { mode = DIRECTORY_MODE, owner }: DirectoryOptions = {}) => {
+      requireNew(path);
+      files.setMode(path, checkMode(mode, path));
+      if (owner !== undefined) files.setOwner(path, { user: owner });
+    }),
+    changeMode: guarded((path, { add = 0, remove = 0 }: ModeChange) =>
+      files.setMode(path, (existing(path).mode | checkMode(add, path)) & ~checkMode(remove, path)),
+    ),
+    unlink: guarded((path) => {
+      requireNoDirectory(path);
+      files.remove(path);
+    }),
+    removeEmptyDirectory: guarded((path) => (files.bytes(path) ? fail(path, "ENOTDIR") : files.remove(path))),
+    removeTree: guarded(removeTree),
+    move: guarded((from, to: string) => {
+      if (existing(from).type === "file") requireNoDirectory(to);
+      files.remove(to);
+      copyTree(from, to);
+      removeTree(from);
+    }),
+    hardLink: guarded(copyTree),
+    symbolicLink: guarded((target, path: string) => write(path, target)),
+    copyFile: guarded((from, to: string) => {
+      write(to, files.bytes(from) ?? fail(from, "ENOENT"));
+      files.setMode(to, existing(from).mode);
+    }),
+    copyTree: guarded(copyTree),
+  };
 }
 
 export function fakeSystemCalls(files: Files, guarded: Guarded): SystemCalls {
@@ -32,6 +111,7 @@ export function fakeSystemCalls(files: Files, guarded: Guarded): SystemCalls {
   const canAccess = guarded((path) => files.stat(path) !== undefined);
 
   return {
+    ...fakeChanges(files, guarded),
     status: guarded((path) => {
       const status = files.stat(path);
       return status && statusOf(status);

@@ -4,6 +4,7 @@
 import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileDetails, FileType } from "../../../sdk/mod.ts";
+import { changeCalls } from "./change-calls.ts";
 import { serviceCalls } from "./service-calls.ts";
 
 export interface FileFacts {
@@ -144,6 +145,7 @@ const openFiles = new Map<number, fs.FileHandle>();
 
 const calls = {
   ...serviceCalls,
+  ...changeCalls,
   stat: async (path: string) => factsOf(await fs.stat(path, BIGINT)),
   lstat: async (path: string) => factsOf(await fs.lstat(path, BIGINT)),
   readlink: (path: string) => fs.readlink(path),

@@ -1,7 +1,7 @@
 // The file system calls that Node.js lacks. They run in libuv's threads, like its own. Without koffi, each is replaced
-// by the nearest call of Node.js.
+// by the nearest call of Node.js, if there is one.
 //
-// Source: statx(2), utimensat(2), makedev(3).
+// Source: statx(2), utimensat(2), mknod(2), xattr(7), makedev(3).
 
 import { constants } from "node:fs";
 import * as fs from "node:fs/promises";
@@ -19,6 +19,8 @@ const STATX_BASIC_STATS = 0x7ff;
 const STATX_BTIME = 0x800;
 const UTIME_NOW = 2 ** 30 - 1;
 const UTIME_OMIT = 2 ** 30 - 2;
+/** The limit of Linux for the list of a file's extended attributes, and for each value. */
+const ATTRIBUTE_BYTES = 64 * 1024;
 /** The size of struct statx, and the offsets in it. They are the same on every architecture. */
 const STATX = {
   bytes: 256,
@@ -53,6 +55,12 @@ interface NativeCalls {
     done: Done,
   ) => void;
   readonly setTimes: (directory: number, path: string, times: readonly number[], flags: number, done: Done) => void;
+  readonly listAttributes: (path: Buffer, names: Buffer, size: number, done: Done) => void;
+  readonly getAttribute: (path: Buffer, name: string, value: Buffer, size: number, done: Done) => void;
+  readonly setAttribute: (path: Buffer, name: string, value: Buffer, size: number, flags: number, done: Done) => void;
+  readonly removeAttribute: (path: Buffer, name: string, done: Done) => void;
+  /** glibc has it from 2.33 on. */
+  readonly mknod: ((path: Buffer, mode: number, device: number, done: Done) => void) | undefined;
   readonly errno: () => number;
 }
 
@@ -67,17 +75,24 @@ export function loadNativeCalls(): void {
     return {
       statx: c.func("int statx(int directory, const char *path, int flags, unsigned int mask, uint8_t *status)").async,
       setTimes: c.func("int utimensat(int directory, const char *path, const long *times, int flags)").async,
+      listAttributes: c.func("long llistxattr(const uint8_t *path, uint8_t *names, size_t size)").async,
+      getAttribute: c.func("long lgetxattr(const uint8_t *path, const char *name, uint8_t *value, size_t size)").async,
+      setAttribute: c.func(
+        "int lsetxattr(const uint8_t *path, const char *name, const uint8_t *value, size_t size, int flags)",
+      ).async,
+      removeAttribute: c.func("int lremovexattr(const uint8_t *path, const char *name)").async,
+      mknod: tryOrUndefined(() => c.func("int mknod(const uint8_t *path, unsigned int mode, uint64_t device)").async),
       errno: () => koffi.errno(),
     };
   });
 }
 
 /** Rejects with the system's error. */
-function completion({ errno }: NativeCalls, start: (done: Done) => void): Promise<void> {
+function completion({ errno }: NativeCalls, start: (done: Done) => void): Promise<number> {
   return new Promise((resolve, reject) =>
     start((error, result) => {
       if (error) return reject(error);
-      if (result === 0) return resolve();
+      if (result >= 0) return resolve(result);
       const number = -errno();
       const code = getSystemErrorName(number);
       reject(Object.assign(new Error(code), { code, errno: number }));
@@ -140,4 +155,33 @@ export async function touch(path: string): Promise<void> {
   const calls = native;
   if (calls === undefined) return await fs.utimes(path, new Date(), (await fs.stat(path)).mtimeMs / 1_000);
   await completion(calls, (done) => calls.setTimes(AT_FDCWD, path, [0, UTIME_NOW, 0, UTIME_OMIT], 0, done));
+}
+
+function terminated(path: Buffer): Buffer {
+  return Buffer.concat([path, Buffer.of(0)]);
+}
+
+/** Creates a FIFO, a socket or a device file. */
+export async function createSpecialFile(path: Buffer, mode: number, device: number): Promise<void> {
+  const mknod = native?.mknod;
+  if (native === undefined || mknod === undefined) throw Object.assign(new Error("no mknod"), { code: "ENOSYS" });
+  await completion(native, (done) => mknod(terminated(path), mode, device, done));
+}
+
+/** Copies the extended attributes, and with them the ACLs, as far as the user and the file systems allow. */
+export async function copyAttributes(from: Buffer, to: Buffer): Promise<void> {
+  const calls = native;
+  if (calls === undefined) return;
+
+  const [source, target, buffer] = [terminated(from), terminated(to), Buffer.alloc(ATTRIBUTE_BYTES)];
+  const attempt = (start: (done: Done) => void) => completion(calls, start).catch(() => undefined);
+  // A new file inherits these from its directory.
+  for (const name of ["system.posix_acl_access", "system.posix_acl_default"])
+    await attempt((done) => calls.removeAttribute(target, name, done));
+
+  const listBytes = await attempt((done) => calls.listAttributes(source, buffer, buffer.length, done));
+  for (const name of buffer.toString("utf8", 0, listBytes ?? 0).match(/[^\0]+/g) ?? []) {
+    const size = await attempt((done) => calls.getAttribute(source, name, buffer, buffer.length, done));
+    if (size !== undefined) await attempt((done) => calls.setAttribute(target, name, buffer, size, 0, done));
+  }
 }

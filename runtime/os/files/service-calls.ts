@@ -14,7 +14,7 @@ const BLOCK_BYTES = 512;
 /** Leaves most of the helper's threads to other calls. */
 const ENTRIES_AT_A_TIME = 8;
 /** Neither waits for the other end of a FIFO, nor takes a terminal. */
-const OPEN_FLAGS = constants.O_NONBLOCK | constants.O_NOCTTY;
+export const OPEN_FLAGS = constants.O_NONBLOCK | constants.O_NOCTTY;
 
 /** A component that is missing or cannot be read stays as written. It asks no file system for attributes. */
 async function resolveLinks(path: string): Promise<string> {
@@ -67,7 +67,7 @@ async function readPart(path: string, { position, length }: ByteRange): Promise<
 }
 
 /** A file that the user may only write can be flushed too. */
-async function flushPath(path: string): Promise<void> {
+export async function flushPath(path: string | Buffer): Promise<void> {
   const file = await fs
     .open(path, constants.O_RDONLY | OPEN_FLAGS)
     .catch((error: unknown) => fs.open(path, constants.O_WRONLY | OPEN_FLAGS).catch(() => Promise.reject(error)));
@@ -91,7 +91,7 @@ export const serviceCalls = {
   resolveLinks,
   treeSize,
   readPart,
-  flushPath,
+  flushPath: (path: string) => flushPath(path),
   probeWrites,
   checkAccess: (path: string, mode: number) => fs.access(path, mode),
   listNames: async (path: string) => (await fs.readdir(path)).sort(),

@@ -40,13 +40,17 @@ const oneAtATime = concurrencyLimit(1);
 
 const timedOut = (): Error => systemError({ code: "ETIMEDOUT", message: "its file system does not respond" });
 
-/** The helper's arguments for this user. None for the node's own. */
-function identityOf(user: string | undefined): string[] {
-  if (user === undefined) return [];
+export function accountOf(user: string): { readonly uid: number; readonly gid: number } {
   const account = findAccount(user);
-  if (account === undefined)
-    throw new AgentError("not-installed", `This node has no user ${JSON.stringify(user)} in /etc/passwd.`);
+  if (account !== undefined) return account;
+  throw new AgentError("not-installed", `This node has no user ${JSON.stringify(user)} in /etc/passwd.`);
+}
 
+/** The helper's arguments for this user. None for the node's own. */
+export function identityOf(user: string | undefined): string[] {
+  if (user === undefined) return [];
+
+  const account = accountOf(user);
   if (account.uid === process.getuid?.()) return [];
   if (process.getuid?.() !== 0)
     throw new AgentError("privileges", `Files cannot be used as the user ${user}: this node does not run as root.`);
@@ -54,10 +58,14 @@ function identityOf(user: string | undefined): string[] {
 }
 
 /** A helper keeps the groups of its start, so a change of the groups takes a new one. */
+export function helperKey(identity: readonly string[]): string {
+  return [...identity, ownFacts("/etc/group")?.mtimeMs].join(" ");
+}
+
 function leaseFor(identity: readonly string[]): Lease {
   for (const [key, { helper }] of current) if (helper.hasEnded) current.delete(key);
 
-  const key = [...identity, ownFacts("/etc/group")?.mtimeMs].join(" ");
+  const key = helperKey(identity);
   const lease = current.get(key) ?? { helper: new HelperProcess([FOR_SERVICES, ...identity]), awaited: 0 };
   lease.helper.unref();
   current.set(key, lease);
@@ -73,7 +81,11 @@ function retire(lease: Lease): void {
 }
 
 /** Rejects at the timeout or the abort, whatever becomes of the work. Its timer keeps this process alive. */
-function within<Result>(work: Promise<Result>, { signal, timeoutMs }: Caller, onGivenUp?: () => void): Promise<Result> {
+export function within<Result>(
+  work: Promise<Result>,
+  { signal, timeoutMs }: Caller,
+  onGivenUp?: () => void,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     const cleanUp = (): void => {
       clearTimeout(timer);
@@ -130,7 +142,7 @@ function block(key: string, call: Promise<unknown>): void {
 }
 
 /** It has no system code, because it says nothing about the file. */
-function helperFailure({ user }: Caller): never {
+export function helperFailure({ user }: Caller): never {
   const helper = user === undefined ? "The file helper" : `The file helper for the user ${user}`;
   throw new AgentError("generic", `${helper} has ended. Restart the node if Systole was upgraded.`);
 }

@@ -25,6 +25,18 @@ export function readOnlyContext(context: HostContext): HostContext {
     removeExisting: write,
     flush: write,
     probeWrites: write,
+    createFile: write,
+    overwrite: write,
+    createDirectory: write,
+    changeMode: write,
+    unlink: write,
+    removeEmptyDirectory: write,
+    removeTree: write,
+    move: write,
+    hardLink: write,
+    symbolicLink: write,
+    copyFile: write,
+    copyTree: write,
   };
   const control = refused("ctx.daemon to start, signal or stop");
   const kill = refused("ctx.processes to signal or kill");

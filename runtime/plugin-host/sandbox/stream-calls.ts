@@ -181,6 +181,29 @@ const SYSTEM_CALL_METHODS: readonly HostMethod[] = [
   method("fs.probeWrites", Form({ paths: List(path), options: callOptions }), ({ io }, { paths, options }) =>
     io().fs.probeWrites(paths, options),
   ),
+  ...(["createFile", "unlink", "removeEmptyDirectory", "removeTree"] as const).map((name) =>
+    method(`fs.${name}`, Form({ path, options: callOptions }), ({ io }, { path, options }) =>
+      io().fs[name](path, options),
+    ),
+  ),
+  ...(["move", "hardLink", "symbolicLink", "copyFile", "copyTree"] as const).map((name) =>
+    method(`fs.${name}`, Form({ from: path, to: path, options: callOptions }), ({ io }, { from, to, options }) =>
+      io().fs[name](from, to, options),
+    ),
+  ),
+  method("fs.overwrite", Form({ path, text: Text(), options: callOptions }), ({ io }, { path, text, options }) =>
+    io().fs.overwrite(path, text, options),
+  ),
+  method(
+    "fs.createDirectory",
+    Form({ path, options: Optional(closed({ ...caller, mode: Optional(Integer()), owner: caller.user })) }),
+    ({ io }, { path, options }) => io().fs.createDirectory(path, options),
+  ),
+  method(
+    "fs.changeMode",
+    Form({ path, change: closed({ ...caller, add: Optional(Integer()), remove: Optional(Integer()) }) }),
+    ({ io }, { path, change }) => io().fs.changeMode(path, change),
+  ),
 ];
 
 const PROGRAM_METHODS: readonly HostMethod[] = [

@@ -10,6 +10,7 @@ import {
   daemonRequests,
   describeRequest,
   type GrantRequest,
+  hasTwoPaths,
   httpRequests,
   isFreeDirectory,
   isSystemCall,
@@ -97,8 +98,10 @@ function fileRequests(
   [first, second, third]: readonly unknown[],
   isReadable: (path: string) => boolean,
 ): GrantRequest[] {
-  if (isSystemCall(method))
-    return systemCallRequests(method, texts([first].flat()), text(member(third ?? second, "user")));
+  if (isSystemCall(method)) {
+    const users = ["user", "owner"].map((name) => text(member(third ?? second, name)));
+    return systemCallRequests(method, texts(hasTwoPaths(method) ? [first, second] : [first].flat()), ...users);
+  }
 
   const path = absolutePath(String(first));
   if (method === "readText" || method === "readBytes") return [{ kind: "read", path }];

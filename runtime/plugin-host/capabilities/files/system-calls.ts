@@ -2,12 +2,20 @@
 
 import { constants } from "node:fs";
 import { AgentError } from "../../../../sdk/errors.ts";
-import { absolutePath, systemCallRequests } from "../../../../sdk/grants/requests.ts";
-import type { ByteRange, SystemCallOptions, SystemCalls } from "../../../../sdk/mod.ts";
+import { checkMode, DIRECTORY_MODE } from "../../../../sdk/grants/modes.ts";
+import { absolutePath, hasTwoPaths, systemCallRequests, verbOf } from "../../../../sdk/grants/requests.ts";
+import type {
+  ByteRange,
+  DirectoryOptions,
+  SystemCallOptions,
+  SystemCalls,
+  SystemChanges,
+} from "../../../../sdk/mod.ts";
 import { systemCode } from "../../../os/errors.ts";
-import { type Caller, probeWrites, serviceCall } from "../../../os/files/service-helpers.ts";
+import { serviceChange } from "../../../os/files/change-helpers.ts";
+import { accountOf, type Caller, probeWrites, serviceCall } from "../../../os/files/service-helpers.ts";
 import type { Grants } from "../grants.ts";
-import { FILE_LIMIT_BYTES } from "./files.ts";
+import { FILE_LIMIT_BYTES, tooLarge } from "./files.ts";
 import { fileError, ifMissing } from "./paths.ts";
 
 const ACCESS_MODES = { read: constants.R_OK, write: constants.W_OK };
@@ -25,24 +33,66 @@ function ifRefused(error: unknown): false {
   throw error;
 }
 
+/** Checks the grants, and converts the errors of `perform`. */
+type Checked = <Result>(
+  name: keyof SystemCalls,
+  paths: readonly string[],
+  options: Pick<DirectoryOptions, "user" | "timeoutMs" | "owner"> | undefined,
+  perform: (caller: Caller, ...paths: [string, ...string[]]) => Promise<Result>,
+) => Promise<Result>;
+
+function grantedChanges(checked: Checked): SystemChanges {
+  const ofPath =
+    (name: "createFile" | "removeEmptyDirectory" | "removeTree") => (path: string, options?: SystemCallOptions) =>
+      checked(name, [path], options, (caller, file) => serviceChange(caller, [file], name, file));
+  const ofPair =
+    (name: "move" | "hardLink" | "symbolicLink" | "copyFile" | "copyTree") =>
+    (from: string, to: string, options?: SystemCallOptions) =>
+      checked(name, [from, to], options, (caller, source, target = "") =>
+        serviceChange(caller, [source, target], name, source, target),
+      );
+
+  return {
+    createFile: ofPath("createFile"),
+    removeEmptyDirectory: ofPath("removeEmptyDirectory"),
+    removeTree: ofPath("removeTree"),
+    move: ofPair("move"),
+    hardLink: ofPair("hardLink"),
+    symbolicLink: ofPair("symbolicLink"),
+    copyFile: ofPair("copyFile"),
+    copyTree: ofPair("copyTree"),
+    unlink: (path, options) =>
+      checked("unlink", [path], options, (caller, file) => serviceChange(caller, [file], "removeFile", file)),
+    overwrite: (path, text, options) =>
+      checked("overwrite", [path], options, async (caller, file) => {
+        if (Buffer.byteLength(text) > FILE_LIMIT_BYTES) throw tooLarge(file);
+        await serviceChange(caller, [file], "overwrite", file, text);
+      }),
+    createDirectory: (path, { mode = DIRECTORY_MODE, ...options } = {}) =>
+      checked("createDirectory", [path], options, async (caller, file) => {
+        const uid = options.owner === undefined ? undefined : accountOf(options.owner).uid;
+        await serviceChange(caller, [file], "createDirectory", file, checkMode(mode, file), uid);
+      }),
+    changeMode: (path, { add = 0, remove = 0, ...options }) =>
+      checked("changeMode", [path], options, async (caller, file) => {
+        await serviceChange(caller, [file], "changeMode", file, checkMode(add, file), checkMode(remove, file));
+      }),
+  };
+}
+
 export function grantedSystemCalls(grants: Grants, signal: AbortSignal): SystemCalls {
-  const checked = async <Result>(
-    name: keyof SystemCalls,
-    paths: readonly string[],
-    { user, timeoutMs }: SystemCallOptions = {},
-    perform: (caller: Caller, ...paths: [string, ...string[]]) => Promise<Result>,
-  ): Promise<Result> => {
-    for (const request of systemCallRequests(name, paths, user)) grants.check(request);
+  const checked: Checked = async (name, paths, { user, timeoutMs, owner } = {}, perform) => {
+    for (const request of systemCallRequests(name, paths, user, owner)) grants.check(request);
 
     const [first = "", ...others] = paths.map(absolutePath);
     return await perform({ user, timeoutMs, signal }, first, ...others).catch((error: unknown) => {
       signal.throwIfAborted();
-      const verb = name === "readRange" ? "read" : name === "flush" ? "flush" : "examine";
-      throw fileError(verb, paths.join(", "), error);
+      throw fileError(verbOf(name), paths.join(hasTwoPaths(name) ? " to " : ", "), error);
     });
   };
 
   return {
+    ...grantedChanges(checked),
     status: (path, { followLinks = true, cached = false, ...options } = {}) =>
       checked("status", [path], options, (caller, file) =>
         serviceCall(caller, "inodeStatus", file, followLinks, cached).catch(ifMissing),

@@ -68,6 +68,18 @@ export function filesOf(callHost: BindMethod) {
     },
     flush: callHost("fs.flush"),
     probeWrites: callHost("fs.probeWrites"),
+    createFile: callHost("fs.createFile"),
+    overwrite: callHost("fs.overwrite"),
+    createDirectory: callHost("fs.createDirectory"),
+    changeMode: callHost("fs.changeMode"),
+    unlink: callHost("fs.unlink"),
+    removeEmptyDirectory: callHost("fs.removeEmptyDirectory"),
+    removeTree: callHost("fs.removeTree"),
+    move: callHost("fs.move"),
+    hardLink: callHost("fs.hardLink"),
+    symbolicLink: callHost("fs.symbolicLink"),
+    copyFile: callHost("fs.copyFile"),
+    copyTree: callHost("fs.copyTree"),
   };
 }
 
