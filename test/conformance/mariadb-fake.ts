@@ -34,7 +34,6 @@ export function mariadbService(): TruthfulService {
       "mariadb-admin": admin,
       mariadbd: () => ({}),
       pgrep: () => ({ code: 1 }),
-      install: () => ({}),
       find: () => ({}),
       grep: () => ({ code: 1 }),
     },

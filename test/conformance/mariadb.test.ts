@@ -29,7 +29,6 @@ function worldWith(
   const world = createFakeWorld({
     record,
     commands: {
-      install: () => ({}),
       mariadbd: () => ({}),
       pgrep: () => ({ code: 1 }),
       "mariadb-admin": () => ({ code: 1 }),

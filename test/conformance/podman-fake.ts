@@ -33,7 +33,6 @@ export class FakePodman implements TruthfulService {
   readonly world: FakeWorld = createFakeWorld({
     commands: {
       podman: (args) => (this.isBroken ? failure("database is locked") : this.#podman(args)),
-      test: () => ({}),
     },
   });
 

@@ -1,6 +1,6 @@
 // A scripted PostgreSQL server with its data directory, for the agent's kit and tests.
 
-import { type RunResult, type SystemCalls, systemCalls } from "systole/sdk";
+import { type SystemCalls, systemCalls } from "systole/sdk";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "systole/sdk/testing";
 import type { Reading } from "../../plugins/agents/postgresql/reading.ts";
 import { formatHistory, historyOf } from "../../plugins/agents/postgresql/wal.ts";
@@ -51,21 +51,6 @@ function find(files: ReadonlyMap<string, string>, [directory = "", , , , pattern
   const prefix = `${directory.replace(/\/$/, "")}/`;
   const found = [...files].filter(([path]) => path.startsWith(prefix) && path.endsWith(pattern.slice(1)));
   return { stdout: found.map(([path, text]) => `${path.slice(prefix.length)}/${text.length}\n`).join("") };
-}
-
-function fileCommands(files: () => Map<string, string>) {
-  const each = (paths: readonly string[], change: (path: string) => unknown): Partial<RunResult> => {
-    for (const path of paths) change(path);
-    return {};
-  };
-  return {
-    touch: (paths: readonly string[]) => each(paths, (path) => files().set(path, files().get(path) ?? "")),
-    rm: (args: readonly string[]) => each(args.slice(1), (path) => files().delete(path)),
-    dd: ([target = ""]: readonly string[], { input = "" }) =>
-      each([target.replace(/^of=|\.new$/g, "")], (path) => files().set(path, input)),
-    find: (args: readonly string[]) => find(files(), args),
-    mv: () => ({}),
-  };
 }
 
 /** In a segment of the WAL that no test has written, every record has 114 bytes. */
@@ -130,7 +115,7 @@ export function postgresWorld(): FakeWorld & { readonly server: FakeServer } {
   const world: FakeWorld = createFakeWorld({
     files: { "/data/PG_VERSION": "15" },
     commands: {
-      ...fileCommands(() => world.files),
+      find: (args) => find(world.files, args),
       "/bin/postgres": () => ({}),
       "/bin/pg_controldata": () => ({
         stdout: Object.entries(server.control).reduce((text, line) => `${text}${line.join(": ")}\n`, ""),

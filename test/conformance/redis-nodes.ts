@@ -34,9 +34,10 @@ export function twoNodes() {
       ...SOME_FILE,
       modifiedAtMs: path === "/dump.rdb" && hasSaved() ? Date.now() : manifest.changedAtMs,
     });
-    const commands = { ln: () => ({}), ip: () => route, ss: () => listeners };
+    const commands = { ip: () => route, ss: () => listeners };
     const { world, redis } = redisWorld({ node, record, commands });
-    const hasKeptData = () => world.commands.some((line) => line.startsWith("ln -T /dump.rdb /dump.rdb.kept-"));
+    const hasKeptData = () => [...world.files.keys()].some((path) => path.startsWith("/dump.rdb.kept-"));
+    world.files.set("/dump.rdb", "");
     const context = () => {
       const ctx = world.context({ ...PARAMS, ...params }, { intervalMs: 10_000 });
       const nodes = async () => [

@@ -42,8 +42,8 @@ export const parameters = Type.Object({
 });
 
 export const permissions = {
-  run: ["podman", "test -e /*"],
-  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`, "/etc/**"],
+  run: ["podman"],
+  read: [`${RUNTIME_DIRECTORY}/{resource}.pid`, "/etc/**", "status /**"],
   processes: ["pid *"],
   write: [RUNTIME_DIRECTORY, `${RUNTIME_DIRECTORY}/{resource}.pid`, `${RUNTIME_DIRECTORY}/{resource}.env`],
   net: ["{readyUrl}"],

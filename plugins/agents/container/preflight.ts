@@ -1,6 +1,7 @@
 // Checks whether the container could start on this node.
 
-import { checkAll, type PreflightResult } from "systole/sdk";
+import { checkAll, type PreflightResult, systemCalls } from "systole/sdk";
+import { exists } from "../shared/file-queries.ts";
 import type { Ctx } from "./manifest.ts";
 import { type Container, containerName, environmentFile, inspect, podmanError } from "./podman.ts";
 
@@ -26,9 +27,9 @@ async function checkNetwork(ctx: Ctx): Promise<PreflightResult> {
 }
 
 /** Podman creates a named volume, but no directory. */
-async function checkVolume({ run }: Ctx, volume: string): Promise<PreflightResult> {
+async function checkVolume(ctx: Ctx, volume: string): Promise<PreflightResult> {
   const [, path] = /^(\/[^:]*):/.exec(volume) ?? [];
-  if (path === undefined || (await run("test", ["-e", path], { allowFailure: true })).code === 0) return "ready";
+  if (path === undefined || (await exists(systemCalls(ctx), path))) return "ready";
   return { notReady: `${path} does not exist.`, cause: "file", path };
 }
 

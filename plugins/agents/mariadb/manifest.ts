@@ -2,6 +2,7 @@
 
 import { type Context, type Static, Type } from "systole/sdk";
 import { DISK_PERMISSIONS } from "../shared/disks.ts";
+import { RUNTIME_DIRECTORY_PERMISSION } from "../shared/runtime-directory.ts";
 import { SiteDefaults } from "../shared/site-defaults.ts";
 import { WORKER_PERMISSIONS } from "../shared/workers.ts";
 
@@ -37,7 +38,6 @@ export const permissions = {
     "{program} --version",
     ...SERVERS.map((server) => `${server} --print-defaults`),
     ...SERVERS.map((server) => `${server} --user={user} --datadir=/nonexistent --help --verbose`),
-    "install -d -o {user} /run/*",
     "pgrep -x -u {user} mariadbd|mysqld",
     "find /* -maxdepth 2 -type l -printf %p\\t%l\\n",
     "grep -rh --include=*.isl ^/ /*",
@@ -52,7 +52,7 @@ export const permissions = {
     DISK_PERMISSIONS.read,
     "content /**",
   ],
-  write: [DISK_PERMISSIONS.write],
+  write: [DISK_PERMISSIONS.write, RUNTIME_DIRECTORY_PERMISSION],
   record: true,
   processes: ["pid *"],
   user: ["{user}"],

@@ -9,8 +9,9 @@ import {
   quotedOutput,
   systemCalls,
 } from "systole/sdk";
-import { isDirectory, isSameFile, lastLines } from "../shared/file-queries.ts";
+import { isSameFile, lastLines } from "../shared/file-queries.ts";
 import type { Health } from "../shared/http.ts";
+import { createRuntimeDirectory } from "../shared/runtime-directory.ts";
 import type { Ctx } from "./manifest.ts";
 import { configuredLayout, type Layout, readSettings, type Settings } from "./settings.ts";
 
@@ -39,8 +40,7 @@ export function runtimeDirectories({ layout, options }: Settings): string[] {
 
 export async function createRuntimeDirectories(ctx: Ctx, settings: Settings): Promise<void> {
   for (const directory of runtimeDirectories(settings))
-    if (!(await isDirectory(systemCalls(ctx), directory)))
-      await ctx.run("install", ["-d", "-o", ctx.params.user, directory]);
+    await createRuntimeDirectory(systemCalls(ctx), directory, ctx.params.user);
 }
 
 /**

@@ -62,7 +62,7 @@ export async function reinit(ctx: Ctx, primary: string): Promise<void> {
 
 /** Discards the WAL that only this copy has. pg_rewind writes standby.signal when it has finished. */
 export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceReport> {
-  const { binaries, dataDirectory, user } = ctx.params;
+  const { binaries, dataDirectory } = ctx.params;
   const entries = await localEntries(ctx);
   const obstacle = await rewindObstacle(ctx, entries);
   if (obstacle !== undefined) return await replaceData(ctx, obstacle);
@@ -76,7 +76,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
     ctx.log.warn(`The slots ${slots} do not survive the rewind. Their consumers may have read discarded WAL.`);
 
   await wait(ctx, `It is about to be rewound to the history of ${primary}.`);
-  await ctx.run("rm", ["-f", `${dataDirectory}/standby.signal`], { user });
+  await userFiles(ctx).unlink(`${dataDirectory}/standby.signal`);
   await ctx.state.set(HALF_COPIED, "yes");
   await recordHighWater(ctx, undefined);
   await setAsideOtherFiles(ctx, entries);

@@ -2,10 +2,9 @@
 // and renamed into place when the copy is complete.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
-import { exists, isAccessible } from "../shared/file-queries.ts";
+import { exists, isAccessible, isDone } from "../shared/file-queries.ts";
 import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { parentOf } from "../shared/path-names.ts";
-import { ENGLISH } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { sql } from "./session.ts";
 import { userFiles } from "./user-files.ts";
@@ -39,15 +38,6 @@ const TABLESPACES = `SET statement_timeout = 0; SELECT json_agg(json_build_objec
 
 export function directoriesOf({ data, linked }: CopyPlan): readonly Directory[] {
   return [data, ...linked];
-}
-
-export async function lines(
-  { params, run }: Ctx,
-  program: string,
-  ...args: readonly string[]
-): Promise<readonly string[]> {
-  const { stdout } = await run(program, args, { user: params.user, env: ENGLISH });
-  return stdout.split("\n").filter((line) => line !== "");
 }
 
 export async function succeeds({ params, run }: Ctx, program: string, ...args: readonly string[]): Promise<boolean> {
@@ -155,7 +145,7 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
     const outer = all.find((other) => path.startsWith(`${other.path}/`));
     if (outer !== undefined) throw new AgentError("generic", `${path} lies inside ${outer.path}. Move it out.`);
   }
-  for (const { path, target } of all) if (target !== path) await lines(ctx, "rm", "-rf", target);
+  for (const { path, target } of all) if (target !== path) await userFiles(ctx).removeTree(target);
   await checkFreeSpace(ctx, all);
   return { data, linked };
 }
@@ -181,8 +171,8 @@ export async function findKeptCopies(ctx: Ctx): Promise<readonly string[]> {
 
 /** Renames a directory, or removes it if it is empty. */
 async function setAside(ctx: Ctx, path: string, suffix: string): Promise<void> {
-  if ((await succeeds(ctx, "rmdir", path)) || !(await exists(userFiles(ctx), path))) return;
-  await lines(ctx, "mv", "-T", path, `${path}${suffix}`);
+  if ((await isDone(userFiles(ctx).removeEmptyDirectory(path))) || !(await exists(userFiles(ctx), path))) return;
+  await userFiles(ctx).move(path, `${path}${suffix}`);
   await expectKeptCopy(ctx);
   ctx.log.warn(`The replaced data is kept in ${path}${suffix}. Delete it when you do not need it.`);
 }
@@ -198,17 +188,17 @@ export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise
   // A server that is started on the kept data must not write to the live tablespaces.
   for (const [link, path] of oldLinks)
     if (linked.some((one) => one.path === path))
-      await lines(ctx, "ln", "-sfT", `${path}${suffix}`, `${data.path}${suffix}/${link}`);
+      await userFiles(ctx).symbolicLink(`${path}${suffix}`, `${data.path}${suffix}/${link}`);
   await userFiles(ctx).flush(parentOf(data.path));
   for (const { link, location, path, target } of linked) {
     if (target !== path) {
       await setAside(ctx, path, suffix);
-      await lines(ctx, "mv", "-T", target, path);
+      await userFiles(ctx).move(target, path);
       await userFiles(ctx).flush(parentOf(path));
     }
-    await lines(ctx, "ln", "-sfT", location, `${data.target}/${link}`);
+    await userFiles(ctx).symbolicLink(location, `${data.target}/${link}`);
     await userFiles(ctx).flush(parentOf(`${data.target}/${link}`));
   }
-  await lines(ctx, "mv", "-T", data.target, data.path);
+  await userFiles(ctx).move(data.target, data.path);
   await userFiles(ctx).flush(parentOf(data.path));
 }

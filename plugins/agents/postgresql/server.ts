@@ -7,6 +7,7 @@ import { forgetPrimaryStart } from "./examination.ts";
 import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
 import { isDamaged } from "./health/condition.ts";
 import type { Ctx } from "./parameters.ts";
+import { userFiles } from "./user-files.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
 /**
@@ -84,16 +85,16 @@ async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
 
 /** Does not wait for readiness. `options`: additional arguments, which must include `raisedLimits`. */
 export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
-  const { dataDirectory, user } = ctx.params;
-  await ctx.run("touch", [`${dataDirectory}/standby.signal`], { user });
+  const { dataDirectory } = ctx.params;
+  await userFiles(ctx).createFile(`${dataDirectory}/standby.signal`);
   // A promotion would leave it behind.
-  if (await hasFile(ctx, "recovery.signal")) await ctx.run("rm", ["-f", `${dataDirectory}/recovery.signal`], { user });
+  if (await hasFile(ctx, "recovery.signal")) await userFiles(ctx).unlink(`${dataDirectory}/recovery.signal`);
   await launch(ctx, [...STANDBY_OPTIONS, ...options]);
 }
 
 /** Only for the node that the record names as the primary. Does not wait for readiness. */
 export async function startPrimary(ctx: Ctx): Promise<void> {
-  await ctx.run("rm", ["-f", `${ctx.params.dataDirectory}/standby.signal`], { user: ctx.params.user });
+  await userFiles(ctx).unlink(`${ctx.params.dataDirectory}/standby.signal`);
   await launch(ctx, []);
 }
 

@@ -5,6 +5,7 @@ import { dataVersion } from "./files.ts";
 import type { Ctx } from "./parameters.ts";
 import { connectionTo } from "./session.ts";
 import { slotOf } from "./slots.ts";
+import { userFiles } from "./user-files.ts";
 
 /** From this version on, a standby can synchronize logical slots, for which it connects to a database. */
 const SLOT_SYNC_VERSION = 17;
@@ -38,11 +39,10 @@ export async function isConfigured(ctx: Ctx, settings: Settings): Promise<boolea
 /** Writes the settings; undefined removes one. Resolves with whether anything has changed. */
 export async function configure(ctx: Ctx, settings: Settings): Promise<boolean> {
   if (await isConfigured(ctx, settings)) return false;
-  const { dataDirectory, user } = ctx.params;
-  const file = `${dataDirectory}/postgresql.auto.conf`;
-  const input = `${withSettings(await linesOf(ctx), settings).join("\n")}\n`;
-  await ctx.run("dd", [`of=${file}.new`, "conv=fsync", "status=none"], { user, input });
-  await ctx.run("mv", ["-T", `${file}.new`, file], { user });
+  const file = `${ctx.params.dataDirectory}/postgresql.auto.conf`;
+  const text = `${withSettings(await linesOf(ctx), settings).join("\n")}\n`;
+  await userFiles(ctx).overwrite(`${file}.new`, text);
+  await userFiles(ctx).move(`${file}.new`, file);
   return true;
 }
 

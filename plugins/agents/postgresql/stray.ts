@@ -2,7 +2,7 @@
 // accept writes beside the primary.
 
 import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
-import { forEachPath, identityOf } from "../shared/file-queries.ts";
+import { forEachPath, identityOf, ifFailed } from "../shared/file-queries.ts";
 import { examineStrayServer } from "./examination.ts";
 import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
@@ -74,5 +74,5 @@ export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> 
   if (holder === "server") await examineStrayServer(ctx, false);
 
   // PostgreSQL refuses to start while any process of its user has that pid.
-  if (holder === "reused") await ctx.run("rm", ["-f", `${dataDirectory}/postmaster.pid`], { user, allowFailure: true });
+  if (holder === "reused") await userFiles(ctx).unlink(`${dataDirectory}/postmaster.pid`).catch(ifFailed);
 }

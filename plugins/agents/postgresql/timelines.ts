@@ -139,15 +139,16 @@ async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): P
  * timeline, or it would follow them.
  */
 export async function restoreHistories(ctx: Ctx, after: string, before: string, forks: readonly Fork[]) {
-  const { dataDirectory, user } = ctx.params;
+  const { dataDirectory } = ctx.params;
   const histories: string[] = [];
   for (let history = nextHistory(after); history < before; history = nextHistory(history)) histories.push(history);
   await ctx.state.set(RESTORED_HISTORIES, histories.join(" "));
 
-  for (const history of histories) {
-    const args = [`of=${dataDirectory}/pg_wal/${history}.history`, "conv=fsync", "status=none"];
-    await ctx.run("dd", args, { user, input: await historyText(ctx, history, forks) });
-  }
+  for (const history of histories)
+    await userFiles(ctx).overwrite(
+      `${dataDirectory}/pg_wal/${history}.history`,
+      await historyText(ctx, history, forks),
+    );
   return histories.map((history) => `${history}.history`);
 }
 
@@ -156,11 +157,11 @@ export async function restoreHistories(ctx: Ctx, after: string, before: string, 
  * left.
  */
 export async function removeUnusedHistories(ctx: Ctx): Promise<void> {
-  const { dataDirectory, user } = ctx.params;
+  const { dataDirectory } = ctx.params;
   const restored = (await ctx.state.get(RESTORED_HISTORIES))?.split(" ");
   for (const [history, bytes] of [...(await listWalFiles(ctx, "", ".history"))].reverse()) {
     if (bytes > 0 && !restored?.includes(history)) break;
-    await ctx.run("rm", ["-f", `${dataDirectory}/pg_wal/${history}.history`], { user });
+    await userFiles(ctx).unlink(`${dataDirectory}/pg_wal/${history}.history`);
   }
   if (restored !== undefined) await ctx.state.remove(RESTORED_HISTORIES);
 }

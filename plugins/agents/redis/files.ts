@@ -5,6 +5,7 @@ import { ifFailed, lastLines, statusOf, textOf } from "../shared/file-queries.ts
 import { expectKeptCopy, keptSuffix } from "../shared/kept-copies.ts";
 import { resolvePath } from "../shared/path-names.ts";
 import { recordHighWater } from "../shared/replication/provenance.ts";
+import { createRuntimeDirectory } from "../shared/runtime-directory.ts";
 import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 import { primaryToCopy } from "./upstream.ts";
@@ -60,10 +61,7 @@ export async function lastWarnings(ctx: Ctx): Promise<string> {
   return warnings.length === 0 ? "" : `${file} ends with: ${warnings.join(" ")}`;
 }
 
-/**
- * Creates the directories below /run for the socket and the pid file. They vanish at each boot, and the distribution's
- * unit, which makes them, is disabled.
- */
+/** Creates the directories below /run for the socket and the pid file. */
 export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
   const { settings } = await readConfiguration(ctx, ctx.params.configuration);
   for (const setting of ["unixsocket", "pidfile"]) {
@@ -71,8 +69,7 @@ export async function createRuntimeDirectories(ctx: Ctx): Promise<void> {
     if (directory === undefined) continue;
 
     // If this fails and the server needs the directory, its own error says so.
-    if (!(await exists(ctx, directory)))
-      await ctx.run("install", ["-d", "-o", ctx.params.user, directory], { allowFailure: true });
+    await createRuntimeDirectory(systemCalls(ctx), directory, ctx.params.user).catch(ifFailed);
   }
 }
 
@@ -135,7 +132,7 @@ export async function setDamagedDataAside(ctx: Ctx): Promise<boolean> {
     throw new Obstacle(`${path} is damaged, and there is no space for a new copy beside it. Free disk space.`);
 
   const kept = await keptName(ctx, path);
-  await ctx.run("mv", ["-T", path, kept], { user: ctx.params.user });
+  await systemCalls(ctx, ctx.params.user).move(path, kept);
   await recordHighWater(ctx, undefined);
   await ctx.state.remove(DAMAGED);
   ctx.log.warn(`Copying all data from ${primary.node}: the append-only file is damaged. It is kept in ${kept}.`);

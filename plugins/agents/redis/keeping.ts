@@ -47,7 +47,7 @@ async function linkSnapshot(ctx: Ctx, redis: Connection, begunMs: number): Promi
     );
 
   const kept = await keptName(ctx, file);
-  await ctx.run("ln", ["-T", file, kept], { user });
+  await systemCalls(ctx, user).hardLink(file, kept);
   ctx.log.warn(`The data is kept in ${kept}, before a full copy replaces it.`);
   return kept;
 }

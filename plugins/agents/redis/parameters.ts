@@ -5,6 +5,7 @@ import { DISK_PERMISSIONS } from "../shared/disks.ts";
 import { ROUTE_COMMANDS } from "../shared/replication/link-loss.ts";
 import { addressParameter, lossParameter } from "../shared/replication/parameters.ts";
 import { REPLICATION_PERMISSIONS } from "../shared/replication/peers.ts";
+import { RUNTIME_DIRECTORY_PERMISSION } from "../shared/runtime-directory.ts";
 import { SiteDefaults } from "../shared/site-defaults.ts";
 
 function AclUser(description: string) {
@@ -97,13 +98,8 @@ export const permissions = {
   run: [
     ...ROUTE_COMMANDS,
     "ss -Hltnp",
-    "ln -T * *.kept-*",
     "nice *-check-aof *.aof",
     "nice *-check-rdb *.rdb",
-    "install -d -o * /run/*",
-    "mv -T * *.kept-*",
-    "cp -T * *.seed",
-    "mv -nT *.seed *",
     `grep -aiE ${DIRECTIVE_PATTERN} *`,
     "find -L * -maxdepth * -path *",
     "find -L * -maxdepth 1 -type f -not -name temp-* -printf %T@,",
@@ -126,7 +122,14 @@ export const permissions = {
     DISK_PERMISSIONS.read,
     "content /**",
   ],
-  write: [DISK_PERMISSIONS.write],
+  write: [
+    DISK_PERMISSIONS.write,
+    RUNTIME_DIRECTORY_PERMISSION,
+    "hardLink /** -> /**/*.kept-*",
+    "move /** -> /**/*.kept-*",
+    "copyFile /** -> /**/*.seed",
+    "move /**/*.seed -> /**",
+  ],
   processes: ["pid *"],
   ...REPLICATION_PERMISSIONS,
 } as const;

@@ -3,7 +3,7 @@
 // last. So the agent records how the running server persists.
 
 import { matchesSchema, parseJson, type Static, systemCalls, Type } from "systole/sdk";
-import { hexAt } from "../shared/file-queries.ts";
+import { hexAt, systemCodeOf } from "../shared/file-queries.ts";
 import type { Connection } from "./client.ts";
 import { type Configuration, dataFiles, readConfiguration } from "./configuration.ts";
 import { exists, keptName, modifiedSeconds, Obstacle } from "./files.ts";
@@ -99,26 +99,31 @@ async function requireSamePlace(ctx: Ctx, found: Configuration, { dir, dbfilenam
 /** A snapshot is a valid append-only file, so a copy of it becomes the first one. */
 async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readonly string[]): Promise<void> {
   const options = { user: ctx.params.user };
+  const calls = systemCalls(ctx, ctx.params.user);
   const seed = `${files.singleFile}.seed`;
-  await ctx.run("cp", ["-T", files.snapshot, seed], options);
-  await systemCalls(ctx).flush(seed, options);
+  await calls.copyFile(files.snapshot, seed);
 
   for (const path of stalePaths) {
     if (!(await exists(ctx, path, options))) continue;
     const kept = await keptName(ctx, path);
-    await ctx.run("mv", ["-T", path, kept], options);
+    await calls.move(path, kept);
     ctx.log.warn(`The append-only file is older than the snapshot. It is kept in ${kept}.`);
   }
 
-  await ctx.run("mv", ["-nT", seed, files.singleFile], options);
+  if ((await calls.status(files.singleFile, { followLinks: false })) === undefined)
+    await calls.move(seed, files.singleFile);
   ctx.log.info(`Starting from the snapshot ${files.snapshot}, because there is no current append-only file.`);
 }
 
 /** A hard link suffices, because Redis replaces its snapshot by renaming. */
 async function keepUnusedSnapshot(ctx: Ctx, snapshot: string, savedSeconds: number): Promise<void> {
   const kept = await keptName(ctx, snapshot, new Date(savedSeconds * 1_000));
-  const { code, stderr } = await ctx.run("ln", ["-T", snapshot, kept], { user: ctx.params.user, allowFailure: true });
-  const outcome = code === 0 ? `It is kept in ${kept}.` : stderr.trim();
+  const outcome = await systemCalls(ctx, ctx.params.user)
+    .hardLink(snapshot, kept)
+    .then(
+      () => `It is kept in ${kept}.`,
+      (error: unknown) => `It cannot be kept in ${kept} (${systemCodeOf(error)}).`,
+    );
   ctx.log.warn(`Starting from the append-only file, although ${snapshot} was written later. ${outcome}`);
 }
 

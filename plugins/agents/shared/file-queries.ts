@@ -9,7 +9,7 @@ const RANGE_BYTES = 1024 * 1024;
 const TAIL_BYTES = 64 * 1024;
 
 /** For `catch`: the kernel's name of the error. */
-function systemCodeOf(error: unknown): string {
+export function systemCodeOf(error: unknown): string {
   if (isAgentError(error) && !error.denied && error.systemCode !== undefined) return error.systemCode;
   throw error;
 }
@@ -18,6 +18,11 @@ function systemCodeOf(error: unknown): string {
 export function ifFailed(error: unknown): undefined {
   systemCodeOf(error);
   return undefined;
+}
+
+/** False for an error of the kernel. */
+export async function isDone(change: Promise<void>): Promise<boolean> {
+  return (await change.then(() => true, ifFailed)) === true;
 }
 
 /** Rejects at the timeout of the options. */

@@ -306,7 +306,7 @@ test("a switchover begins with a checkpoint, but not in a preview or on a full d
 });
 
 test("postmaster.pid: a server that the cluster has not started is a failure, and a reused pid is not", async () => {
-  const { world, answers, context, ran } = instance();
+  const { world, context, ran } = instance();
   world.files.set("/data/postmaster.pid", "4711\n/data\n");
   world.server.inodes.set("/data", "1").set("/proc/4711/cwd", "1");
   assert.match(JSON.stringify(await spec.monitor(context())), /^{"failed"/);
@@ -315,10 +315,9 @@ test("postmaster.pid: a server that the cluster has not started is a failure, an
   world.files.set("/data/postmaster.pid", "4711\n/data\n");
 
   world.server.inodes.set("/proc/4711/cwd", "2");
-  answers.set("rm -f", {});
   assert.equal(await spec.monitor(context()), "stopped");
   await spec.start(context());
-  assert.deepEqual([ran("pg_ctl "), ran("rm -f")], [[], ["rm -f /data/postmaster.pid"]]);
+  assert.deepEqual([ran("pg_ctl "), world.files.has("/data/postmaster.pid")], [[], false]);
 });
 
 test("a start whose query fails because the server is exiting is judged by that exit", async () => {

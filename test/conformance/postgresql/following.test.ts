@@ -22,7 +22,7 @@ type Standby = ReturnType<typeof instance>;
 
 function standbyOf(record: Parameters<typeof instance>[0], upstream = {}, notice = {}): Standby {
   const standby = instance(record);
-  standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, ...upstream }) }).set("rm -f", {});
+  standby.answers.set("'forks'", { stdout: JSON.stringify({ ...UPSTREAM, ...upstream }) });
   standby.addPeer("node2", "promoted", notice);
   return standby;
 }

@@ -11,12 +11,13 @@ const NEVER = -1_000_000;
 const LOST = { history: "00000002", parent: { history: "00000001", offset: 500 } };
 
 test("a standby starts without a recovery target, and one that has a target is restarted before its promotion", async () => {
-  const { world, answers, stops, context, changeReading } = instance();
+  const { world, stops, context, changeReading } = instance();
   await spec.start(context());
   assert.ok(world.daemon()?.args.includes("--recovery_target_name="));
   changeReading({ hasTarget: true });
-  answers.set("touch /data/standby.signal", () => changeReading({ hasTarget: false }) ?? {});
-  await spec.promotion?.promote(context());
+  const ctx = context();
+  const start: typeof ctx.daemon.start = (...args) => changeReading({ hasTarget: false }) ?? ctx.daemon.start(...args);
+  await spec.promotion?.promote({ ...ctx, daemon: { ...ctx.daemon, start } });
   assert.deepEqual([stops.length, world.files.has("/data/standby.signal")], [1, false]);
 });
 

@@ -3,16 +3,10 @@
 
 import { listWalFiles } from "../files.ts";
 import type { Ctx } from "../parameters.ts";
+import { userFiles } from "../user-files.ts";
 
-/** Limits the length of a command line. */
-const BATCH_SIZE = 200;
-
-async function forStatusFiles(ctx: Ctx, command: readonly string[], files: readonly string[], status: string) {
-  const { dataDirectory, user } = ctx.params;
-  const [program = "", ...options] = command;
-  const paths = files.map((file) => `${dataDirectory}/pg_wal/archive_status/${file}.${status}`);
-  for (let at = 0; at < paths.length; at += BATCH_SIZE)
-    await ctx.run(program, [...options, ...paths.slice(at, at + BATCH_SIZE)], { user });
+function statusFiles({ params }: Ctx, files: readonly string[], status: "ready" | "done"): string[] {
+  return files.map((file) => `${params.dataDirectory}/pg_wal/archive_status/${file}.${status}`);
 }
 
 export function isHistoryFile(file: string): boolean {
@@ -26,16 +20,16 @@ export async function readQueue(ctx: Ctx): Promise<readonly string[]> {
 }
 
 export async function enqueue(ctx: Ctx, files: readonly string[]): Promise<void> {
-  await forStatusFiles(ctx, ["rm", "-f"], files, "done");
-  await forStatusFiles(ctx, ["touch"], files, "ready");
+  for (const path of statusFiles(ctx, files, "done")) await userFiles(ctx).unlink(path);
+  for (const path of statusFiles(ctx, files, "ready")) await userFiles(ctx).createFile(path);
 }
 
 /** Hides files from the archiver. A primary never removes a segment without a status: it queues it again. */
 export async function dequeue(ctx: Ctx, files: readonly string[]): Promise<void> {
-  await forStatusFiles(ctx, ["rm", "-f"], files, "ready");
+  for (const path of statusFiles(ctx, files, "ready")) await userFiles(ctx).unlink(path);
 }
 
 export async function markArchived(ctx: Ctx, files: readonly string[]): Promise<void> {
-  await forStatusFiles(ctx, ["touch"], files, "done");
+  for (const path of statusFiles(ctx, files, "done")) await userFiles(ctx).createFile(path);
   await dequeue(ctx, files);
 }

@@ -2,11 +2,12 @@
 // They wait outside of it until the data is complete, so a transfer may be interrupted at any point.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
+import { ifFailed, isDone, systemCodeOf } from "../../shared/file-queries.ts";
 import { keptSuffix } from "../../shared/kept-copies.ts";
 import { parentOf, resolvePath } from "../../shared/path-names.ts";
 import { readRecord } from "../../shared/replication/record.ts";
 import { hasData, readControl } from "../files.ts";
-import { canWrite, entriesOf, lines, realPath, renameProblem, succeeds } from "../layout.ts";
+import { canWrite, entriesOf, realPath, renameProblem, succeeds } from "../layout.ts";
 import type { Ctx } from "../parameters.ts";
 import { userFiles } from "../user-files.ts";
 import { readSettings } from "./configuration.ts";
@@ -41,15 +42,13 @@ async function isForeign(ctx: Ctx): Promise<boolean> {
 /** Makes the directories at and below this path writable. Returns the first that belongs to another user. */
 async function unlockDirectories(ctx: Ctx, path: string): Promise<string | undefined> {
   for (const directory of await find(ctx, path, "-type", "d", "!", "-writable"))
-    if (!(await succeeds(ctx, "chmod", "u+w", directory))) return directory;
+    if (!(await isDone(userFiles(ctx).changeMode(directory, { add: 0o200 })))) return directory;
   return undefined;
 }
 
 async function copyDurably(ctx: Ctx, names: readonly string[], source: string, target: string): Promise<void> {
-  await lines(ctx, "cp", "-a", "-t", target, ...below(source, names));
-  const copies: string[] = [];
-  for (const path of below(target, names)) copies.push(...(await lines(ctx, "find", path, "-type", "f,d")));
-  for (const path of [...copies, target, parentOf(target)]) await userFiles(ctx).flush(path);
+  for (const name of names) await userFiles(ctx).copyTree(`${source}/${name}`, `${target}/${name}`);
+  for (const path of [target, parentOf(target)]) await userFiles(ctx).flush(path);
 }
 
 /** Called once the data directory is complete, and has the files again. */
@@ -62,10 +61,12 @@ export async function finishLocalFiles(ctx: Ctx): Promise<void> {
   const { settings } = await readSettings(ctx);
   const key = await realPath(ctx, resolvePath(data, settings.get("ssl_key_file") ?? "server.key"));
   if (key.startsWith(`${data}/`))
-    await succeeds(ctx, "chmod", "go=", ctx.params.dataDirectory + key.slice(data.length));
+    await userFiles(ctx)
+      .changeMode(ctx.params.dataDirectory + key.slice(data.length), { remove: 0o077 })
+      .catch(ifFailed);
 
   await ctx.state.remove(BACKUP);
-  await succeeds(ctx, "rm", "-rf", backup.directory);
+  await userFiles(ctx).removeTree(backup.directory).catch(ifFailed);
 }
 
 /** After an interrupted transfer the earlier backup stays, because the data directory may have the primary's files. */
@@ -82,8 +83,8 @@ export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   // Unlike a copy, a rewind needs no access to the parent directory.
   const directory = `${(await canWrite(ctx, parentOf(data))) ? data : `${socket}/${port}`}.systole-files`;
   await unlockDirectories(ctx, directory);
-  await lines(ctx, "rm", "-rf", directory);
-  await lines(ctx, "mkdir", "-m", "700", directory);
+  await userFiles(ctx).removeTree(directory);
+  await userFiles(ctx).createDirectory(directory);
   await copyDurably(ctx, names, data, directory);
   await unlockDirectories(ctx, directory);
 
@@ -106,6 +107,17 @@ export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEnt
   return locked && `pg_rewind cannot write to ${locked}, which does not belong to ${ctx.params.user}.`;
 }
 
+/** No rename leaves a Btrfs subvolume or a directory with a project quota, although neither is a mount point. */
+async function moveEntry(ctx: Ctx, name: string, data: string, kept: string): Promise<void> {
+  try {
+    await userFiles(ctx).move(`${data}/${name}`, `${kept}/${name}`);
+  } catch (error) {
+    if (systemCodeOf(error) !== "EXDEV") throw error;
+    await copyDurably(ctx, [name], data, kept);
+    await userFiles(ctx).removeTree(`${ctx.params.dataDirectory}/${name}`);
+  }
+}
+
 /** Moves what is not saved out of the reach of pg_rewind, to where a copy would leave it. */
 export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<void> {
   const data = await realPath(ctx, ctx.params.dataDirectory);
@@ -114,8 +126,8 @@ export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: Loca
   if (names.length === 0 || (await renameProblem(ctx, data)) !== undefined) return;
 
   const kept = data + keptSuffix();
-  await lines(ctx, "mkdir", "-m", "700", kept);
-  await lines(ctx, "mv", "-t", kept, ...below(data, names));
+  await userFiles(ctx).createDirectory(kept);
+  for (const name of names) await moveEntry(ctx, name, data, kept);
   for (const path of [kept, data, parentOf(data)]) await userFiles(ctx).flush(path);
   ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
 }
@@ -140,6 +152,6 @@ export async function restoreLocalFiles(ctx: Ctx, target: string): Promise<void>
   if ((await entriesOf(ctx, directory)).length === 0)
     return ctx.log.warn(`${directory} was deleted, so this node gets the primary's ${names.join(", ")}. Check them.`);
 
-  await lines(ctx, "rm", "-rf", ...below(target, [...names, ...optionalNames]));
+  for (const path of below(target, [...names, ...optionalNames])) await userFiles(ctx).removeTree(path);
   await copyDurably(ctx, names, directory, target);
 }
