@@ -92,7 +92,7 @@ async function testDefaults(t: TestContext, db: RecipeService, node: ClusterNode
   const { cluster } = db;
 
   await t.test("an empty directory is not initialized, and a failed start has the server's message", async () => {
-    await cluster.sh(node, "install -d -o mysql /srv/empty");
+    await cluster.sh(node, "mkdir -p /srv/empty; chown mysql /srv/empty");
     await db.agentRun(node, "start mariadb --params dataDirectory=/srv/empty", 5);
     assert.equal(await cluster.sh(node, "ls -A /srv/empty"), "");
 

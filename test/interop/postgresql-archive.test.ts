@@ -81,7 +81,7 @@ test("a restart keeps unlogged tables, and the archive restores every commit aft
     "synchronous replication",
   );
 
-  await cluster.sh(three, "install -d -o postgres -m 700 /srv/backup");
+  await cluster.sh(three, "mkdir -m 700 /srv/backup; chown postgres /srv/backup");
   await cluster.sh(three, `${AS_POSTGRES}/pg_basebackup -h 192.0.2.1 -U replicator -D /srv/backup -c fast -N`);
   const retains = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'systole__archive'";
   for (const node of [two, three]) await eventually(async () => (await admin(node, retains)) === "1", "the slot");

@@ -35,7 +35,7 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
     cluster.sh(two, `systole standby n2 --wait --force; ${script}; systole online n2`);
   await followRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
-  for (const node of cluster.nodes) await cluster.sh(node, `install -d -o postgres /srv/disk ${SPACE}`);
+  for (const node of cluster.nodes) await cluster.sh(node, `mkdir -p ${SPACE}; chown postgres /srv/disk ${SPACE}`);
   await sql(one, `CREATE TABLESPACE space LOCATION '${SPACE}'`);
   await sql(one, "CREATE TABLE scans TABLESPACE space AS SELECT generate_series(1, 100)");
   await hasRows(two);
