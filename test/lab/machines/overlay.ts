@@ -11,12 +11,12 @@ import type { Network } from "../network.ts";
 
 /**
  * `$1`: an empty directory for the private layers. The list of nodes stays shared: fencing needs it to find a service
- * whose node has ended.
+ * whose node has ended. With `redirect_dir`, a directory can be renamed, as on a disk.
  */
 const PRIVATE_DIRECTORIES = `mount -t tmpfs layers "$1"
 for name in etc var srv mnt; do
   mkdir "$1/$name" "$1/$name.work"
-  mount -t overlay -o "lowerdir=/$name,upperdir=$1/$name,workdir=$1/$name.work" overlay "/$name"
+  mount -t overlay -o "redirect_dir=on,lowerdir=/$name,upperdir=$1/$name,workdir=$1/$name.work" overlay "/$name"
 done
 mkdir -p -m 700 /run/systole-nodes "$1/nodes"
 mount --bind /run/systole-nodes "$1/nodes"
