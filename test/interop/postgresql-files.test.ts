@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { AgentError, type RunOptions } from "systole/sdk";
 import { advanceTransfer, beginRewind, REPLACE } from "../../plugins/agents/postgresql/copy.ts";
-import { FIXED_DEFAULTS } from "../../plugins/agents/postgresql/parameters.ts";
+import { FIXED_DEFAULTS, permissions } from "../../plugins/agents/postgresql/parameters.ts";
 import { restoreLocalFiles, saveLocalFiles } from "../../plugins/agents/postgresql/site/local-files.ts";
 import { grantedSystemCalls } from "../../runtime/plugin-host/capabilities/files/system-calls.ts";
+import { createGrants } from "../../runtime/plugin-host/capabilities/grants.ts";
 import { instance } from "../conformance/postgresql/instance.ts";
 import { requires } from "../lab/requires.ts";
 
@@ -34,7 +35,8 @@ function onDisk(t: TestContext, database = "7") {
     if (status !== 0 && !options.allowFailure) throw new AgentError("generic", stderr);
     return { code: status ?? 1, stdout, stderr };
   };
-  const fs = { ...fake.fs, ...grantedSystemCalls({ check() {} }, fake.signal) };
+  const grants = createGrants("agents/postgresql", "db", permissions, fake.params, () => undefined);
+  const fs = { ...fake.fs, ...grantedSystemCalls(grants, fake.signal) };
   return { root, world, sh, fill, ctx: { ...fake, fs, run, params: { ...FIXED_DEFAULTS, ...fake.params } } };
 }
 
@@ -45,7 +47,7 @@ test("a rewind keeps the node's files, and sets aside those that it does not car
   const database = "base/1 backup_label pg_tde/keys space/table later/table wal/segment";
   fill("data", "node", `${local} ${others} ${database}`);
   sh("mkdir data/pg_tblspc; ln -s $PWD/data/space data/pg_tblspc/1; ln -s wal data/pg_wal");
-  sh("chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
+  sh("chmod 750 data; chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
 
   await beginRewind(ctx, "node2");
   fill("data", "primary", `${local} ${others} ${database}`);
@@ -54,8 +56,19 @@ test("a rewind keeps the node's files, and sets aside those that it does not car
   await advanceTransfer(ctx, "rewinding");
 
   assert.equal(sh(`cd data; sort -u ${local}`), "node");
+  assert.equal(sh("find data -prune -printf %m"), "750");
   assert.equal(sh(`cd data; sort -u ${others} ${database}`), "primary");
   assert.equal(sh(`cd data.kept-*; chmod 600 secret; head -qn1 ${others} | uniq`), "node");
+});
+
+test("files that no rename can set aside are copied, also through a link to the data", { skip }, async (t) => {
+  const { sh, fill, ctx } = onDisk(t);
+  fill("real", "node", "postgresql.conf pg_extension/state");
+  sh("ln -s real data; chmod 500 real/pg_extension");
+  const move = () => Promise.reject(new AgentError("generic", "Another subvolume.", { systemCode: "EXDEV" }));
+
+  await beginRewind({ ...ctx, fs: { ...ctx.fs, move } }, "node2");
+  assert.equal(sh("ls real; cat real.kept-*/pg_extension/state"), "postgresql.conf\nnode");
 });
 
 test("a rewind waits if it would destroy a file that cannot be set aside", { skip }, async (t) => {
@@ -79,10 +92,10 @@ test("the copy over another database has the primary's settings and the node's c
   const settings = "postgresql.conf postgresql.auto.conf pg_hba.conf";
   fill("data", "node", `${settings} pg_ident.conf server.key tls/key`);
   sh("echo ssl = on >> data/postgresql.conf");
-  fill("copy", "primary", `${settings} server.key tls/key`);
+  fill("data.systole-copy", "primary", `${settings} server.key tls/key`);
 
   await saveLocalFiles(ctx);
-  await restoreLocalFiles(ctx, `${root}/copy`);
-  assert.equal(sh(`cd copy; sort -u ${settings}`), "primary");
-  assert.equal(sh("cd copy; sort -u pg_ident.conf server.key tls/key"), "node");
+  await restoreLocalFiles(ctx, `${root}/data.systole-copy`);
+  assert.equal(sh(`cd data.systole-copy; sort -u ${settings}`), "primary");
+  assert.equal(sh("cd data.systole-copy; sort -u pg_ident.conf server.key tls/key"), "node");
 });

@@ -39,10 +39,14 @@ async function isForeign(ctx: Ctx): Promise<boolean> {
   return record !== undefined && control !== undefined && control.database !== record.database;
 }
 
-/** Makes the directories at and below this path writable. Returns the first that belongs to another user. */
-async function unlockDirectories(ctx: Ctx, path: string): Promise<string | undefined> {
+/**
+ * Makes the directories at and below this path writable. Returns the first that belongs to another user. `granted`: the
+ * path as the permissions spell it.
+ */
+async function unlockDirectories(ctx: Ctx, path: string, granted = path): Promise<string | undefined> {
   for (const directory of await find(ctx, path, "-type", "d", "!", "-writable"))
-    if (!(await isDone(userFiles(ctx).changeMode(directory, { add: 0o200 })))) return directory;
+    if (!(await isDone(userFiles(ctx).changeMode(granted + directory.slice(path.length), { add: 0o200 }))))
+      return directory;
   return undefined;
 }
 
@@ -85,7 +89,7 @@ export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   await unlockDirectories(ctx, directory);
   await userFiles(ctx).removeTree(directory);
   await userFiles(ctx).createDirectory(directory);
-  await copyDurably(ctx, names, data, directory);
+  await copyDurably(ctx, names, dataDirectory, directory);
   await unlockDirectories(ctx, directory);
 
   // The settings of another database, such as the defaults of initdb, would lock this one's clients out.
@@ -98,7 +102,7 @@ export async function saveLocalFiles(ctx: Ctx): Promise<void> {
 /** Why pg_rewind would fail halfway. Rejects if it would destroy files, and a copy is impossible too. */
 export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<string | undefined> {
   const data = await realPath(ctx, ctx.params.dataDirectory);
-  const locked = await unlockDirectories(ctx, data);
+  const locked = await unlockDirectories(ctx, data, ctx.params.dataDirectory);
   const endangered = otherNames.filter((name) => name !== logName);
   const obstacles = locked === undefined ? below(data, endangered) : [locked];
   if (obstacles.length > 0 && (await renameProblem(ctx, data)) !== undefined)
@@ -108,13 +112,14 @@ export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEnt
 }
 
 /** No rename leaves a Btrfs subvolume or a directory with a project quota, although neither is a mount point. */
-async function moveEntry(ctx: Ctx, name: string, data: string, kept: string): Promise<void> {
+async function moveEntry(ctx: Ctx, name: string, kept: string): Promise<void> {
+  const { dataDirectory } = ctx.params;
   try {
-    await userFiles(ctx).move(`${data}/${name}`, `${kept}/${name}`);
+    await userFiles(ctx).move(`${dataDirectory}/${name}`, `${kept}/${name}`);
   } catch (error) {
     if (systemCodeOf(error) !== "EXDEV") throw error;
-    await copyDurably(ctx, [name], data, kept);
-    await userFiles(ctx).removeTree(`${ctx.params.dataDirectory}/${name}`);
+    await copyDurably(ctx, [name], dataDirectory, kept);
+    await userFiles(ctx).removeTree(`${dataDirectory}/${name}`);
   }
 }
 
@@ -127,7 +132,7 @@ export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: Loca
 
   const kept = data + keptSuffix();
   await userFiles(ctx).createDirectory(kept);
-  for (const name of names) await moveEntry(ctx, name, data, kept);
+  for (const name of names) await moveEntry(ctx, name, kept);
   for (const path of [kept, data, parentOf(data)]) await userFiles(ctx).flush(path);
   ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
 }
