@@ -47,11 +47,11 @@ test("a rewind keeps the node's files, and sets aside those that it does not car
   const database = "base/1 backup_label pg_tde/keys space/table later/table wal/segment";
   fill("data", "node", `${local} ${others} ${database}`);
   sh("mkdir data/pg_tblspc; ln -s $PWD/data/space data/pg_tblspc/1; ln -s wal data/pg_wal");
-  sh("chmod 750 data; chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
+  sh("chmod 0 data/secret; chmod 500 data/bin; head -c 33M /dev/urandom >> data/dump");
 
   await beginRewind(ctx, "node2");
   fill("data", "primary", `${local} ${others} ${database}`);
-  sh("ln -s $PWD/data/later data/pg_tblspc/2");
+  sh("ln -s $PWD/data/later data/pg_tblspc/2; chmod 750 data");
   await ctx.daemon.stop();
   await advanceTransfer(ctx, "rewinding");
 
