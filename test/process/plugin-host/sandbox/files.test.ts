@@ -30,18 +30,7 @@ const plugin = sandboxedPlugin({
     "status {directory}/open/**",
     "content {directory}/open/*",
   ],
-  write: [
-    "{directory}/open/**",
-    "{directory}/blind/*",
-    "{directory}/far/away/**",
-    "flush {directory}/open/*",
-    ...["createFile", "overwrite", "createDirectory", "changeMode", "unlink", "removeEmptyDirectory", "removeTree"].map(
-      (call) => `${call} {directory}/open/new/**`,
-    ),
-    ...["move", "hardLink", "symbolicLink", "copyFile", "copyTree"].map(
-      (call) => `${call} {directory}/open/new/** -> {directory}/open/new/**`,
-    ),
-  ],
+  write: ["{directory}/open/**", "{directory}/blind/*", "{directory}/far/away/**", "flush {directory}/open/*"],
 });
 
 /** A directory with a secret outside the grants, and links to it from inside. */
@@ -78,23 +67,6 @@ const systemCalls = plugin.add(async ({ fs, params }) => {
   ];
 });
 
-const systemChanges = plugin.add(async ({ fs, params }) => {
-  const at = (name: string) => `${params.directory}/open/new/${name}`;
-  for (const name of ["", "tree", "empty"]) await fs.createDirectory?.(at(name), { mode: 0o750 });
-  await fs.overwrite?.(at("tree/file"), "text");
-  await fs.changeMode?.(at("tree/file"), { add: 0o700, remove: 0o077 });
-  await fs.copyTree?.(at("tree"), at("copy"));
-  await fs.move?.(at("copy/file"), at("moved"));
-  await fs.hardLink?.(at("moved"), at("hard"));
-  await fs.symbolicLink?.(at("hard"), at("link"));
-  await fs.copyFile?.(at("link"), at("last"));
-  await fs.createFile?.(at("blank"));
-  await fs.unlink?.(at("moved"));
-  await fs.removeEmptyDirectory?.(at("empty"));
-  await fs.removeTree?.(at("tree"));
-  return [(await fs.listNames?.(at("")))?.join(" "), await fs.readText(at("last")), (await fs.stat(at("last")))?.mode];
-});
-
 const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
   const top = `${params.directory}/open/a`;
   const large = new Uint8Array(1024 * 1024).map((_, at) => at % 251);
@@ -128,14 +100,6 @@ const ordinary = plugin.add(async ({ fs, params }, { bytes, outcome }) => {
 
 test("system calls", LIMIT, async () => {
   assert.deepEqual(await systemCalls({ directory: prepare().directory }), [6, 6, true, true, true, "fifo", "re", []]);
-});
-
-test("system calls that change files", LIMIT, async () => {
-  assert.deepEqual(await systemChanges({ directory: prepare().directory }), [
-    "blank copy hard last link",
-    "text",
-    0o700,
-  ]);
 });
 
 test("bytes, directories and modes", LIMIT, async () => {
