@@ -296,6 +296,14 @@ export interface Agents {
   readonly "systemd-unit": {
     /** Name of the unit, such as `postfix.service` */
     readonly unit: string;
+    /** Where the service listens: `HOST:PORT/tcp`, `HOST:PORT/udp` or a Unix socket */
+    readonly address?: string;
+    /** URL that a healthy service answers with a status below 400 */
+    readonly health?: string;
+    /** Instead of a URL: the beginning of a healthy reply at the first TCP address or Unix socket */
+    readonly expect?: string;
+    /** A line to send before `expect`; by default none */
+    readonly send?: string;
   };
   /** A virtual machine of libvirt and QEMU, with live migration */
   readonly "virtual-machine": {

@@ -67,6 +67,7 @@ const PERMISSIONS: Readonly<Record<string, string>> = {
   group: "start daemons with the group",
   limits: "set resource limits",
   net: "connect to",
+  unix: "connect to the Unix sockets",
   read: "read files",
   write: "write files",
   attributes: "set and read node attributes",
@@ -81,6 +82,7 @@ function permissionList({ permissions }: Manifest): string {
   const lines = Object.entries(permissions).flatMap(([kind, patterns]) => {
     const label = PERMISSIONS[kind];
     if (label === undefined) throw new Error(`the permission ${kind} has no label`);
+    if (Array.isArray(patterns) && patterns.length === 0) return [];
     return Array.isArray(patterns) ? [`${label}:`, ...patterns.map((pattern) => `  ${String(pattern)}`)] : [label];
   });
   if (lines.length === 0) return "It needs none.";
