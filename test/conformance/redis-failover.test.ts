@@ -51,9 +51,14 @@ test("a cut-off primary waits for its replicas only briefly, and once it is back
 
 test("a crashed primary counts what its file has gained since the marker, unless the file was rewritten", async (t) => {
   const advance = useClock(t);
-  const eligibleAfter = async (fileBytes: number, isRewritten = false) => {
+  const eligibleAfter = async (fileBytes: number, { isRewritten = false, timestamps = 0, isReadable = true } = {}) => {
     const { one, two, replicate, setPrimary, manifest } = await replicating();
     one.world.files.set(PARAMS.configuration, "dir /var/lib/redis");
+    const parts = "/var/lib/redis/appendonlydir";
+    one.world.files.set(`${parts}/appendonly.aof.manifest`, "file base.rdb seq 1 type b\nfile last.aof seq 1 type i\n");
+    const timestamp = "#TS:1700000000\r\n";
+    const tail = timestamp.repeat(timestamps).padEnd(fileBytes - 2_000, "x");
+    if (isReadable) one.world.files.set(`${parts}/last.aof`, timestamp + tail);
     one.redis.fileBytes = 2_000;
     await replicate(600);
 
@@ -67,7 +72,10 @@ test("a crashed primary counts what its file has gained since the marker, unless
 
   assert.equal(await eligibleAfter(2_100), true);
   assert.equal(await eligibleAfter(2_101), false);
-  assert.equal(await eligibleAfter(2_101, true), true);
+  assert.equal(await eligibleAfter(2_101, { isRewritten: true }), true);
+  assert.equal(await eligibleAfter(2_148, { timestamps: 3 }), true);
+  assert.equal(await eligibleAfter(2_149, { timestamps: 3 }), false);
+  assert.equal(await eligibleAfter(2_101, { isReadable: false }), true);
 });
 
 test("a replica that listens only on loopback takes over only when no other copy can", async () => {

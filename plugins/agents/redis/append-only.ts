@@ -1,9 +1,11 @@
 // Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a
 // write, but the file grows by the same commands as the replication stream. So the bytes after the marker are a lower
-// bound of what the primary wrote since: only pings and acknowledgements are not in the file.
+// bound of what the primary wrote since: only pings and acknowledgements are not in the file. Its timestamps are not
+// in the stream, and are subtracted.
 
 import { systemCalls } from "systole/sdk";
-import { statusOf } from "../shared/file-queries.ts";
+import { bytesAt, statusOf, textOf } from "../shared/file-queries.ts";
+import { parentOf, resolvePath } from "../shared/path-names.ts";
 import type { Position } from "../shared/replication/record.ts";
 import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
@@ -13,6 +15,10 @@ import type { Ctx } from "./parameters.ts";
  * and the offset.
  */
 const MARKED_SIZE = "marked-size";
+/** With `aof-timestamp-enabled`, it precedes the first write of each second. */
+const TIMESTAMP = { pattern: /#TS:\d{10}\r\n/g, bytes: 16 };
+/** Bounds the work of a monitor. */
+const SEARCHED_BYTES = 1024 * 1024;
 
 export interface AppendOnlyFile {
   /** Of all its parts, with what the server has yet to write. */
@@ -39,10 +45,24 @@ export async function recordFileSize(ctx: Ctx, server: Server, marker: Position,
 }
 
 /** A rewrite changes the size, and the manifest. True if that is not known. */
-async function isRewrittenSince(ctx: Ctx, epochSeconds: number): Promise<boolean> {
-  const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+async function isRewrittenSince(ctx: Ctx, manifest: string, epochSeconds: number): Promise<boolean> {
   const status = await statusOf(systemCalls(ctx, ctx.params.user), manifest, { followLinks: false });
   return status === undefined || Math.floor(status.modifiedAtMs / 1_000) >= epochSeconds;
+}
+
+/**
+ * An upper bound of the timestamps in the last bytes of the file, which were written since that time. The file is asked,
+ * because the crashed server may have had another setting than this one.
+ */
+async function countTimestamps(ctx: Ctx, manifest: string, tailBytes: number, epochSeconds: number): Promise<number> {
+  const files = systemCalls(ctx, ctx.params.user);
+  const name = [...(await textOf(files, manifest)).matchAll(/^file ([^\s"]+) .*type i/gm)].at(-1)?.[1];
+  const path = name === undefined ? undefined : resolvePath(parentOf(manifest), name);
+  const tail = path && tailBytes <= SEARCHED_BYTES ? await bytesAt(files, path, -tailBytes, tailBytes) : undefined;
+  if (tail?.length === tailBytes) return new TextDecoder().decode(tail).match(TIMESTAMP.pattern)?.length ?? 0;
+
+  const writtenAtMs = (path ? await statusOf(files, path) : undefined)?.modifiedAtMs ?? Date.now();
+  return Math.max(0, Math.floor(writtenAtMs / 1_000) - epochSeconds) + 1;
 }
 
 /** The position of a server that has restarted with this marker. */
@@ -52,6 +72,9 @@ export async function positionAfter(ctx: Ctx, marker: Position, { appendOnlyFile
   if (appendOnlyFile === undefined || history !== marker.history || Number(offset) !== marker.offset) return marker;
 
   const tailBytes = appendOnlyFile.bytes - Number(bytes);
-  if (tailBytes < 0 || (await isRewrittenSince(ctx, Number(epochSeconds)))) return marker;
-  return { ...marker, offset: Number(readOffset) + tailBytes };
+  const { manifest } = dataFiles(await readConfiguration(ctx, ctx.params.configuration));
+  if (tailBytes < 0 || (await isRewrittenSince(ctx, manifest, Number(epochSeconds)))) return marker;
+
+  const timestamps = tailBytes === 0 ? 0 : await countTimestamps(ctx, manifest, tailBytes, Number(epochSeconds));
+  return { ...marker, offset: Number(readOffset) + Math.max(0, tailBytes - timestamps * TIMESTAMP.bytes) };
 }
