@@ -9,6 +9,7 @@ import { NotCommitted, readRecord } from "../shared/replication/record.ts";
 import { copyFrom, REPLACE, waitAsForeign } from "./copy.ts";
 import { examineData } from "./examination.ts";
 import { hasData, readControl } from "./files.ts";
+import { isDiskStillHung } from "./health/disks.ts";
 import { clearJob, reinitCommand, wait } from "./jobs.ts";
 import { canWrite, missingTablespace } from "./layout.ts";
 import type { Ctx } from "./parameters.ts";
@@ -75,7 +76,7 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   try {
     // With an invalid configuration it would win the election against running standbys, and then fail to start.
     const isCandidate = mayRest && primary === undefined && (await querySetting(ctx, "port")).code === 0;
-    const report = isCandidate ? await rest(ctx, control, false) : undefined;
+    const report = isCandidate && !(await isDiskStillHung(ctx)) ? await rest(ctx, control, false) : undefined;
     if (report !== undefined) return report;
     await ctx.promotionScore(SCORES.never);
     await publish(ctx, { role: primary === undefined ? "replica" : "empty" });

@@ -41,6 +41,31 @@ test("a primary with a hung disk fails after two minutes if a standby can take o
   assert.equal(disk.probed, "/data /data/pg_wal /data/pg_tblspc/9");
 });
 
+test("a failed primary whose stop succeeds does not stand for election until its disk responds", async (t) => {
+  for (const state of ["in production", "shut down"]) {
+    const { world, context, promote, monitor, addPeer, changeReading, healthAfter, disk } = onHungDisk(t);
+    await promote();
+    addPeer("node2", "running");
+    changeReading({ links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+    await monitor();
+    for (const afterMs of [10_000, 119_000]) await healthAfter(afterMs);
+    assert.equal(await healthAfter(2_000), "failed");
+
+    const plain = context({}, 0);
+    const ctx = { ...plain, fs: { ...plain.fs, probeWrites: hungProbe } };
+    await spec.stop(ctx);
+    world.server.control["Database cluster state"] = state;
+    world.promotionScores.splice(0);
+    await spec.start(ctx);
+    await spec.monitor(ctx);
+    assert.deepEqual([...new Set(world.promotionScores)], [-1_000_000], state);
+
+    disk.isHung = false;
+    assert.equal(await healthAfter(2_000), "no primary");
+    t.mock.timers.reset();
+  }
+});
+
 test("a standby with a hung disk never fails, and is a candidate again once its probe completes", async (t) => {
   const { world, context, disk, healthAfter } = onHungDisk(t);
   await spec.start(context());

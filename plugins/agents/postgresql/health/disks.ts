@@ -1,7 +1,7 @@
 // Monitors a server whose disk hangs, without touching that disk.
 
 import type { ResourceReport, ResourceState } from "systole/sdk";
-import { findHungDisk, wasDiskHung } from "../../shared/disks.ts";
+import { findHungDisk, type HungDisk, wasDiskHung } from "../../shared/disks.ts";
 import { publishUnfit, SCORES } from "../../shared/replication/election.ts";
 import { publish, readNotice, readPeers } from "../../shared/replication/peers.ts";
 import { readRecord } from "../../shared/replication/record.ts";
@@ -34,14 +34,26 @@ export async function diskVeto(ctx: Ctx, target?: string): Promise<string | unde
   return `A disk of ${target} hangs, or its data is damaged. "systole status" shows which.`;
 }
 
-/** Undefined if all disks respond, and in a probe, which is read-only. `isSuspect`: the server has not answered. */
-export async function monitorDisks(ctx: Ctx, isSuspect: boolean): Promise<ResourceState | ResourceReport | undefined> {
-  if ((await ctx.schedule.intervalMs()) === 0) return undefined;
-
+async function probeDisks(ctx: Ctx, isSuspect: boolean): Promise<HungDisk | undefined> {
   const { dataDirectory } = ctx.params;
   const tablespaces = (await ctx.state.get(TABLESPACES))?.match(/.+/g) ?? [];
   const linked = ["pg_wal", ...tablespaces].map((link) => `${dataDirectory}/${link}`);
-  const hung = await findHungDisk(ctx, [dataDirectory, ...linked], isSuspect);
+  return await findHungDisk(ctx, [dataDirectory, ...linked], isSuspect);
+}
+
+/** A restart of the server repairs no disk, so the last finding holds until a probe completes. */
+export async function isDiskStillHung(ctx: Ctx): Promise<boolean> {
+  return (await wasDiskHung(ctx)) && (await probeDisks(ctx, true)) !== undefined;
+}
+
+/**
+ * Undefined if all disks respond. A probe of the resource is read-only, and tests only a disk that is known to hang.
+ * `isSuspect`: the server has not answered.
+ */
+export async function monitorDisks(ctx: Ctx, isSuspect: boolean): Promise<ResourceState | ResourceReport | undefined> {
+  if ((await ctx.schedule.intervalMs()) === 0 && !(await wasDiskHung(ctx))) return undefined;
+
+  const hung = await probeDisks(ctx, isSuspect);
   if (hung === undefined) return undefined;
 
   const isPrimary = await isKnownAsPrimary(ctx);
