@@ -18,13 +18,20 @@ const NGINX_WORKER_FILE = /^(auth_basic_user_file|auth_jwt_key_file)$/;
 const NGINX_PREFIX = "/usr/share/nginx";
 const NGINX_TABLE = /^(map|geo|types|split_clients)$/;
 const HAPROXY_AUTHORITY = /^(ca-file|ca-verify-file|ca-sign-file|crl-file)$/;
-const HAPROXY_FILE = /^(-f|file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
+const HAPROXY_FILE = /^(file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
+/** The options of `load` in a crt-store that name a file, and the base of each. */
+const STORE_FILES: Readonly<Record<string, keyof Bases>> = { key: "key-base", issuer: "crt-base", sctl: "crt-base" };
+/** Directives whose second word is an option. */
+const HAS_NO_NAME = /^(default-server|load|ssl-f-use)$/;
+const HAPROXY_SECTION =
+  /^(global|defaults|frontend|backend|listen|userlist|peers|mailers|program|http-errors|ring|log-forward|log-profile|resolvers|cache|fcgi-app|crt-store|traces|acme)$/;
 /** HAProxy loads these beside a certificate. An OCSP response is left out, because each node renews its own. */
 const CERTIFICATE_EXTRAS = [".key", ".issuer", ".sctl", ".rsa", ".ecdsa", ".dsa"];
 
 class Listing {
   readonly #fs: FileReader;
   readonly #files = new Set<string>();
+  readonly #optional = new Set<string>();
   #reads = 0;
   #incomplete: string | undefined;
 
@@ -32,9 +39,13 @@ class Listing {
     this.#fs = fs;
   }
 
-  add(path: string): void {
-    if (path.startsWith("/") && !path.includes("$")) this.#files.add(path);
-    else this.#incomplete ??= `Only the running server can resolve ${path}.`;
+  add(path: string, isOptional = false): void {
+    if (path.startsWith("/") && !path.includes("$")) (isOptional ? this.#optional : this.#files).add(path);
+    else this.addUnresolved(path);
+  }
+
+  addUnresolved(name: string): void {
+    this.#incomplete ??= `Only the running server can resolve ${name}.`;
   }
 
   async read(path: string): Promise<string> {
@@ -76,7 +87,8 @@ class Listing {
   }
 
   result(): ResourcePaths {
-    return { configuration: [...this.#files], ...(this.#incomplete && { incomplete: this.#incomplete }) };
+    const optional = this.#optional.size === 0 ? {} : { optional: [...this.#optional] };
+    return { configuration: [...this.#files], ...optional, ...(this.#incomplete && { incomplete: this.#incomplete }) };
   }
 }
 
@@ -181,7 +193,18 @@ function haproxyLines(text: string): string[][] {
 }
 
 /** By the directive that sets it, the directory of relative paths. */
-type Bases = Record<"default-path" | "crt-base" | "ca-base", string>;
+type Bases = Record<"default-path" | "crt-base" | "key-base" | "ca-base", string>;
+
+function pathBelow(bases: Bases, base: keyof Bases, path: string): string {
+  return resolvePath(resolvePath(bases["default-path"], base === "default-path" ? "" : bases[base]), path);
+}
+
+/** Since HAProxy 3.0, a prefix says whether the name of a map or list is that of a file. */
+function addPatterns(listing: Listing, name: string, bases: Bases): void {
+  const [, prefix = "file", path = name] = /^(\w+)@(.*)$/.exec(name) ?? [];
+  if (prefix === "file" || prefix === "opt") listing.add(pathBelow(bases, "default-path", path), prefix === "opt");
+  else if (prefix !== "virt") listing.addUnresolved(name);
+}
 
 async function addCertificate(listing: Listing, path: string): Promise<void> {
   for (const file of await listing.filesAt(path)) if (!file.endsWith(".ocsp")) listing.add(file);
@@ -191,19 +214,22 @@ async function addCertificate(listing: Listing, path: string): Promise<void> {
 }
 
 async function addHaproxyLine(listing: Listing, words: readonly string[], bases: Bases): Promise<void> {
+  const takesCertificateFiles = /^(load|ssl-f-use|crt)$/.test(words[0] ?? "");
+
   for (const [index, word] of words.entries()) {
-    for (const [, map = ""] of word.matchAll(/\bmap(?:_\w+)?\(([^,)@]+)[,)]/g))
-      listing.add(resolvePath(bases["default-path"], map));
+    for (const [, map = ""] of word.matchAll(/\bmap(?:_\w+)?\(([^,)]+)[,)]/g)) addPatterns(listing, map, bases);
 
     // The directive errorfile has a status first, unlike the option. A second word is a name, as that of an ACL.
     const value = words[index === 0 && word === "errorfile" ? 2 : index + 1];
-    if (value === undefined || value.startsWith("@") || (index === 1 && words[0] !== "default-server")) continue;
-    const below = (base = "") => resolvePath(resolvePath(bases["default-path"], base), value);
+    if (value === undefined || value.startsWith("@") || (index === 1 && !HAS_NO_NAME.test(words[0] ?? ""))) continue;
+    const below = (base: keyof Bases = "default-path") => pathBelow(bases, base, value);
 
+    if (word === "-f") addPatterns(listing, value, bases);
     if (HAPROXY_FILE.test(word)) listing.add(below());
-    if (HAPROXY_AUTHORITY.test(word))
-      for (const file of await listing.filesAt(below(bases["ca-base"]))) listing.add(file);
-    if (word === "crt") await addCertificate(listing, below(bases["crt-base"]));
+    if (HAPROXY_AUTHORITY.test(word)) for (const file of await listing.filesAt(below("ca-base"))) listing.add(file);
+    if (word === "crt") await addCertificate(listing, below("crt-base"));
+    const base = takesCertificateFiles && Object.hasOwn(STORE_FILES, word) ? STORE_FILES[word] : undefined;
+    if (base !== undefined) listing.add(below(base));
     if (word === "crt-list")
       for (const entry of haproxyLines((await listing.read(below())).replace(/[[\]]/g, " ")))
         await addHaproxyLine(listing, ["crt", ...entry], bases);
@@ -224,13 +250,16 @@ export async function haproxyText(fs: FileReader, configuration: readonly string
 
 export async function haproxyPaths(fs: FileReader, ...configuration: readonly string[]): Promise<ResourcePaths> {
   const listing = new Listing(fs);
-  const bases: Bases = { "default-path": "/", "crt-base": "", "ca-base": "" };
+  const globalBases: Bases = { "default-path": "/", "crt-base": "", "key-base": "", "ca-base": "" };
+  let bases = globalBases;
   let defaultPath: readonly string[] = [];
 
   for (const file of await haproxyFiles(listing, configuration)) {
     for (const words of haproxyLines(await listing.read(file))) {
-      const [keyword, value = ""] = words;
-      if (keyword === "crt-base" || keyword === "ca-base") bases[keyword] = value;
+      const [keyword = "", value = ""] = words;
+      // The bases of a crt-store end with it.
+      if (HAPROXY_SECTION.test(keyword)) bases = keyword === "crt-store" ? { ...globalBases } : globalBases;
+      if (keyword === "crt-base" || keyword === "key-base" || keyword === "ca-base") bases[keyword] = value;
       if (keyword === "default-path") defaultPath = words;
 
       const [, mode, origin = "/"] = defaultPath;

@@ -55,3 +55,24 @@ test("HAProxy has certificates, lists, maps and error pages, relative to their b
     configuration: ["/h/1.cfg", "/h/2.cfg", ...certificates, "/h/503.http", "/blocked", "/h/hosts.map"],
   });
 });
+
+test("HAProxy 3 has certificate stores with bases of their own, and prefixes for maps and lists", async () => {
+  const fs = fsWith({
+    "/h.cfg": `global
+      crt-base /tls
+      crt-store shop
+      crt-base /shop
+      key-base /keys
+      load crt "a.crt" key "a.pem" issuer ca.pem ocsp a.ocsp alias "a"
+      frontend web
+      bind :443 ssl crt "@shop/a" crt b.pem
+      acl key src -f opt@/maybe.acl -f virt@memory -f file@/sure.acl
+      http-request set-header key %[src,map_ip(opt@/maybe.map),map(virt@other)]`,
+  });
+
+  assert.deepEqual(await haproxyPaths(fs, "/h.cfg"), {
+    configuration: ["/h.cfg", "/shop/a.crt", "/keys/a.pem", "/shop/ca.pem", "/tls/b.pem", "/sure.acl"],
+    optional: ["/maybe.acl", "/maybe.map"],
+  });
+  assert.ok((await haproxyPaths(fsWith({ "/h.cfg": "acl a src -f new@list" }), "/h.cfg")).incomplete);
+});
