@@ -15,6 +15,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
+import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
@@ -31,6 +32,8 @@ export interface WatchdogSettings {
 const GET_SUPPORT = 0x8028_5700;
 const SET_TIMEOUT = 0xc004_5706;
 const GET_TIMEOUT = 0x8004_5707;
+/** The longest minimum that a driver is known to have: that of mei_wdt. */
+const MAX_TIMEOUT_SECONDS = 120;
 /** Closing the device disarms it only after the letter V was written. */
 const MAGIC_CLOSE = 0x0100;
 /** struct watchdog_info, in 32-bit words. */
@@ -106,12 +109,29 @@ function setUp(descriptor: number, device: string, wantedMs: number): number {
   ioctl(descriptor, GET_SUPPORT, info, device);
   const unfit = unfitDriver(device, info, ipmiAction);
   if (unfit !== undefined) throw new SystoleError("watchdog", unfit);
-  const seconds = new Int32Array([Math.ceil(wantedMs / 1000)]);
-  ioctl(descriptor, SET_TIMEOUT, seconds, device);
+
+  const failure = requestTimeout(wantedMs, (value) => controlDevice(descriptor, SET_TIMEOUT, Int32Array.of(value)));
+  if (failure !== 0) {
+    const text = `The driver of ${device} refuses a timeout of ${wantedMs} ms or more (${getSystemErrorName(-failure)}). Set watchdog.timeoutMs in the node's configuration to one that it accepts, or use another driver.`;
+    throw new SystoleError("watchdog", text);
+  }
+
+  const seconds = new Int32Array(1);
   ioctl(descriptor, GET_TIMEOUT, seconds, device);
   // ipmi_watchdog starts its timer with the first write, not when it is opened.
   writeSync(descriptor, "\0");
   return (seconds[0] ?? 0) * 1000;
+}
+
+/**
+ * Sets the shortest timeout from `wantedMs` on that the driver accepts: iTCO_wdt, wdat_wdt and mei_wdt refuse short
+ * ones. Like `set`, it returns 0 or an errno.
+ */
+export function requestTimeout(wantedMs: number, set: (seconds: number) => number): number {
+  for (let seconds = Math.ceil(wantedMs / 1000); ; seconds += 1) {
+    const failure = set(seconds);
+    if (failure !== constants.errno.EINVAL || seconds >= MAX_TIMEOUT_SECONDS) return failure;
+  }
 }
 
 /**
@@ -146,7 +166,7 @@ function problemOf(device: string, error: unknown): string {
     case "ENOENT":
       return `This machine has no ${device}. Load the driver of its watchdog, or "softdog" if it has none.`;
     case "EBUSY":
-      return `Another program uses ${device}. If it is systemd, remove RuntimeWatchdogSec from /etc/systemd/system.conf.`;
+      return `Another program uses ${device}. If it is systemd, set RuntimeWatchdogSec=0 in the section [Manager] of /etc/systemd/system.conf.d/zz-systole.conf, and run "systemctl daemon-reexec".`;
     case "EACCES":
     case "EPERM":
       return `Systole may not open ${device}. Run it as root.`;
