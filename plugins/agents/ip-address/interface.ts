@@ -16,6 +16,7 @@ export interface Present {
 export interface Interface {
   /** Its main name. `ip` also knows it by alternative names, which arping and sysctl do not. */
   readonly name: string;
+  readonly index: number;
   readonly up: boolean;
   /** False for loopback and tunnels, which need no announcements. */
   readonly hasNeighbours: boolean;
@@ -49,6 +50,7 @@ export async function readInterface(run: Run, device: string): Promise<Interface
   const flags = list(member(found, "flags"));
   return {
     name: String(member(found, "ifname") ?? device),
+    index: Number(member(found, "ifindex")),
     up: flags.includes("UP"),
     hasNeighbours: !flags.includes("NOARP") && !flags.includes("LOOPBACK"),
     carrier: !flags.includes("NO-CARRIER"),

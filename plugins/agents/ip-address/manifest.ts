@@ -69,7 +69,7 @@ export const permissions = {
     "sysctl -q -w net.ipv6.conf.*.accept_dad=*",
     "ss -Hlunp",
   ],
-  read: [...KERNEL_FILES, "/proc/self/stat"],
+  read: [...KERNEL_FILES, "/proc/self/stat", "/run/systemd/netif/links/*"],
   attributes: ["own-address-{resource}"],
   cluster: true,
   schedule: true,

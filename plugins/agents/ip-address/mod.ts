@@ -22,6 +22,7 @@ import { duplicateWarning, forgetDuplicates, isProbeDue, lookForDuplicates, soli
 import { readFingerprint } from "./fingerprint.ts";
 import { add, find, type Interface, readInterface } from "./interface.ts";
 import { type Configured, type Ctx, onDevice, parameters, permissions } from "./manifest.ts";
+import { isRemovedByNetworkd, noteRestoration } from "./networkd.ts";
 import { preflight } from "./preflight.ts";
 import { removeAddresses } from "./removal.ts";
 import { releaseSource } from "./source.ts";
@@ -115,8 +116,33 @@ async function fullMonitor(
   return degraded === undefined ? "running" : { state: "running", degraded };
 }
 
+/** Whether the addresses belong on this node now. An administrator may have moved them during maintenance. */
+async function isHolder(ctx: Configured, isReadBack: boolean): Promise<boolean> {
+  const { cluster, node, placement, schedule } = ctx;
+  if (placement?.isUnmanaged !== false || placement.wasUnmanaged || !(await isSetUp(ctx))) return false;
+  if (isReadBack) return true;
+  return (await schedule.intervalMs()) > 0 && (await cluster.instances()).some((one) => one.node === node);
+}
+
+/** Reads the interface, after adding again what systemd-networkd has removed. A failure would restart the dependents. */
+async function readRestored(
+  ctx: Configured,
+  device: string,
+  { addresses, nodes, isReadBack }: { addresses: readonly Address[]; nodes: string; isReadBack: boolean },
+): Promise<Interface | undefined> {
+  // It removes one address after the other.
+  for (;;) {
+    const found = await readInterface(ctx.run, device);
+    if (found?.up !== true || presentOf(found, addresses).length === addresses.length) return found;
+    if (!(await isHolder(ctx, isReadBack)) || !(await isRemovedByNetworkd(ctx, found))) return found;
+
+    await addAddresses(onDevice(ctx, found.name), found, addresses, nodes);
+    noteRestoration(ctx, found.name);
+  }
+}
+
 async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport> {
-  const { fs, params, resource, run } = ctx;
+  const { fs, params, resource } = ctx;
   if (isIncomplete(params)) return "stopped";
   const addresses = readAddresses(params.address, params.prefix);
 
@@ -134,7 +160,7 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   healthyFingerprints.delete(resource);
 
   const [device] = await devicesOf(ctx, addresses);
-  const found = device === undefined ? undefined : await readInterface(run, device);
+  const found = device === undefined ? undefined : await readRestored(ctx, device, { addresses, nodes, isReadBack });
   if (found === undefined || presentOf(found, addresses).length === 0) return "stopped";
 
   const seen = await fullMonitor(onDevice(ctx, found.name), found, addresses, nodes);

@@ -1,0 +1,30 @@
+// Recognises the loss of an address to systemd-networkd. Whenever it configures an interface, as at the restart by an
+// upgrade of systemd, it removes the addresses that are not in its own files. That is no fault of the node.
+
+import type { Interface } from "./interface.ts";
+import type { Configured } from "./manifest.ts";
+
+/** It removes an address once for each restart. What does so more often than this is something else. */
+const RESTORATION_LIMIT = { count: 10, periodMs: 60_000 };
+/** It manages the interface, or has yet to say so after its start. networkctl shows the same, but needs D-Bus. */
+const MANAGED = /^ADMIN_STATE=(pending|initialized|configuring|configured|failed)$/m;
+/** By resource: when its addresses were added again. */
+const restorationsMs = new Map<string, readonly number[]>();
+
+function recentRestorationsMs(resource: string): readonly number[] {
+  return (restorationsMs.get(resource) ?? []).filter((atMs) => performance.now() - atMs < RESTORATION_LIMIT.periodMs);
+}
+
+/** For an address that is missing on this interface. */
+export async function isRemovedByNetworkd({ fs, resource }: Configured, { index }: Interface): Promise<boolean> {
+  if (recentRestorationsMs(resource).length >= RESTORATION_LIMIT.count) return false;
+
+  return MANAGED.test((await fs.readText(`/run/systemd/netif/links/${index}`)) ?? "");
+}
+
+export function noteRestoration({ log, params, resource }: Configured, device: string): void {
+  restorationsMs.set(resource, [...recentRestorationsMs(resource), performance.now()]);
+  log.warn(
+    `${params.address} was removed from ${device}, and has been added again. systemd-networkd manages that interface, and removes virtual IPs when it restarts. To prevent that, set KeepConfiguration=static in the section [Network] of the interface's .network file.`,
+  );
+}

@@ -1,0 +1,78 @@
+// Finds the virtual IPs that fail at a restart of systemd-networkd, which removes foreign addresses. The bundled agent
+// adds its addresses again, but a script does not. Source: systemd.network(5).
+
+import { readdir, readFile } from "node:fs/promises";
+import { BlockList, isIP } from "node:net";
+import { networkInterfaces } from "node:os";
+import { basename, join } from "node:path";
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { type Binding, bindingOn, isVirtualIpPlugin, virtualIpsOf } from "../../model/cib/virtual-ips.ts";
+import { runnableOn } from "../../model/preflight/targets.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { ConfiguredNode } from "../config/config.ts";
+import { propertyOf } from "./own-unit.ts";
+
+/** A drop-in hides those of the same name in earlier directories. */
+const DIRECTORIES = ["/usr/lib", "/usr/local/lib", "/run", "/etc"].map((root) => `${root}/systemd/network`);
+const KEEPING = /^(static|yes|true|on|1)$/;
+
+const textAt = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
+
+function isInSubnet(address: string, cidr: string | null): boolean {
+  const [network = "", prefix] = cidr?.split("/") ?? [];
+  if (isIP(address) === 0 || isIP(address) !== isIP(network)) return false;
+
+  const family = isIP(address) === 6 ? "ipv6" : "ipv4";
+  const subnet = new BlockList();
+  subnet.addSubnet(network, Number(prefix), family);
+  return subnet.check(address, family);
+}
+
+function devicesOf({ addresses, device }: Binding): string[] {
+  if (device !== undefined) return [device];
+  return Object.entries(networkInterfaces()).flatMap(([name, own = []]) =>
+    own.some(({ cidr }) => addresses.some((address) => isInSubnet(address, cidr))) ? [name] : [],
+  );
+}
+
+/** Empty unless systemd-networkd manages the interface. networkctl shows the same, but needs D-Bus. */
+async function networkFileOf(device: string): Promise<string> {
+  const index = (await textAt(`/sys/class/net/${device}/ifindex`)).trim();
+  return propertyOf(await textAt(`/run/systemd/netif/links/${index}`), "NETWORK_FILE");
+}
+
+async function keepsAddresses(networkFile: string): Promise<boolean> {
+  const dropIns = new Map<string, string>();
+  for (const directory of DIRECTORIES.map((path) => join(path, `${basename(networkFile)}.d`)))
+    for (const name of await readdir(directory).catch(() => []))
+      if (name.endsWith(".conf")) dropIns.set(name, join(directory, name));
+
+  const paths = [networkFile, ...[...dropIns.keys()].sort().flatMap((name) => dropIns.get(name) ?? [])];
+  const text = (await Promise.all(paths.map(textAt))).join("\n");
+  return KEEPING.test([...text.matchAll(/^\s*KeepConfiguration[ \t]*=[ \t]*(\S*)/gm)].at(-1)?.[1] ?? "");
+}
+
+export async function networkdFindings(cib: Element, self: ConfiguredNode): Promise<Finding[]> {
+  const moment = momentNow();
+  const configuration = configurationAt(cib, moment);
+  const resourceOfDevice = new Map(
+    virtualIpsOf(configuration)
+      .filter(runnableOn(cib, self.name, moment, "lasting"))
+      .filter(({ config }) => !isVirtualIpPlugin(config, configuration))
+      .flatMap((resource) => devicesOf(bindingOn(self, resource, configuration)).map((name) => [name, resource.id])),
+  );
+
+  const findings: Finding[] = [];
+  for (const [device, resource] of resourceOfDevice) {
+    const file = await networkFileOf(device);
+    if (file === "" || (await keepsAddresses(file))) continue;
+
+    const directory = `/etc/systemd/network/${basename(file)}.d`;
+    const text = `A restart of systemd-networkd, as by an upgrade of systemd, removes the virtual IPs of ${device}. Then ${resource} fails, and what depends on it restarts. Set KeepConfiguration=static for that interface.`;
+    const command = `mkdir -p ${directory} && printf '[Network]\\nKeepConfiguration=static\\n' > ${directory}/zz-systole.conf`;
+    findings.push({ topic: "cluster", text, command });
+  }
+  return findings;
+}
