@@ -26,8 +26,11 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const twins = caseTwinError(config);
   if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
   const onStarted = await prepareProcess(config.stateDirectory);
+  const { bindToCorosync, resumeWithCorosync } = await import("./node/corosync-unit.ts");
+  const unbound = await bindToCorosync(config);
   let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
+  if (unbound !== undefined) node.log.write("warn", unbound, { code: "corosync-unit" });
   logPriority(node.log, config, priority);
   followWorkload(() => node.workload());
   clearExitReason(config.socket);
@@ -48,7 +51,11 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   if (code === EXIT.config) saveExitReason(config.socket, text);
   if (withServices) await killNodeProcesses(config.stateDirectory);
   // A failed node must not linger: its peers rely on its silence.
-  if (code === EXIT.ok) await closeInTime(node.close);
+  if (code === EXIT.ok) {
+    await closeInTime(node.close);
+    const warning = await resumeWithCorosync(config);
+    if (warning !== undefined) node.log.write("warn", warning, { code: "corosync-unit" });
+  }
   node.log.flush();
   return code;
 }

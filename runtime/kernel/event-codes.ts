@@ -197,6 +197,7 @@ export const EVENT_CODES = [
   "invited",
   "log-reopened",
   "metrics",
+  "corosync-unit",
   "ordinary-priority",
   "panic",
   "planner",

@@ -55,6 +55,7 @@ const REAL_DISK = ["process/os/atomic-file.test.ts"];
 
 /** They start first, so that none runs alone at the end, and have the long timeout. */
 const LONG = [
+  "interop/corosync-unit.test.ts",
   "interop/patch.test.ts",
   "interop/two-node-site.test.ts",
   "interop/total-loss.test.ts",

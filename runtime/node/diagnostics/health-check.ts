@@ -15,7 +15,7 @@ import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import { STORE_DIRECTORY } from "../store/store.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
-import { ownUnit, unitFindings } from "./own-unit.ts";
+import { ownUnit, unitFindings, usesCorosync } from "./own-unit.ts";
 
 /** The largest datagram that a node sends, which must arrive unfragmented. */
 const DATAGRAM_BYTES = 1_232;
@@ -27,7 +27,10 @@ const SMALL_BYTES = 56;
 const PROGRAM_TIMEOUT_MS = 4_000;
 const MAX_LINKS_TRIED = 64;
 
-export type CheckedNode = Pick<NodeConfig, "warnWithoutPriority" | "self" | "nodes" | "stateDirectory" | "watchdog">;
+export type CheckedNode = Pick<
+  NodeConfig,
+  "warnWithoutPriority" | "self" | "nodes" | "stateDirectory" | "watchdog" | "transport"
+>;
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
 export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
@@ -35,9 +38,10 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
   const parts = [
     checkDiskSpace(node.stateDirectory),
     checkDiscarded(join(node.stateDirectory, STORE_DIRECTORY)),
-    unitFindings(systemctl, ownUnit()),
+    unitFindings(systemctl, ownUnit(), usesCorosync(node)),
     import("./boot-units.ts").then(({ bootFindings }) => bootFindings(systemctl, cib, node.self.name)),
     checkLinks(node),
+    import("./networkd.ts").then(({ networkdFindings }) => networkdFindings(cib, node.self)),
     checkHostNames(node),
     checkWatchdog(node, cib),
     checkPriority(node),

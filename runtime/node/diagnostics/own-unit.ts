@@ -5,18 +5,25 @@ import { orderingCycle, type Systemctl } from "../../../sdk/systemd-ordering.ts"
 import { hasControlGroups } from "../../os/processes/control-groups.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { NodeConfig } from "../config/config.ts";
+
+export const COROSYNC_UNIT = "corosync.service";
 
 /** Bounds the delay of a node's start by an unresponsive systemd. */
 const DELEGATION_TIMEOUT_MS = 30_000;
 /** Enough for a node with some plugins. Services come on top. */
 const MIN_TASKS = 10_000;
 /** Units that must outlast the node at shutdown, beyond systemd's defaults. */
-const PREREQUISITES = ["remote-fs.target", "corosync.service", "resource-agents-deps.target"];
+const PREREQUISITES = ["remote-fs.target", COROSYNC_UNIT, "resource-agents-deps.target"];
 
 /** Undefined outside a unit. */
 export function ownUnit(): string | undefined {
   const path = /^0::(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1] ?? "";
   return path.split("/").find((part) => part.endsWith(".service"));
+}
+
+export function usesCorosync({ transport }: Pick<NodeConfig, "transport">): boolean {
+  return transport.name === "corosync";
 }
 
 export function propertyOf(properties: string, property: string): string {
@@ -46,11 +53,15 @@ export function trackingFindings(): readonly Finding[] {
 }
 
 /** The settings of this unit that endanger services. */
-export async function unitFindings(systemctl: Systemctl, name: string | undefined): Promise<readonly Finding[]> {
+export async function unitFindings(
+  systemctl: Systemctl,
+  name: string | undefined,
+  needsCorosync = false,
+): Promise<readonly Finding[]> {
   if (name === undefined) return [];
 
   const [properties, cycle] = await Promise.all([
-    systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After,UnitFileState", name]),
+    systemctl(["show", "--property=KillMode,OOMPolicy,TasksMax,After,PartOf,UnitFileState", name]),
     orderingCycle(systemctl, name),
   ]);
   const value = (property: string) => propertyOf(properties, property);
@@ -78,6 +89,11 @@ export async function unitFindings(systemctl: Systemctl, name: string | undefine
   if (missing.length > 0 && value("After") !== "") {
     const text = `At a shutdown, systemd can stop file systems or Corosync while services still need them. Add to the unit ${name}: After=${missing.join(" ")}`;
     findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+  }
+
+  if (needsCorosync && name.startsWith("systole") && !value("PartOf").split(" ").includes(COROSYNC_UNIT)) {
+    const text = `A restart of Corosync, as by its upgrade, gets this node fenced. Add to the unit ${name}: PartOf=${COROSYNC_UNIT}`;
+    findings.push({ topic: "cluster", text, command: `systemctl edit ${name}` });
   }
 
   if (cycle !== undefined) {

@@ -40,3 +40,10 @@ test("the node's own unit must be enabled", async () => {
   assert.deepEqual(await commands("systole.service", "enabled"), []);
   assert.deepEqual(await commands("ssh.service", "disabled"), []);
 });
+
+test("with the backend corosync, the node's unit must be part of Corosync's", async () => {
+  const count = async (partOf: string, needsCorosync: boolean) =>
+    (await unitFindings(async () => `PartOf=${partOf}\n`, "systole.service", needsCorosync)).length;
+
+  assert.deepEqual([await count("", true), await count("corosync.service", true), await count("", false)], [1, 0, 0]);
+});
