@@ -123,6 +123,7 @@ export async function putProgram(tree: string, architecture: Architecture, hasCa
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
   for (const unit of ["systole.service", "systole-patch.service", "systole-remote.service", "systole-web.service"])
     put(tree, `usr/lib/systemd/system/${unit}`, join(OWN, unit));
+  put(tree, "usr/lib/firewalld/services/systole.xml", join(OWN, "systole-firewalld.xml"));
   for (const [path, file] of Object.entries(CONFFILES)) put(tree, path, join(OWN, "debian", file));
   for (const directory of PRIVATE) mkdirSync(join(tree, directory), { recursive: true });
   for (const [shell, path] of Object.entries(COMPLETIONS)) {

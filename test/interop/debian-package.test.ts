@@ -131,6 +131,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   assert.equal(run("find", "/etc/systemd", "-name", "systole*"), "", "it is not enabled");
   run("test", "-f", "/usr/lib/systemd/system/systole-patch.service");
   run("test", "-f", "/usr/lib/systemd/system/systole-remote.service");
+  assert.match(run("cat", "/usr/lib/firewalld/services/systole.xml"), /"udp" port="7405".*"tcp" port="7405"/s);
   assert.equal(run("stat", "--format=%a %U", "/etc/systole"), "700 root");
   assert.equal(run("stat", "--format=%a %U", "/etc/systole/plugins.d"), "700 root");
   assert.match(run("getent", "group", "systole", "systole-admin"), /^systole:.*\nsystole-admin:/);

@@ -233,8 +233,8 @@ else {
     await writeStandaloneRuntimes();
     await writeTools();
     await buildConsole(ROOT, join(FRESH, "console"));
-    for (const unit of ["systole.service", "systole-patch.service"])
-      copyFileSync(join(ROOT, "runtime/packaging", unit), join(FRESH, unit));
+    for (const file of ["systole.service", "systole-patch.service", "systole-firewalld.xml"])
+      copyFileSync(join(ROOT, "runtime/packaging", file), join(FRESH, file));
     await build(MODULE_OPTIONS);
     // Copied as sources, so the plugin bundler can drop what a plugin does not use.
     cpSync(join(ROOT, "sdk/standard"), join(FRESH, "standard"), { recursive: true });
