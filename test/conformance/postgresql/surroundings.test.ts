@@ -42,28 +42,37 @@ test("a primary with a hung disk fails after two minutes if a standby can take o
 });
 
 test("a failed primary whose stop succeeds does not stand for election until its disk responds", async (t) => {
-  for (const state of ["in production", "shut down"]) {
-    const { world, context, promote, monitor, addPeer, changeReading, healthAfter, disk } = onHungDisk(t);
-    await promote();
-    addPeer("node2", "running");
-    changeReading({ links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
-    await monitor();
-    for (const afterMs of [10_000, 119_000]) await healthAfter(afterMs);
-    assert.equal(await healthAfter(2_000), "failed");
+  const { world, context, promote, monitor, addPeer, changeReading, healthAfter, disk } = onHungDisk(t);
+  await promote();
+  addPeer("node2", "running");
+  changeReading({ links: [{ node: "node2", offset: 500, isAcknowledging: true }] });
+  await monitor();
+  for (const afterMs of [10_000, 119_000]) await healthAfter(afterMs);
+  assert.equal(await healthAfter(2_000), "failed");
 
-    const plain = context({}, 0);
-    const ctx = { ...plain, fs: { ...plain.fs, probeWrites: hungProbe } };
-    await spec.stop(ctx);
-    world.server.control["Database cluster state"] = state;
-    world.promotionScores.splice(0);
-    await spec.start(ctx);
-    await spec.monitor(ctx);
-    assert.deepEqual([...new Set(world.promotionScores)], [-1_000_000], state);
+  const plain = context({}, 0);
+  const ctx = { ...plain, fs: { ...plain.fs, probeWrites: hungProbe } };
+  await spec.stop(ctx);
+  world.promotionScores.splice(0);
+  await spec.start(ctx);
+  await spec.monitor(ctx);
+  assert.deepEqual([...new Set(world.promotionScores)], [-1_000_000]);
 
-    disk.isHung = false;
-    assert.equal(await healthAfter(2_000), "no primary");
-    t.mock.timers.reset();
-  }
+  disk.isHung = false;
+  assert.equal(await healthAfter(2_000), "no primary");
+});
+
+test("cleanly stopped data awaits its promotion only if a disk that hung responds again", async () => {
+  const programWith = async (probeWrites: () => Promise<never[]>) => {
+    const { world, context } = instance({ primary: "node1", isClosed: true, floor: 257 });
+    world.server.control["Database cluster state"] = "shut down";
+    const ctx = context();
+    await ctx.state.set("disk-probe", JSON.stringify({ checkedMs: Date.now(), hungMs: 120_000 }));
+    await spec.start({ ...ctx, fs: { ...ctx.fs, probeWrites } });
+    return world.daemon()?.program;
+  };
+
+  assert.deepEqual([await programWith(hungProbe), await programWith(async () => [])], ["/bin/postgres", "sleep"]);
 });
 
 test("a standby with a hung disk never fails, and is a candidate again once its probe completes", async (t) => {
