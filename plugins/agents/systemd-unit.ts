@@ -11,6 +11,8 @@ import {
   type PreflightResult,
   pollUntil,
   type ResourcePaths,
+  type ResourceReport,
+  type ResourceState,
   type Run,
   type RunResult,
   requireReady,
@@ -78,6 +80,9 @@ const permissions = {
   read: ["/proc/*/stat", "/sys/fs/cgroup/**", "/run/systemd/system/*.d/*-systole*.conf"],
   write: ["/run/systemd/system/*.d/*-systole*.conf"],
 } as const;
+
+/** By unit: the stops that no monitor has read back yet. */
+const unconfirmedStops = new Map<string, { readonly isTriggered: boolean }>();
 
 type Ctx = Context<Static<typeof parameters>, typeof permissions>;
 
@@ -171,6 +176,18 @@ async function untilReady(ctx: Ctx): Promise<void> {
   });
 }
 
+async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
+  const { unit } = ctx.params;
+  const stop = unconfirmedStops.get(unit);
+  // The unit then runs for the resource of its trigger, whose stop ends it.
+  const state = stop?.isTriggered ? "stopped" : await unitOf(ctx).state(ctx, checksOf(ctx).health);
+  if (state === "stopped") unconfirmedStops.delete(unit);
+
+  if (typeof state === "object" && "failed" in state) return { failed: state.failed, final: state.final === true };
+  // A failure has the node repeat the stop.
+  return stop === undefined || state === "stopped" ? state : { failed: `${unit} was started again after its stop.` };
+}
+
 export default defineResourceAgent({
   name: "systemd-unit",
   summary: "Runs a systemd unit",
@@ -179,12 +196,8 @@ export default defineResourceAgent({
   reloadable: ["address", "health", "expect", "send"],
   permissions,
   timeouts: { monitor: "20s", start: "100s", stop: "100s" },
-  async monitor(ctx) {
-    const state = await unitOf(ctx).state(ctx, checksOf(ctx).health);
-    return typeof state === "object" && "failed" in state
-      ? { failed: state.failed, final: state.final === true }
-      : state;
-  },
+  monitor,
+  strayCheck: (ctx) => unitOf(ctx).describeActive(ctx),
   watch: async (ctx) => unitOf(ctx).ids.map((unit) => ({ unit })),
   paths,
   async preflight(ctx) {
@@ -195,9 +208,12 @@ export default defineResourceAgent({
     );
   },
   async start(ctx) {
+    unconfirmedStops.delete(ctx.params.unit);
     requireReady(await checkStart(ctx, await unitOf(ctx).show()));
     await unitOf(ctx).start(ctx);
     await untilReady(ctx);
   },
-  stop: (ctx) => unitOf(ctx).stop(ctx),
+  async stop(ctx) {
+    unconfirmedStops.set(ctx.params.unit, await unitOf(ctx).stop(ctx));
+  },
 });

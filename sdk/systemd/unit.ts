@@ -31,8 +31,6 @@ interface Memory {
   refusedRun?: string;
   healthyRun?: string;
   restartSinceMs?: number | undefined;
-  /** The deadline of a stop after which another resource may trigger the unit. That run must not fail the stop. */
-  stoppedUntilMs?: number;
 }
 
 /** A monitor waits at most this long for a restart, and then reports it. */
@@ -93,10 +91,6 @@ export class SystemdUnit {
   async state(call: UnitCall, check?: () => Promise<Health>): Promise<Health | "stopped"> {
     const deps = this.#depsFor(call);
     const memory = this.#memory();
-    if (performance.now() < (memory.stoppedUntilMs ?? 0)) {
-      this.#forget();
-      return "stopped";
-    }
 
     let health = (await this.#mainLives()) ? ((await check?.()) ?? "running") : undefined;
     if (health !== undefined && !isFailure(health)) return health;
@@ -125,6 +119,12 @@ export class SystemdUnit {
     return health;
   }
 
+  /** For `strayCheck`: says which of the unit and its parts is active. */
+  async describeActive(call: UnitCall): Promise<string | undefined> {
+    const active = membersOf(await this.#family(this.#depsFor(call))).findLast((unit) => phaseOf(unit) === "up");
+    return active && `${idOf(active)} is active.`;
+  }
+
   /** Resolves when the unit and its parts are active. */
   async start(call: UnitCall): Promise<void> {
     const deps = this.#depsFor(call);
@@ -142,16 +142,16 @@ export class SystemdUnit {
 
   /**
    * Resolves when nothing of the unit and its parts is left. It first stops the sockets, timers and paths that would
-   * start them again, unless they are other resources. At 80% of the timeout, it kills what remains.
+   * start them again, unless they are other resources. At 80% of the timeout, it kills what remains. `isTriggered`: such
+   * a resource is active, so the unit may run again at once.
    */
-  async stop(call: UnitCall): Promise<void> {
+  async stop(call: UnitCall): Promise<{ readonly isTriggered: boolean }> {
     const deps = this.#depsFor(call);
     const stop = new UnitStop(deps, await this.#family(deps));
 
     // With the drop-in, a stopping node and the unit would wait for each other.
     await this.handBack(call);
-    const mayBeRetriggered = await stop.run();
-    if (mayBeRetriggered) this.#memory().stoppedUntilMs = performance.now() + call.remainingMs();
+    return { isTriggered: await stop.run() };
   }
 
   /** Resolves when the unit has reloaded its configuration. */

@@ -10,7 +10,7 @@ import { type Definition, definitionOn, primitivesById } from "../../model/recor
 import { parseBoolean } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
-import { familyOf, restartFindings, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
+import { familyFindings, familyOf, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Half of the findings that a health check may have. */
 const MAX_UNITS = 512;
@@ -44,7 +44,7 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
   const findingsOf = async ({ resource, name, isPackaged }: ServiceUnit): Promise<Finding[]> => {
     const family = await familyOf(read, name);
     if (family === undefined) return [];
-    if (!isPackaged) return [...(await starterFindings(read, family, resource)), ...restartFindings(family, resource)];
+    if (!isPackaged) return await familyFindings(read, family, resource);
 
     // A packaged unit that runs is either another instance, or a stray copy that the agent reports. Its parts may be
     // other instances too.

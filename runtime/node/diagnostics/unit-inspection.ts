@@ -7,19 +7,26 @@ import { given } from "../../kernel/objects.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { UnitInspection } from "../../protocol/peer/health-check.ts";
 import type { RpcParams } from "../../protocol/peer/rpc.ts";
-import { familyOf, restartFindings, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
+import { familyFindings, familyOf, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Below the timeout of the request. */
 const TIMEOUT_MS = 4_000;
 const DAY_MS = 86_400_000;
 /** The units in which systemctl prints a time span: systemd.time(7). */
 const UNITS_MS: Readonly<Record<string, number>> = {
-  ...{ us: 0.001, ms: 1, s: 1_000, min: 60_000, h: 3_600_000 },
-  ...{ d: DAY_MS, w: 7 * DAY_MS, month: 30 * DAY_MS, y: 365 * DAY_MS },
+  us: 0.001,
+  ms: 1,
+  s: 1_000,
+  min: 60_000,
+  h: 3_600_000,
+  d: DAY_MS,
+  w: 7 * DAY_MS,
+  month: 30 * DAY_MS,
+  y: 365 * DAY_MS,
 };
 
 /** Undefined for "infinity", and for a unit without that property. */
-export function parseTimeSpan(text: string): number | undefined {
+function parseTimeSpan(text: string): number | undefined {
   const terms = [...text.matchAll(/([\d.]+)([a-z]+)/g)].map(
     ([, count, unit = ""]) => Number(count) * (UNITS_MS[unit] ?? 0),
   );
@@ -38,7 +45,7 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
     return finite.length === 0 ? undefined : Math.max(...finite);
   };
   return {
-    findings: [...(await starterFindings(read, family, resource)), ...restartFindings(family, resource)],
+    findings: await familyFindings(read, family, resource),
     ...given({ startTimeoutMs: longestMs("TimeoutStartUSec"), stopTimeoutMs: longestMs("TimeoutStopUSec") }),
   };
 }

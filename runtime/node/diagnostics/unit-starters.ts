@@ -1,7 +1,7 @@
 // Asks systemd what can start a unit behind the cluster's back: the boot, a trigger, or its own `Restart=`.
 // Source: systemd.unit(5). A unit lists as its dependents only units that are loaded, as all of the boot are.
 
-import { readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { DROP_INS, isResource } from "../../../sdk/systemd/drop-ins.ts";
 import { type Family, membersOf, phaseOf, pulledInBy, readFamily } from "../../../sdk/systemd/family.ts";
@@ -15,7 +15,6 @@ import {
   splitUnits,
   unitProperty,
 } from "../../../sdk/systemd/properties.ts";
-import { tryOrUndefined } from "../../os/best-effort.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 
 const STARTED_BY = ["WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"];
@@ -108,18 +107,22 @@ export async function starterFindings(read: ReadUnits, family: Family, resource:
 }
 
 /** A drop-in whose name sorts after the cluster's has the last word. */
-export function restartFindings(family: Family, resource: string): Finding[] {
-  const setsRestart = (path: string) => /^\s*Restart\s*=/m.test(tryOrUndefined(() => readFileSync(path, "utf8")) ?? "");
+async function restartFindings(unit: ShownUnit, resource: string): Promise<Finding[]> {
+  const restart = unitProperty(unit, "Restart");
+  const later = listProperty(unit, "DropInPaths").filter((path) => basename(path) > DROP_INS.resource);
 
-  return membersOf(family).flatMap((unit): Finding[] => {
-    const restart = unitProperty(unit, "Restart");
-    const later = listProperty(unit, "DropInPaths").filter((path) => basename(path) > DROP_INS.resource);
-    const path = restart === "no" ? undefined : later.findLast(setsRestart);
-    if (path === undefined) return [];
+  for (const path of restart === "no" ? [] : later.toReversed()) {
+    if (!/^\s*Restart\s*=/m.test(await readFile(path, "utf8").catch(() => ""))) continue;
 
     const text = `${path} sets Restart=${restart}, which overrides the cluster's Restart=no. systemd then restarts ${idOf(unit)}, and the cluster may miss the failures of ${resource}. Remove that line.`;
     return [{ topic: "cluster", text, command: `vi ${path}` }];
-  });
+  }
+  return [];
+}
+
+export async function familyFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
+  const restarts = await Promise.all(membersOf(family).map((unit) => restartFindings(unit, resource)));
+  return [...(await starterFindings(read, family, resource)), ...restarts.flat()];
 }
 
 export async function familyOf(read: ReadUnits, name: string): Promise<Family | undefined> {

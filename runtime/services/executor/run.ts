@@ -8,7 +8,7 @@
 //
 // A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no
 // response, or could not be called, is tried again while there is time. So is, once, a stop after which the service stays
-// active: an administrator may have started it meanwhile. The sandbox's startup time extends the deadline, because a slow
+// failed: an administrator may have started it meanwhile. The sandbox's startup time extends the deadline, because a slow
 // machine is no service failure.
 //
 // If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same
@@ -260,8 +260,8 @@ export class OperationRun {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
       this.#phase = "act";
     }
-    const staysActive = outcome.outcome === "state" && this.#pauseMs === READ_BACK_MAX_MS;
-    if (action === "stop" && staysActive && !this.#isStopRepeated) {
+    const staysFailed = outcome.outcome === "state" && outcome.state === "failed" && this.#pauseMs === READ_BACK_MAX_MS;
+    if (action === "stop" && staysFailed && !this.#isStopRepeated) {
       this.#isStopRepeated = true;
       return this.#act(nowMs);
     }
