@@ -447,10 +447,10 @@ async function assemble(
     performLinkEffect: (effect) => remotes.perform(effect),
     preflightAgeMs: () => reporting.preflightAgeMs(),
     findEvents: (query) => reporting.findEvents(query),
-    checkHealth: async (cib) => {
+    checkHealth: async (cib, asksScripts) => {
       const [findings] = await Promise.all([
         checkMachine(config, cib),
-        reporting.refreshPreflights(),
+        reporting.refreshPreflights(asksScripts),
         host.checkArbiter(),
       ]);
       return [...findings, ...trackingFindings(), ...clusterSecrets.replica.findings, ...observerFindings(observers)];

@@ -247,6 +247,13 @@ export interface ResourceAgentSpec<
    */
   restartCheck?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /**
+   * Called periodically where the resource is stopped. Resolves with one sentence on what it has found if the service
+   * provably runs here, healthy or not, and otherwise with undefined. It must not disturb that copy. Without it, the
+   * node calls `monitor`, and counts only `running` and `promoted`. In both, writes to `ctx.state` and to attributes are
+   * dropped, and other changes are refused.
+   */
+  strayCheck?(ctx: Context<Static<Schema>, P>): Promise<string | undefined>;
+  /**
    * Lists the service's configuration files and data paths, as it resolves them on this node. Called periodically,
    * whether or not the service and its dependencies run. Changes nothing, and a failure does not fail the resource.
    */

@@ -13,7 +13,7 @@ import {
   terminateProcess,
 } from "systole/sdk";
 import { type Ctx, parameters, permissions } from "./container/manifest.ts";
-import { observe } from "./container/monitor.ts";
+import { observe, strayCheck } from "./container/monitor.ts";
 import { paths } from "./container/paths.ts";
 import {
   findMain,
@@ -55,6 +55,7 @@ export default defineResourceAgent({
   timeouts: { monitor: "30s", start: "90s", stop: "60s" },
   monitor: (ctx) => observe(ctx, checkTimeMs(ctx.remainingMs())),
   preflight,
+  strayCheck,
   paths,
 
   async watch(ctx) {

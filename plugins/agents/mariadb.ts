@@ -56,6 +56,11 @@ export default defineResourceAgent({
   restartCheck,
   paths,
 
+  async strayCheck(ctx) {
+    const stray = await strayServer(ctx);
+    return stray && describeStray(stray);
+  },
+
   async monitor(ctx) {
     const { identity, leftBehind } = await ctx.daemon.adopt();
     if (leftBehind.length > 0) return { failed: `The server has exited, and left pids ${leftBehind.join(", ")}.` };

@@ -36,7 +36,7 @@ import { withDefaults } from "./postgresql/site/defaults.ts";
 import { paths } from "./postgresql/site/paths.ts";
 import { monitorFollower } from "./postgresql/standby.ts";
 import { bringUp } from "./postgresql/startup.ts";
-import { hasStrayServer, stopStrayServer } from "./postgresql/stray.ts";
+import { hasStrayServer, stopStrayServer, strayCheck } from "./postgresql/stray.ts";
 import { isFollowing } from "./postgresql/upstream.ts";
 import { vetoStop } from "./postgresql/vetoes/stop.ts";
 import { releaseSenders, vetoSwitchover } from "./postgresql/vetoes/switchover.ts";
@@ -301,6 +301,7 @@ export default defineResourceAgent({
   monitor: withDefaults(monitor, { mayGuess: true }),
   preflight: withDefaults(preflight, { mayGuess: true }),
   restartCheck: withDefaults(restartCheck, { mayGuess: true }),
+  strayCheck: withDefaults(strayCheck, { mayGuess: true }),
   paths: withDefaults(paths),
   start: withDefaults(start),
   stop: withDefaults(stop, { mayGuess: true }),

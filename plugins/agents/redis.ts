@@ -27,7 +27,7 @@ import { detach, monitorCandidate, monitorFollower, positionToPromote, reportLoa
 import { DAY_MS, isAlive, type Reading, read, withServer, withServerBriefly } from "./redis/server.ts";
 import { bringUp, reportWaiting, untilResponding } from "./redis/startup.ts";
 import { vetoStop } from "./redis/stop-veto.ts";
-import { checkPort, stopStrayServer, strayServer } from "./redis/stray.ts";
+import { checkPort, stopStrayServer, strayCheck, strayServer } from "./redis/stray.ts";
 import { fullDiskProblem, type HungDisk, wasDiskHung } from "./shared/disks.ts";
 import { withKeptCopies } from "./shared/kept-copies.ts";
 import { acceptLoss } from "./shared/replication/election.ts";
@@ -199,6 +199,7 @@ export default defineResourceAgent({
   monitor: withDefaults(monitor),
   preflight: withDefaults(preflight),
   restartCheck: withDefaults(checkFiles),
+  strayCheck: withDefaults(strayCheck),
   paths: withDefaults(paths),
   start: withDefaults(async (ctx) => {
     if (await isAlive(ctx)) await untilResponding(ctx);

@@ -75,6 +75,12 @@ export default defineResourceAgent({
   preflight,
   stop,
 
+  async strayCheck(ctx) {
+    // Without a command line, the process may be exiting, or have the pid of a stale file.
+    const qemu = await findQemu(ctx);
+    return qemu?.command && `QEMU runs ${ctx.params.name} (pid ${qemu.identity.pid}).`;
+  },
+
   async watch(ctx) {
     const qemu = await findQemu(ctx);
     return qemu === undefined ? [] : [{ process: qemu.identity.pid }];

@@ -8,6 +8,7 @@ import { stepsOfReport } from "../client/status-of-report.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
@@ -31,6 +32,7 @@ import { collectPowers } from "../node/rpc/power-status.ts";
 import { collectRemoteOutput, collectRemoteTrials, findRemoteRoute } from "../node/rpc/remote-nodes.ts";
 import type { SecretReplica } from "../node/secrets/replica.ts";
 import { documentAt, historyOf } from "../node/store/history.ts";
+import { epochMs } from "../os/clock.ts";
 import { runInSlices } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
 import { momentNow } from "../os/time-zone.ts";
@@ -234,7 +236,8 @@ function readHandlers(deps: NodeApiDeps) {
       const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
       return await redacted({ observations: members.map(({ observation }) => observation) }, caller);
     },
-    checkup: async (_, caller) => await redacted({ nodes: await healthChecks(deps) }, caller),
+    checkup: async ({ asksScripts = false }, caller) =>
+      await redacted({ nodes: await healthChecks(deps, asksScripts) }, caller),
   } satisfies Partial<ApiHandlers>;
 }
 
@@ -297,14 +300,16 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
   }
 }
 
-async function healthChecks(deps: NodeApiDeps): Promise<ApiResult<"checkup">["nodes"]> {
+async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
   const ofQuorum = quorumProblems(deps).map(({ text, command }) => ({
     topic: "cluster" as const,
     text,
     command: command ?? `vi ${config.file}`,
   }));
-  const all = await collectHealthChecks(host.rpc);
+
+  const able = host.standing?.view.members.filter(({ featureLevel }) => featureLevel >= FEATURES.strayChecks) ?? [];
+  const all = await collectHealthChecks(host.rpc, epochMs, asksScripts ? able.map(({ id }) => id) : []);
   return all.map(({ from, answer: response }) => ({
     node: nodeName(config.nodes, from),
     ...given({

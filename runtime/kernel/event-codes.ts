@@ -101,6 +101,8 @@ export const EVENT_CODES = [
   "cluster-starts",
   "degraded",
   "stray-address",
+  "stray-copy",
+  "stray-copy-ended",
   "left-running",
   "may-leave",
   "no-such-member",

@@ -56,4 +56,7 @@ export const FEATURES = {
   drills: 7,
   /** A coordinator guards the turn of `systole patch`, and alerts when it halts. */
   patchTurns: 7,
+
+  /** `asksScripts` in a health check. */
+  strayChecks: 8,
 } as const;

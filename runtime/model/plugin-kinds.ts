@@ -35,7 +35,7 @@ export const KINDS = {
     prefixes: ["ocf:systole:"],
     call: "agent",
     required: ["monitor", "start", "stop"],
-    optional: ["reload", "notify", "watch", "preflight", "restartCheck", "paths"],
+    optional: ["reload", "notify", "watch", "preflight", "restartCheck", "strayCheck", "paths"],
     groups: { promotion: ["promote", "demote"], migration: ["to", "from"] },
     placeholders: ["node", "resource"],
     usedBy: ({ attributes }) =>

@@ -28,6 +28,7 @@ import { loopProblems } from "./status/problems/loop.ts";
 import { diskProblems } from "./status/problems/nodes.ts";
 import type { Problem } from "./status/problems/problem.ts";
 import { rolloutProblems } from "./status/problems/rollouts.ts";
+import { strayProblems } from "./status/problems/strays.ts";
 import { problem, problemLine, unfenceableMessage } from "./status/problems/table.ts";
 import { withWriteProblems } from "./status/refused-writes.ts";
 import { withRemoteStates } from "./status/remote-nodes.ts";
@@ -127,6 +128,7 @@ export function* statusSteps(
   const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
   const halt = patchFailure(cib, extras.epochMs ?? 0);
   const ofDaemon = [
+    ...strayProblems(nodes, histories),
     ...loopProblems(statuses),
     ...rolloutProblems(statuses),
     ...ofRoster,

@@ -1,21 +1,20 @@
 // Runs the preflight of the resources that could be placed on this node and do not run here, surveys their data
 // paths and files whether they run or not, and publishes the results. Where one runs, its restart check goes with
-// the survey.
+// the survey. Each round also looks for stray copies (stray-checks.ts).
 //
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
 // is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
 // several would get its process restarted.
 
 import { childNamed, type Element, element } from "../kernel/cib/element.ts";
-import type { Timers } from "../kernel/driver.ts";
 import type { QuorumState } from "../kernel/messages.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
 import { type Configuration, configurationAt } from "../model/cib/configuration.ts";
 import { implyingBundle } from "../model/cib/implicit-resources.ts";
-import type { Moment } from "../model/cib/moment.ts";
 import { agentOf, baseId } from "../model/cib/resources.ts";
 import { nodeState } from "../model/cib/status-section.ts";
 import { prerequisitesOf } from "../model/dependencies.ts";
+import type { StrayScope } from "../model/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../model/preflight/suppliers.ts";
 import { REFRESH_TIMEOUT_MS, type Survey } from "../model/preflight/survey.ts";
 import {
@@ -36,13 +35,14 @@ import {
   type Preflight,
   preflightText,
   primitivesById,
+  type Stray,
 } from "../model/records/preflight.ts";
 import { safetyRecords } from "../model/records/safety-state.ts";
 import { recordProperty } from "../model/records/shared-record.ts";
 import type { Cancel } from "../os/watch/source.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { transientAttribute, transientPairs } from "../services/attributes/edits.ts";
-import type { NodeKey } from "../services/operation.ts";
+import { StrayChecks, type StrayDeps } from "./stray-checks.ts";
 import { digestKey, isInDoubt, planSurvey, type SurveyPlan, withoutSecrets } from "./survey-plans.ts";
 
 /**
@@ -69,9 +69,7 @@ const PUBLISH_INTERVAL_MS_PER_RESOURCE = 2;
 const READY: Preflight = { state: "ready" };
 const HAS_START_PARAMETERS: Preflight = { state: "unknown", reason: "Its start has parameters of its own." };
 
-export interface PreflightDeps {
-  /** This member, or a remote node that it owns. */
-  readonly self: { readonly id: NodeKey; readonly name: string };
+export interface PreflightDeps extends StrayDeps {
   readonly host: {
     readonly cib: Element;
     readonly standing: QuorumState | undefined;
@@ -79,14 +77,8 @@ export interface PreflightDeps {
     attribute(name: string, value: string | null): void;
     pendingAttribute(name: string): string | null | undefined;
   };
-  readonly plugins: Pick<PluginHost, "preflight" | "survey" | "secretNames" | "isIdle">;
-  /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
-  readonly machine: { readonly pendingResources: readonly string[] };
-  readonly secrets: { redact(text: string): string };
+  readonly plugins: Pick<PluginHost, "preflight" | "survey" | "findStray" | "secretNames" | "isIdle">;
   readonly clusterKey: () => Uint8Array | undefined;
-  readonly timers: Pick<Timers, "after" | "nowMs">;
-  readonly moment: () => Moment;
-  readonly onError: (error: unknown) => void;
 }
 
 interface Entry {
@@ -139,6 +131,8 @@ function needsCheck(entry: Entry): boolean {
 
 export class Preflights {
   readonly #deps: PreflightDeps;
+  readonly #strayChecks: StrayChecks;
+  #strays: readonly Stray[] = [];
   #entries = new Map<string, Entry>();
   /** Those of file system resources. */
   #mounts: readonly Entry[] = [];
@@ -164,6 +158,7 @@ export class Preflights {
 
   constructor(deps: PreflightDeps) {
     this.#deps = deps;
+    this.#strayChecks = new StrayChecks(deps, () => this.#proceed(this.#pending().size > 0));
     this.#scheduleRound();
     this.changed();
   }
@@ -180,7 +175,7 @@ export class Preflights {
   }
 
   /** Checks everything now. Resolves when the results are in the CIB, or after a timeout. */
-  refresh(): Promise<void> {
+  refresh(asksScripts = false): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         cancel();
@@ -189,7 +184,7 @@ export class Preflights {
       };
       const cancel = this.#deps.timers.after(REFRESH_TIMEOUT_MS, end);
       this.#waiters.add(end);
-      this.#startRound(true);
+      this.#startRound(asksScripts ? "scripts" : "full");
     });
   }
 
@@ -213,7 +208,7 @@ export class Preflights {
     this.#cancelRound = this.#deps.timers.after(Math.max(ROUND_MS, this.#entries.size * ROUND_MS_PER_RESOURCE), () => {
       this.#scheduleRound();
       this.#rounds += 1;
-      this.#startRound(this.#rounds % IDLE_ROUNDS === 0);
+      this.#startRound(this.#rounds % IDLE_ROUNDS === 0 ? "full" : "light");
     });
   }
 
@@ -222,10 +217,12 @@ export class Preflights {
   }
 
   /** Problems go first: somebody may be waiting to see a repair. */
-  #startRound(isFull: boolean): void {
+  #startRound(scope: StrayScope): void {
     this.#targetSources = [];
     this.#readCib();
+    if (this.#isActive) this.#strayChecks.startRound(scope);
 
+    const isFull = scope !== "light";
     const { host, moment } = this.#deps;
     for (const entry of this.#entries.values())
       if (isFull || isInDoubt(entry.survey, entry.target, host.cib, moment())) entry.isSurveyed = false;
@@ -271,6 +268,7 @@ export class Preflights {
     const sources = [configuration, this.#isActive, pairs.length, ...pairs];
     if (sources.every((part, index) => part === this.#targetSources[index])) return;
     this.#targetSources = sources;
+    this.#strayChecks.reconfigured();
 
     const targets = this.#isActive ? targetsOn(host.cib, self.name, moment()) : new Map<string, Target>();
     const entries = this.#entries;
@@ -373,7 +371,7 @@ export class Preflights {
   }
 
   #beginChecks(): void {
-    if (this.#due.size === 0) return;
+    if (this.#due.size === 0 && !this.#strayChecks.isWaiting) return;
     const pending = this.#pending();
     const nowMs = this.#deps.timers.nowMs();
     this.#yieldingSinceMs = pending.size === 0 ? undefined : (this.#yieldingSinceMs ?? nowMs);
@@ -386,13 +384,15 @@ export class Preflights {
         continue;
       }
       if (isYielding || this.#checking.size >= CONCURRENT_CHECKS) break;
-      if (pending.has(id) || this.#checking.has(id)) continue;
+      if (pending.has(id) || this.#checking.has(id) || this.#strayChecks.isChecking(id)) continue;
 
       this.#due.delete(id);
       this.#check(id, entry).catch(this.#deps.onError);
     }
 
-    if (this.#due.size > 0) this.changed();
+    if (!isYielding) this.#strayChecks.beginChecks(this.#checking);
+
+    if (this.#due.size > 0 || this.#strayChecks.isWaiting) this.changed();
     else this.#yieldingSinceMs = undefined;
   }
 
@@ -421,8 +421,11 @@ export class Preflights {
     else if (keepsRunning || this.#presences.get(id) === before.get(id))
       this.#record(entry, this.#resultOf(entry, finding, before));
 
-    // During a transition, one check after the other would take the CPU time that it needs.
-    const isBusy = pending.size > 0 || host.cib !== cib;
+    this.#proceed(pending.size > 0 || host.cib !== cib);
+  }
+
+  /** During a transition, one check after the other would take the CPU time that it needs. */
+  #proceed(isBusy: boolean): void {
     if (isBusy && this.#waiters.size === 0) this.changed();
     else this.#step();
   }
@@ -463,14 +466,18 @@ export class Preflights {
 
   #publish(): void {
     const { host, self, timers } = this.#deps;
-    const isIdle = this.#due.size === 0 && this.#checking.size === 0;
+    const strays = this.#isActive ? this.#strayChecks.current() : [];
+    if (JSON.stringify(strays) !== JSON.stringify(this.#strays)) this.#published.isOutdated = true;
+    this.#strays = strays;
+
+    const isIdle = this.#due.size === 0 && this.#checking.size === 0 && this.#strayChecks.isIdle;
     const intervalMs = Math.max(PUBLISH_INTERVAL_MS, this.#entries.size * PUBLISH_INTERVAL_MS_PER_RESOURCE);
     const isDue = isIdle || timers.nowMs() >= this.#published.atMs + intervalMs;
     if (this.#published.isOutdated && isDue && this.#secretNames !== undefined) {
       const results = [...this.#entries.values()].flatMap(({ target, result, survey }) =>
         result === undefined ? [] : [[target, result, survey] as const],
       );
-      const text = results.length === 0 ? null : preflightText(results, this.#secretNames);
+      const text = results.length + strays.length === 0 ? null : preflightText(results, this.#secretNames, strays);
       this.#published = { text, atMs: timers.nowMs(), isOutdated: false };
     }
     const { text, isOutdated } = this.#published;

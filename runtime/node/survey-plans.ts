@@ -23,7 +23,7 @@ export interface SurveyPlan {
   readonly files: Omit<FilesRequest, "key" | "mountPoints">;
 }
 
-function serviceOf(definition: Definition): FilesRequest["service"] {
+export function serviceOf(definition: Definition): FilesRequest["service"] {
   const { class: manager, type } = identityOf(definition);
   if (manager === "systemd" || manager === "service" || manager === "lsb") return { manager, name: type };
 

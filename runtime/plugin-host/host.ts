@@ -16,12 +16,15 @@ import { AlertCalls } from "./calls/alert-sinks.ts";
 import { ArbiterCalls } from "./calls/arbiters.ts";
 import { Bmcs } from "./calls/bmcs.ts";
 import { createCalls, type Planners } from "./calls/calls.ts";
+import { CheckCalls } from "./calls/checks.ts";
 import { planDeviceCall } from "./calls/devices.ts";
 import type { InstanceDeps } from "./calls/instance.ts";
+import type { AgentSource } from "./calls/plugin-agents.ts";
 import { PreflightCalls } from "./calls/preflight.ts";
 import { CallRecorder } from "./calls/recorder.ts";
 import { ReportPublisher } from "./calls/report-publisher.ts";
 import { deferringStartup } from "./calls/startup.ts";
+import { findStray } from "./calls/strays.ts";
 import { Watches } from "./calls/watches.ts";
 import { ownAttribute } from "./capabilities/cluster.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
@@ -197,6 +200,23 @@ function openAgents(
   return { calls, watches, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
 }
 
+/** The calls of agents that are no operations. */
+function openChecks(
+  instances: InstanceDeps,
+  { plugins, scripts, residency }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource },
+  closing: AbortSignal,
+): Pick<PluginHost, "preflight" | "paths" | "survey" | "findStray"> {
+  const checks = new CheckCalls();
+  const preflights = new PreflightCalls(plugins, instances, scripts, checks);
+  const isIdle = (resource: ResourceIdentity) => residency.isIdle(resource);
+  return {
+    preflight: (call) => preflights.check(call, closing),
+    paths: (call) => preflights.paths(call, closing),
+    survey: (call, files) => preflights.survey(call, files, closing),
+    findStray: (call) => findStray(call, { plugins, instances, scripts, checks, isIdle, closing }),
+  };
+}
+
 function openStates({ bootMemory }: PluginHostOptions, directory: string) {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   return openStateStore(join(directory, "state"), {
@@ -302,7 +322,6 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   // A node needs the arbiter to get the quorum that tells it which secrets are current.
   const arbiter: ArbiterCalls = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
   const scripts = new ScriptAgents(resourceClasses, deps);
-  const preflights = new PreflightCalls(plugins, untracedDeps, scripts);
   const started = { ...withProcess(plugins), start: pool.start };
   const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
   const planners: Planners = {
@@ -323,9 +342,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       const plan = (options?.mayDefer ? deferring : planners)[kind](call);
       return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
-    preflight: (call) => preflights.check(call, closing.signal),
-    paths: (call) => preflights.paths(call, closing.signal),
-    survey: (call, files) => preflights.survey(call, files, closing.signal),
+    ...openChecks(untracedDeps, { plugins, scripts, residency }, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,

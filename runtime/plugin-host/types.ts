@@ -15,6 +15,7 @@ import type { Timers } from "../kernel/driver.ts";
 import type { EventCode } from "../kernel/event-codes.ts";
 import type { KINDS, SandboxedKind } from "../model/plugin-kinds.ts";
 import type { PluginDescription } from "../model/plugins/schema.ts";
+import type { StrayFinding, StrayScope } from "../model/preflight/strays.ts";
 import type { PreflightFinding } from "../model/preflight/suppliers.ts";
 import type { FilesRequest, Survey } from "../model/preflight/survey.ts";
 import type { SurveyCall } from "../model/preflight/targets.ts";
@@ -201,6 +202,10 @@ export interface PreflightCall extends Pick<AgentCall, "resource" | "parameters"
   readonly timeoutMs?: number;
 }
 
+export interface StrayCall extends Pick<AgentCall, "resource" | "parameters" | "meta"> {
+  readonly scope: StrayScope;
+}
+
 export interface CheckedPath {
   readonly kind: Exclude<keyof ResourcePaths, "user" | "contentUser" | "incomplete">;
   /** As declared, and so comparable between nodes. */
@@ -232,6 +237,8 @@ export interface PluginHost {
   ): Promise<PluginCalls[Kind]["outcome"]>;
   /** Checks whether a resource could start here. Never rejects, changes nothing, and is not listed as a call. */
   preflight(call: PreflightCall): Promise<PreflightFinding>;
+  /** Asks whether a resource that is stopped here runs nevertheless. Otherwise like `preflight`. */
+  findStray(call: StrayCall): Promise<StrayFinding>;
   /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
   paths(call: PreflightCall): Promise<PathsFinding | undefined>;
   /** Where the resource's data lies, and on request its files; undefined without any. Otherwise like `preflight`. */

@@ -69,6 +69,7 @@ export class DaemonHost {
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
       preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
+      stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       survey: async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
         return survey === undefined ? {} : { survey };

@@ -68,10 +68,16 @@ function describe({ identity, name = "A process", unit, startedBy, match, addres
   return `${subject} ${activity}, but ${startedBy === "cluster" ? "belongs to another resource" : "the cluster did not start it"}.`;
 }
 
+/** Undefined if there is no proven copy. */
+export async function describeProvenCopy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
+  const copy = (await search(spec, ctx)).find(isStoppableCopy);
+  return copy && describe(copy);
+}
+
 /** The state of a resource whose own daemon does not run. Only a proven copy counts. */
 export async function stateOfCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<"stopped" | { failed: string }> {
-  const copy = (await search(spec, ctx)).find(isStoppableCopy);
-  return copy === undefined ? "stopped" : { failed: describe(copy) };
+  const failed = await describeProvenCopy(spec, ctx);
+  return failed === undefined ? "stopped" : { failed };
 }
 
 function isObstacle({ startedBy, addresses }: DaemonCopy): boolean {

@@ -7,7 +7,7 @@ import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resour
 import { definitionProblem, permissionsOf, reloadableOf } from "./declarations.ts";
 import { daemonPaths } from "./paths.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
-import { reloadBySignal, standardVerbs, startDaemon, withCommandWarning } from "./verbs.ts";
+import { reloadBySignal, standardVerbs, startDaemon, strayCheck, withCommandWarning } from "./verbs.ts";
 
 type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Exclude<Name, "" | `${string}${'"' | " " | ":" | "," | "{"}${string}`> | Placeholders<Rest>
@@ -57,6 +57,7 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
     // The conformance kit derives a fake world from it.
     [Symbol.for("systole.daemon")]: spec,
     strict: true,
+    strayCheck: (ctx: DaemonContext) => strayCheck(spec, ctx),
     ...withoutDeclarations(spec),
     paths: (ctx: DaemonContext) => daemonPaths(spec, ctx),
     permissions: permissionsOf(spec),

@@ -5,7 +5,7 @@ import { backoff, pollUntil } from "../poll.ts";
 import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import type { ResourceReport, ResourceState } from "../resource-agent.ts";
-import { checkPossibleCopies, checkVacancy, stateOfCopies, stopCopies } from "./copies.ts";
+import { checkPossibleCopies, checkVacancy, describeProvenCopy, stateOfCopies, stopCopies } from "./copies.ts";
 import { commandDigest, commandOf, fill } from "./declarations.ts";
 import { assess, checkTimeMs } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
@@ -108,6 +108,15 @@ export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting:
       return stop(spec, ctx);
     },
   };
+}
+
+/** An agent's own monitor may recognise a copy that the declarations do not identify. */
+export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
+  if (spec.monitor === undefined) return await describeProvenCopy(spec, ctx);
+
+  const seen = await spec.monitor(ctx, standardVerbs(spec, ctx, new Set()));
+  if (seen === "stopped") return undefined;
+  return typeof seen === "object" && "failed" in seen ? await describeProvenCopy(spec, ctx) : "Its monitor finds it.";
 }
 
 /** An agent's own start is refused beside a possible copy too, because it may not call the standard one. */

@@ -22,6 +22,7 @@ const OBSERVERS = [
   "node/primary-reports.ts",
   "node/remote/preflights.ts",
   "node/statistics.ts",
+  "node/stray-checks.ts",
   "services/alerts/",
   "services/availability/",
   "services/controller/loops/",

@@ -106,3 +106,10 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   const checks = [restartHealth(ctx, podmanMs), commandHealth(ctx, container, healthMs), volumeHealth(ctx, container)];
   return await worstHealth(ctx, checks, healthMs);
 }
+
+/** Runs no health check in the container. */
+export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
+  const container = await inspect(ctx, ctx.remainingMs() / 2);
+  const main = container?.isOwn ? await inspectProcess(ctx, container.pid) : undefined;
+  return main && `Its container runs (pid ${main.identity.pid}).`;
+}

@@ -16,6 +16,7 @@ import {
 import { type Ctx, exclusive, type Parameters, parameters, permissions, TOLERANT } from "./manifest.ts";
 import { hiddenMount, type Mount, mountOf } from "./mounts.ts";
 import { preflight } from "./preflight.ts";
+import { strayCheck } from "./stray.ts";
 import { unmount } from "./unmount.ts";
 
 /** Classifies a failure of `mount`, so that the cluster knows whether another node could succeed. */
@@ -84,6 +85,7 @@ export default defineResourceAgent({
   },
   watch: async (ctx) => [{ mount: (await locate(ctx)).directory }],
   preflight,
+  strayCheck,
   async start(ctx) {
     const located = await locate(ctx);
     const mount = located.own ?? (await mountDevice(ctx, located));

@@ -143,6 +143,23 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   return seen;
 }
 
+/** Unlike the monitor, it announces nothing: that would draw the clients to this node. */
+async function strayCheck(ctx: Configured): Promise<string | undefined> {
+  if (isIncomplete(ctx.params)) return undefined;
+  const addresses = readAddresses(ctx.params.address, ctx.params.prefix);
+
+  for (const device of await devicesOf(ctx, addresses)) {
+    const found = await readInterface(ctx.run, device);
+    if (found === undefined) continue;
+
+    // A stop spares the node's own address in the cluster.
+    const present = presentOf(found, addresses);
+    if (present.length > 0 && (await clusterLinksAmong(onDevice(ctx, found.name), present)).length === 0)
+      return `${found.name} has ${present.map(({ local }) => local).join(", ")}.`;
+  }
+  return undefined;
+}
+
 async function usableInterface(ctx: Configured, addresses: readonly Address[]): Promise<Interface> {
   const device = onlyDevice(await devicesOf(ctx, addresses), ctx.params.address);
   const found = await readInterface(ctx.run, device);
@@ -200,6 +217,7 @@ export default defineResourceAgent({
   monitor,
   watch: async ({ params }) => readAddresses(params.address, params.prefix).map(({ local }) => ({ address: local })),
   preflight,
+  strayCheck,
   async start(ctx) {
     const addresses = readAddresses(ctx.params.address, ctx.params.prefix);
     // Concurrently, because clients wait for everything up to the first announcement.

@@ -46,6 +46,10 @@ export async function hasStrayServer(ctx: Ctx): Promise<boolean> {
   return holder === "server" || (holder !== "nobody" && (await serverProcesses(ctx)).length > 0);
 }
 
+export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
+  return (await hasStrayServer(ctx)) ? `A server runs on ${ctx.params.dataDirectory}.` : undefined;
+}
+
 async function requestShutdown({ params, run }: Ctx, mode: string, timeoutMs: number): Promise<void> {
   const args = ["stop", "-D", params.dataDirectory, "-m", mode, "-t", `${Math.max(1, Math.floor(timeoutMs / 1_000))}`];
   await run(`${params.binaries}/pg_ctl`, args, { user: params.user, allowFailure: true });

@@ -51,6 +51,11 @@ export async function strayServer(ctx: Ctx): Promise<DaemonCopy | undefined> {
   return holder?.isStray ? holder.copy : undefined;
 }
 
+export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
+  const pid = (await strayServer(ctx))?.identity?.pid;
+  return pid === undefined ? undefined : `A server (pid ${pid}) listens on port ${ctx.params.port}.`;
+}
+
 /** The agent would mistake another server's replies for those of its own. */
 export async function checkPort(ctx: Ctx): Promise<PreflightResult> {
   const holder = await portHolder(ctx);

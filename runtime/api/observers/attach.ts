@@ -51,7 +51,8 @@ export async function attachObservers(deps: ReportingDeps) {
     readiness: () => readiness.run(({ current }) => current) ?? NOT_ASSESSED,
     devicesRead: () => readiness.run((service) => service.devicesRead()),
     preflightAgeMs: () => preflights.run(({ ageMs }) => ageMs()) ?? 0,
-    refreshPreflights: () => preflights.ask(({ refresh }) => refresh()).catch(() => undefined),
+    refreshPreflights: (asksScripts: boolean) =>
+      preflights.ask(({ refresh }) => refresh(asksScripts)).catch(() => undefined),
     why: (resource: string, cib: Element) => explanations.ask(({ why }) => why(resource, cib)),
     recentPlans: () => explanations.run(({ causes }) => causes.latest) ?? [],
     findEvents: (query: EventQuery) =>

@@ -8,6 +8,7 @@ import type { ObserverScope } from "../../node/observers.ts";
 import { type PreflightDeps, Preflights } from "../../node/preflights.ts";
 import { watchPrimaryReports } from "../../node/primary-reports.ts";
 import { type CheckedNode, openPreflights } from "../../node/remote/preflights.ts";
+import { collectPending } from "../../node/rpc/pending.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { NodeMachine } from "../../services/node.ts";
@@ -32,6 +33,7 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
   const scoped = {
     ...deps,
     clusterKey,
+    collectPending: () => collectPending(host),
     self: config.self,
     moment: momentNow,
     timers: scope.timers,
@@ -68,6 +70,7 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
   return {
     ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),
     /** Renews the inputs of the readiness assessment that age. */
-    refresh: () => Promise.all([refreshReports(), ...all().map((preflights) => preflights.refresh())]),
+    refresh: (asksScripts: boolean) =>
+      Promise.all([refreshReports(), ...all().map((preflights) => preflights.refresh(asksScripts))]),
   };
 }

@@ -2,6 +2,7 @@
 // status.
 
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
+import { FEATURES } from "../../kernel/release.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { vetoesIn } from "../../model/preflight/vetoes.ts";
 import { findingsOf } from "../../model/status/check.ts";
@@ -78,7 +79,8 @@ export async function checkHealth(connection: Connection): Promise<readonly Node
 
 export async function checkup(connection: Connection): Promise<Checkup> {
   // First, because it renews the preflight results that the assessment reads.
-  const { nodes } = await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
+  const params = (connection.hello.featureLevel ?? 0) >= FEATURES.strayChecks ? { asksScripts: true } : {};
+  const { nodes } = await connection.call("checkup", params, { timeoutMs: CHECKUP_TIMEOUT_MS });
 
   await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const status = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });

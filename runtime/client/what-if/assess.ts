@@ -8,9 +8,12 @@ import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { failedDrills } from "../../model/preflight/evidence.ts";
 import { LocalData } from "../../model/preflight/local-data.ts";
+import { straysIn } from "../../model/preflight/strays.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import {
@@ -116,9 +119,11 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
   const ids = [...primitivesById(configurationAt(report.cib, moment)).keys()];
   const faults: Fault[] = [];
   for (const { name: node } of [...membersOf(report), ...remoteNodes(report.cib).values()]) {
+    // A stray copy is a problem of its own, and usually what the preflight objects to.
+    const strays = straysIn(findNodeState(report.cib, node)).map(({ instance }) => baseId(instance));
     const unready = ids.flatMap((id) => {
       const result = preflightOf(report.cib, id, node, moment);
-      return result.state === "not-ready" ? [{ id, reason: result.reason }] : [];
+      return result.state === "not-ready" && !strays.includes(id) ? [{ id, reason: result.reason }] : [];
     });
     for (const [reason, group] of groupBy(unready, (one) => one.reason)) {
       const text = `${someNames(group.map(({ id }) => id))} would fail to start on ${node}: ${reason}`;

@@ -53,14 +53,15 @@ export function isOnOneNode(resource: ConfiguredResource): boolean {
 type Bans = "current" | "lasting";
 
 /**
- * The ids that a location constraint bans from the node, and those that one allows there. Constraints on the promoted
- * role count as neither.
+ * The ids that a location constraint bans from the node, those that one allows there, and those that must not be probed
+ * there. Constraints on the promoted role neither ban nor allow.
  */
 function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment, bans: Bans) {
   const isChanging = changingIn(cib);
   const { input } = configurationAt(cib, moment);
   const banned = new Set<string>();
   const allowed = new Set<string>();
+  const unprobed = new Set<string>();
   /** For each id with an exclusive constraint: whether one of them names the node. */
   const exclusive = new Map<string, boolean>();
 
@@ -76,13 +77,15 @@ function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, mome
         ? sameText(node, attributes.get("#uname"))
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
     const applies = isTemporary ? !isBan : holds;
-    if (sameText(constraint.attributes["resource-discovery"], "exclusive"))
+    const discovery = constraint.attributes["resource-discovery"];
+    if (sameText(discovery, "exclusive"))
       for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
+    if (sameText(discovery, "never") && applies) for (const id of ids) unprobed.add(id);
     if (!applies || isPromotedRole(role)) continue;
 
     for (const id of ids) (isBan ? banned : allowed).add(id);
   }
-  return { banned, allowed, exclusive };
+  return { banned, allowed, exclusive, unprobed };
 }
 
 /** Tests resources against the location constraints for the node. */
@@ -110,6 +113,31 @@ export function runnableOn(cib: Element, node: string, moment: Moment, bans: Ban
     banned.size === 0 || ![id, ...prerequisitesOf(cib, id, "anchors")].some((anchor) => banned.has(groupOf(anchor)));
 }
 
+function isNodeInMaintenance(cib: Element, node: string, moment: Moment): boolean {
+  const { maintenance } = propertiesIn(configurationAt(cib, moment));
+  return maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
+}
+
+function isService(resource: ConfiguredResource): boolean {
+  return resource.config.attributes["class"] !== "stonith" && agentOf(resource) !== REMOTE_AGENT;
+}
+
+/**
+ * Tests whether the agent of a primitive may be asked if it runs on the node, also if it is disabled or banned. Not for
+ * the parts of a bundle, whose agents need what only an operation supplies.
+ */
+export function discoverableOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
+  if (isNodeInMaintenance(cib, node, moment)) return () => false;
+  const { exclusive, unprobed } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, "current");
+
+  return (resource) =>
+    isService(resource) &&
+    !isTrue(resource.meta.get("maintenance")) &&
+    lineageOf(resource).every(
+      ({ id, config }) => config.name !== "bundle" && !unprobed.has(id) && exclusive.get(id) !== false,
+    );
+}
+
 /**
  * The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and
  * nothing that runs in a container.
@@ -117,13 +145,11 @@ export function runnableOn(cib: Element, node: string, moment: Moment, bans: Ban
 export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
   const configuration = configurationAt(cib, moment);
   const isAllowed = allowedOn(cib, node, moment, "current");
-  const { maintenance } = propertiesIn(configuration);
-  const isNodePaused = maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
+  const isNodePaused = isNodeInMaintenance(cib, node, moment);
 
   const targets = new Map<string, Target>();
   for (const [id, resource] of primitivesById(configuration)) {
-    if (resource.config.attributes["class"] === "stonith" || isDisabled(resource)) continue;
-    if (agentOf(resource) === REMOTE_AGENT || !isAllowed(resource)) continue;
+    if (!isService(resource) || isDisabled(resource) || !isAllowed(resource)) continue;
     if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
 
     const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));

@@ -1,11 +1,11 @@
-// The results of a node's preflight checks ("could this resource start here?") and its surveys of data and files, as
-// one transient node attribute.
+// The results of a node's preflight checks ("could this resource start here?"), its surveys of data and files, and the
+// stray copies that it has found, as one transient node attribute.
 //
 // A result is filed under a fingerprint of the resource's id, agent and parameters. So it ends with the definition that
 // was checked, without any write.
 //
-// The attribute causes no transition or alert. After a change of a secret alone, the old result stands until the next
-// check ends.
+// The attribute causes no transition or attribute alert. After a change of a secret alone, the old result stands until
+// the next check ends.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
@@ -54,7 +54,17 @@ export interface Definition {
   readonly traits: KnownTraits;
 }
 
+/** An instance that runs on the node, although the cluster has it stopped there. */
+export interface Stray {
+  readonly instance: string;
+  /** Of the last operation of the instance on the node before the check. */
+  readonly callId: number;
+  /** What the agent has found, in one line. */
+  readonly reason?: string;
+}
+
 interface NodeResults {
+  readonly strays: readonly Stray[];
   /** The parameters whose values the fingerprints leave out. */
   readonly secretNames: ReadonlySet<string>;
   readonly byFingerprint: ReadonlyMap<string, Preflight>;
@@ -77,6 +87,8 @@ const REASONS_CHARACTERS = 48 * 1024;
 /** What a reason takes besides its text. */
 const GROUP_CHARACTERS = JSON.stringify({ state: "not-ready", reason: "", isContained: true, resources: "" }).length;
 const OMITTED_REASON = "The reason is left out, because too many resources have one.";
+/** Further ones show once those have ended. */
+const MAX_STRAYS = 32;
 const OTHERS = "*";
 const OMITTED_SURVEY: Survey = { data: [], failure: "Too many resources have data paths." };
 
@@ -117,9 +129,16 @@ function fingerprintOf({ resource, parameters }: Definition, secretNames: Readon
 export function preflightText(
   results: readonly (readonly [Definition, Preflight, (Survey | undefined)?])[],
   secretNames: ReadonlySet<string>,
+  allStrays: readonly Stray[] = [],
 ): string {
+  const strays = allStrays
+    .slice(0, MAX_STRAYS)
+    .map(({ reason, ...stray }) =>
+      reason === undefined ? stray : { ...stray, reason: redactPasswordsInValue(reason) },
+    );
+
   const reasons = new Set<string>();
-  let room = REASONS_CHARACTERS;
+  let room = REASONS_CHARACTERS - JSON.stringify(strays).length;
   const fitted = (whole: string): string => {
     const reason = redactPasswordsInValue(oneLine(whole, MAX_REASON_CHARACTERS));
     if (!reasons.has(reason)) room -= JSON.stringify(reason).length + GROUP_CHARACTERS;
@@ -136,7 +155,7 @@ export function preflightText(
     ...group[0]?.result,
     resources: group.map(({ fingerprint }) => fingerprint).join(" "),
   }));
-  const record = { omitted: [...secretNames].sort(compareText), results: groups };
+  const record = { omitted: [...secretNames].sort(compareText), results: groups, ...(strays.length > 0 && { strays }) };
 
   const size = JSON.stringify({ ...record, surveys: { [OTHERS]: OMITTED_SURVEY } }).length;
   const surveys = fittedSurveys(entries, CIB_LIMITS.attributeCharacters - size);
@@ -179,13 +198,24 @@ function parseResults(text: string | undefined): NodeResults | undefined {
     for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
   }
   const surveys = isRecord(parsed["surveys"]) ? parsed["surveys"] : undefined;
-  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint, surveys };
+  const strays = Array.isArray(parsed["strays"]) ? parsed["strays"].slice(0, MAX_STRAYS).flatMap(parseStray) : [];
+  return { secretNames: new Set(parsed["omitted"].map(String)), byFingerprint, surveys, strays };
+}
+
+function parseStray(value: unknown): Stray[] {
+  const { instance, callId, reason } = isRecord(value) ? value : {};
+  if (typeof instance !== "string" || typeof callId !== "number") return [];
+  return [{ instance, callId, ...(typeof reason === "string" && { reason: oneLine(reason, MAX_REASON_CHARACTERS) }) }];
 }
 
 const resultsOfPair = new WeakMap<Element, NodeResults | undefined>();
 
 function resultsOf(cib: Element, node: string): NodeResults | undefined {
-  const pair = childNamed(findNodeState(cib, node), "transient_attributes")
+  return resultsIn(findNodeState(cib, node));
+}
+
+function resultsIn(nodeState: Element | undefined): NodeResults | undefined {
+  const pair = childNamed(nodeState, "transient_attributes")
     ?.children.flatMap((set) => set.children)
     .find(({ attributes }) => attributes["name"] === PREFLIGHT_ATTRIBUTE);
   if (pair === undefined) return undefined;
@@ -219,6 +249,11 @@ export function hasNotReady(cib: Element, node: string): boolean {
   return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(
     ({ state, reason }) => state !== "unknown" && reason !== undefined,
   );
+}
+
+/** As written. `straysIn` tells which of them still count. */
+export function recordedStrays(nodeState: Element | undefined): readonly Stray[] {
+  return resultsIn(nodeState)?.strays ?? [];
 }
 
 export function hasSurveys(cib: Element, node: string): boolean {

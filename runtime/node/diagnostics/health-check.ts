@@ -1,5 +1,5 @@
-// Health check of a node's machine: disk space, systemd limits, link MTU, host names, watchdog and priority. Each
-// finding comes with a command.
+// Health check of a node's machine: disk space, systemd limits, fstab, link MTU, host names, watchdog and priority.
+// Each finding comes with a command.
 
 import { existsSync, readFileSync } from "node:fs";
 import { readdir } from "node:fs/promises";
@@ -37,6 +37,7 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
     checkDiscarded(join(node.stateDirectory, STORE_DIRECTORY)),
     unitFindings(systemctl, ownUnit()),
     import("./boot-units.ts").then(({ bootFindings }) => bootFindings(systemctl, cib, node.self.name)),
+    checkFstab(node, cib),
     checkLinks(node),
     checkHostNames(node),
     checkWatchdog(node, cib),
@@ -49,6 +50,12 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
 function checkPriority({ warnWithoutPriority }: CheckedNode): readonly Finding[] {
   const text = warnWithoutPriority ? grantedPriority()?.problem : undefined;
   return text === undefined ? [] : [{ topic: "cluster", text, command: "systole status" }];
+}
+
+async function checkFstab({ self }: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+  const { FSTAB, fstabFindings } = await import("./fstab.ts");
+  const findDisk = async (tag: string) => (await output("findfs", tag)).trim();
+  return await fstabFindings(readFileSync(FSTAB, "latin1"), findDisk, cib, self.name);
 }
 
 async function checkDiskSpace(directory: string): Promise<readonly Finding[]> {

@@ -2,6 +2,7 @@
 // daemon performs single checks.
 
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import type { PreflightFinding } from "../../model/preflight/suppliers.ts";
 import { errorText } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -13,7 +14,8 @@ import { resourcesAllowedOn } from "./placement.ts";
 /** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
 const CHECK_TIMEOUT_MS = 300_000;
 
-export interface RemotePreflightDeps extends Pick<PreflightDeps, "secrets" | "clusterKey" | "timers" | "onError"> {
+export interface RemotePreflightDeps
+  extends Pick<PreflightDeps, "secrets" | "collectPending" | "clusterKey" | "timers" | "onError"> {
   readonly host: Pick<PreflightDeps["host"], "cib" | "standing" | "stopping">;
   readonly plugins: Pick<PreflightDeps["plugins"], "secretNames">;
   readonly machine: PreflightDeps["machine"] & {
@@ -48,6 +50,12 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     return (await link.request("survey", params, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
   };
 
+  // A daemon of 0.3.0 refuses the request.
+  const findStray: PreflightDeps["plugins"]["findStray"] = async (call) => {
+    if (!resourcesAllowedOn(host.cib, name).has(baseId(call.resource.id))) return { state: "absent" };
+    return await link.request("stray", call, CHECK_TIMEOUT_MS).catch(() => ({ state: "unknown" }) as const);
+  };
+
   return new Preflights({
     ...deps,
     self: { id: name, name },
@@ -56,6 +64,7 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     plugins: {
       preflight,
       survey,
+      findStray,
       secretNames: (configuration) => plugins.secretNames(configuration),
       isIdle: () => true,
     },

@@ -1,5 +1,6 @@
 // Runs the health check on all members, and compares their clocks with this node's.
 
+import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
@@ -7,12 +8,12 @@ import type { PeerRpc } from "./peer-rpc.ts";
 export function serveHealthCheck(
   rpc: PeerRpc,
   version: string,
-  check: () => Promise<readonly Finding[]>,
+  check: (asksScripts: boolean) => Promise<readonly Finding[]>,
   clock = epochMs,
 ): void {
-  rpc.serve("checkup", async () => {
+  rpc.serve("checkup", async ({ asksScripts = false }) => {
     const heardEpochMs = clock();
-    const findings = await check();
+    const findings = await check(asksScripts);
     return { version, findings, heardEpochMs, saidEpochMs: clock() };
   });
 }
@@ -28,12 +29,12 @@ export function clockOffsetMs(
   return atLeast > 0 ? atLeast : Math.min(0, atMost);
 }
 
-/** Sorted by node id. See `checkupSchema` for the members. */
-export function collectHealthChecks(rpc: PeerRpc, clock = epochMs) {
+/** Sorted by node id. `askingScripts`: the members that also ask scripts for stray copies. */
+export function collectHealthChecks(rpc: PeerRpc, clock = epochMs, askingScripts: readonly NodeId[] = []) {
   return Promise.all(
     rpc.members.map(async (from) => {
       const sentMs = clock();
-      const result = await rpc.call(from, "checkup", {});
+      const result = await rpc.call(from, "checkup", askingScripts.includes(from) ? { asksScripts: true } : {});
       if (result === undefined) return { from };
       const clockAheadMs = from === rpc.self ? 0 : clockOffsetMs(sentMs, result, clock());
       return { from, answer: { version: result.version, findings: result.findings, clockAheadMs } };

@@ -32,7 +32,7 @@ export interface RpcServiceDeps {
   readonly log: Log;
   readonly version: string;
   readonly cib: () => Element;
-  readonly checkHealth: (cib: Element) => Promise<readonly Finding[]>;
+  readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly Finding[]>;
   readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
   readonly requestAgent: (request: AgentRequest) => Promise<RequestOutcome>;
@@ -55,7 +55,7 @@ export function serveAll(rpc: PeerRpc, deps: RpcServiceDeps): void {
   const runTrial = trialRunner(async (trial) => plugins.trust.prove(trial));
   rpc.serve("proof", runTrial);
   serveEvents(rpc, deps.findEvents);
-  serveHealthCheck(rpc, deps.version, () => deps.checkHealth(cib()));
+  serveHealthCheck(rpc, deps.version, (asksScripts) => deps.checkHealth(cib(), asksScripts));
   serveLinks(rpc, () => deps.network.report());
   rpc.serve("output", async ({ query }) => (await import("./output.ts")).awaitOutput(query, deps));
   const machine = thisMachine();

@@ -40,7 +40,8 @@ export interface Mount {
   readonly options: readonly string[];
 }
 
-function unescaped(field: string): string {
+/** A field of a mount table that was decoded as Latin-1. */
+export function unescapedField(field: string): string {
   const bytes = field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number(`0o${octal}`)));
   return Buffer.from(bytes, "latin1").toString();
 }
@@ -51,7 +52,7 @@ export function parseMounts(table: string): Mount[] {
     const [id, parent, device, root = "", point, options = ""] = fields;
     if (device === undefined || point === undefined) return [];
 
-    const paths = { root: unescaped(root), point: unescaped(point) };
+    const paths = { root: unescapedField(root), point: unescapedField(point) };
     const [type = "", source = ""] = fields.slice(fields.indexOf("-") + 1);
     return [{ id: Number(id), parent: Number(parent), device, ...paths, type, source, options: options.split(",") }];
   });

@@ -52,7 +52,7 @@ async function identityOf(...parts: readonly string[]): Promise<Pick<DataLocatio
 }
 
 /** MAJOR:MINOR, if it is a block device. */
-async function deviceNumber(path: string): Promise<string | undefined> {
+export async function deviceNumber(path: string): Promise<string | undefined> {
   const facts = await fileCall("describe", path).catch(() => undefined);
   if (facts?.type !== "block-device") return undefined;
 

@@ -17,7 +17,6 @@ import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
-import type { Caller } from "../capabilities/context.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
 import { readOnlyContext } from "../capabilities/read-only.ts";
 import { readParameters } from "../catalogue/parameters.ts";
@@ -33,8 +32,9 @@ import { PluginError, ResourceError } from "../plugin-error.ts";
 import { GuestFailure } from "../sandbox/session.ts";
 import type { PathsFinding, PreflightCall } from "../types.ts";
 import { exclusiveRefusal } from "./agent-verbs.ts";
+import { CheckCalls } from "./checks.ts";
 import { bindInstance, createInstance, type Instance, type InstanceDeps } from "./instance.ts";
-import type { AgentSource, LoadedAgent } from "./plugin-agents.ts";
+import type { AgentSource } from "./plugin-agents.ts";
 
 /** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
 const TIMEOUT_MS = 20_000;
@@ -88,13 +88,10 @@ export class PreflightCalls {
   readonly #plugins: AgentSource;
   readonly #deps: InstanceDeps;
   readonly #scripts: ScriptChecker | undefined;
-  /**
-   * Calls that have outlived their deadline, with their agents. Several would get the agent's process restarted, under
-   * the operations in it.
-   */
-  readonly #hung = new Map<Promise<unknown>, string>();
+  readonly #checks: CheckCalls;
 
-  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptChecker) {
+  constructor(plugins: AgentSource, deps: InstanceDeps, scripts?: ScriptChecker, checks = new CheckCalls()) {
+    this.#checks = checks;
     this.#plugins = plugins;
     this.#deps = deps;
     this.#scripts = scripts;
@@ -126,10 +123,11 @@ export class PreflightCalls {
     const find = async (signal: AbortSignal): Promise<PathsFinding | undefined> => {
       const plugin = await this.#plugins.load("resource-agent", resource.type);
       if (!plugin.manifest.functions.includes("paths")) return undefined;
-      if (this.#isHung(plugin)) throw new Error("An earlier call has not returned: the agent ignores ctx.signal.");
+      if (this.#checks.isHung(plugin))
+        throw new Error("An earlier call has not returned: the agent ignores ctx.signal.");
 
       instance = await createInstance(plugin.manifest, resource.id, parameters, { ...this.#deps, onEvent() {} });
-      const answer = await this.#callReadOnly(plugin, "paths", instance.caller(signal, endsMs));
+      const answer = await this.#checks.call(plugin, "paths", instance.caller(signal, endsMs), readOnlyContext);
       return await (await import("./paths.ts")).checkPaths(answer, instance, signal);
     };
 
@@ -144,22 +142,6 @@ export class PreflightCalls {
   async survey(call: SurveyCall, files: FilesRequest | undefined, closing: AbortSignal) {
     const { survey } = await import("../survey/survey.ts");
     return await survey(call, files, (asked) => this.paths(asked, closing), closing);
-  }
-
-  #isHung({ manifest }: LoadedAgent): boolean {
-    return [...this.#hung.values()].includes(manifest.name);
-  }
-
-  #callReadOnly({ manifest, pluginProcess }: LoadedAgent, member: string, { signal, contextOf }: Caller) {
-    const caller = { signal, contextOf: (attempt: AbortSignal) => readOnlyContext(contextOf(attempt)) };
-    const answer = pluginProcess.call(member, [], 0, caller);
-    const noteHung = (): void => void this.#hung.set(answer, manifest.name);
-    signal.addEventListener("abort", noteHung, { once: true });
-
-    return answer.finally(() => {
-      signal.removeEventListener("abort", noteHung);
-      this.#hung.delete(answer);
-    });
   }
 
   /** Also waits for a sandbox that is still starting, which is not the agent's time. */
@@ -218,11 +200,16 @@ export class PreflightCalls {
     const instance = bindInstance(manifest, id, resolved, { ...this.#deps, onEvent }, {}, readParameters);
     const member = call.isRunning ? "restartCheck" : "preflight";
     if (!manifest.functions.includes(member)) return { unknown: `The agent ${type} has no preflight.` };
-    if (this.#isHung(plugin))
+    if (this.#checks.isHung(plugin))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
 
     const timeoutMs = call.timeoutMs ?? (await this.#advisedTimeoutMs(call));
-    const answer = this.#callReadOnly(plugin, member, instance.caller(signal, performance.now() + timeoutMs));
+    const answer = this.#checks.call(
+      plugin,
+      member,
+      instance.caller(signal, performance.now() + timeoutMs),
+      readOnlyContext,
+    );
 
     const invalid = {
       unknown: `The preflight of the agent ${type} gave an invalid answer; this is a bug of the agent.`,

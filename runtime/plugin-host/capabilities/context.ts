@@ -78,6 +78,8 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
 export interface Caller {
   readonly signal: AbortSignal;
   readonly contextOf: (attempt: AbortSignal) => HostContext;
+  /** It belongs to a round of checks, so no operation is likely to follow. */
+  readonly isCheck?: boolean;
 }
 
 export interface OperationParts extends Pick<HostContext, "placement"> {

@@ -1,4 +1,4 @@
-// Restricts a `ctx` for `preflight` and `paths`: it refuses every change that the host itself would make. What a
+// Restricts a `ctx` for the checks of an agent: it prevents every change that the host itself would make. What a
 // program or a server does on request is the agent's duty.
 
 import { AgentError } from "../../../sdk/errors.ts";
@@ -40,5 +40,27 @@ export function readOnlyContext(context: HostContext): HostContext {
     ...(processes && { processes: { ...processes, kill, signal: kill } }),
     ...(schedule && { schedule: { ...schedule, recheck: refused("ctx.schedule.recheck") } }),
     ...(promotionScore && { promotionScore: refused("ctx.promotionScore") }),
+  };
+}
+
+/**
+ * For a function that notes what it sees, as a monitor may. Its state lasts for the call, and its attributes, scores and
+ * rechecks are dropped. Every other change is refused.
+ */
+export function tracelessContext(context: HostContext): HostContext {
+  const { state, attributes, schedule, promotionScore } = context;
+  const written = new Map<string, string | undefined>();
+  const drop = async (): Promise<void> => undefined;
+
+  return {
+    ...readOnlyContext(context),
+    state: {
+      get: async (key) => (written.has(key) ? written.get(key) : await state.get(key)),
+      set: async (key, value) => void written.set(key, String(value)),
+      remove: async (key) => void written.set(key, undefined),
+    },
+    ...(attributes && { attributes: { ...attributes, set: drop, remove: drop } }),
+    ...(schedule && { schedule: { ...schedule, recheck: drop } }),
+    ...(promotionScore && { promotionScore: drop }),
   };
 }

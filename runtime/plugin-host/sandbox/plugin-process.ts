@@ -40,6 +40,7 @@ const IDEMPOTENT: ReadonlySet<string> = new Set([
   "monitor",
   "preflight",
   "restartCheck",
+  "strayCheck",
   "paths",
   "stop",
   "promotion.demote",
@@ -203,7 +204,7 @@ export class PluginProcess {
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { signal } = caller;
     const announce = !IDEMPOTENT.has(member);
-    const keepMs = ["preflight", "restartCheck", "paths"].includes(member) ? KEEP_BRIEFLY_MS : KEEP_MS;
+    const keepMs = caller.isCheck ? KEEP_BRIEFLY_MS : KEEP_MS;
 
     this.#calls += 1;
     try {

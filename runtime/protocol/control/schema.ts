@@ -349,7 +349,11 @@ export const API = {
   },
   /** Runs the health check on every member. `answer` is absent for a node that did not respond. */
   checkup: {
-    params: empty,
+    params: closed({
+      asksScripts: Type.Optional(
+        Type.Boolean({ description: "Also runs the monitors of scripts, to find stray copies. From feature level 8." }),
+      ),
+    }),
     result: closed({ nodes: Type.Array(healthCheckSchema) }),
     access: { role: "readOnly", acl: "reads-all" },
   },

@@ -105,7 +105,7 @@ const METHODS = {
   powers: { params: {}, result: powers, timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS, isDiagnostic: true },
   /** Runs the health check. The timeout is several times that of the programs it starts. */
   checkup: {
-    params: {},
+    params: { asksScripts: Type.Optional(Type.Boolean()) },
     result: {
       /** When the request arrived and when the response left, by the peer's clock. */
       heardEpochMs: epochMs,

@@ -5,6 +5,7 @@ import * as Type from "typebox";
 import { Compile } from "typebox/schema";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { memoize } from "../../kernel/objects.ts";
+import { STRAY_SCOPES, strayFindingSchema } from "../../model/preflight/strays.ts";
 import { filesRequestSchema, surveySchema } from "../../model/preflight/survey.ts";
 import { closed } from "../../model/values/schema.ts";
 import { attributeValue, type Infer, id, onlyTrue, text, value } from "../../services/wire/fields.ts";
@@ -105,6 +106,7 @@ const METHODS = {
     params: { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) },
     result: preflightResponse,
   },
+  stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
   survey: {
     params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
     result: { survey: Type.Optional(surveySchema) },

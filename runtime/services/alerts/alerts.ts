@@ -42,12 +42,14 @@ import {
   quorumLost,
   type RiskChange,
   riskChanged,
+  strayChanged,
   withPlanned,
 } from "./events.ts";
 import { Outages } from "./outage-tracker.ts";
 import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { alertsSection, isWanted, readSinks, type Sink } from "./sinks.ts";
+import { StrayAlerts } from "./strays.ts";
 import { formatTimestamp } from "./timestamp.ts";
 
 /** Further recipients are ignored. */
@@ -93,6 +95,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   /** By sink id. */
   readonly #recipients = new Map<string, Recipient>();
   readonly #degradations: OwnedDegradations;
+  readonly #strays: StrayAlerts;
   readonly #remotes = new RemoteNodeAlerts();
   readonly #outages = new Outages();
   /** The last established quorum state. */
@@ -113,6 +116,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   constructor(config: AlertsConfig) {
     this.#config = config;
     this.#degradations = new OwnedDegradations(config.self, this.plannedWork);
+    this.#strays = new StrayAlerts(config.self);
     this.#sender = this.#nodeOf(config.self).name;
   }
 
@@ -251,6 +255,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     this.plannedWork.cibChanged(cib, nowMs + this.#epochOffsetMs);
     this.#configure(cib, nowMs);
     for (const event of this.#remotes.changes(cib)) if (this.#isCoordinator) this.#emit(event, nowMs);
+    this.#announceStrays(cib, nowMs);
 
     const listening = this.#sinks.some((sink) => sink.kinds.has("attribute"));
     if (before === undefined || !this.#isCoordinator || !(listening || this.#hasRules)) return;
@@ -261,6 +266,16 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       for (const { name, value } of attributeChanges(before, cib, id, this.#momentAt(nowMs))) {
         if (!isBookkeeping(name)) this.#emit(attributeChanged(node, name, value), nowMs);
       }
+    }
+  }
+
+  #announceStrays(cib: Element, nowMs: number): void {
+    for (const change of this.#strays.changes(cib)) {
+      const alert = strayChanged(change);
+      const facts = { kind: "operation", text: alert.text, node: change.node, resource: change.instance } as const;
+      if (change.hasEnded) this.#report({ ...facts, code: "stray-copy-ended", severity: "info" });
+      else this.#report({ ...facts, code: "stray-copy", severity: "error" });
+      this.#emit(alert, nowMs);
     }
   }
 

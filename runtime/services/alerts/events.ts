@@ -6,6 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { withoutOutput } from "../../model/secrets.ts";
+import { sentence } from "../../model/status/format.ts";
 import { degradationText } from "../../model/status/reports.ts";
 import { formatResult } from "../controller/messages.ts";
 import { expectedRc, isFailure, isFoundActive } from "../executor/history.ts";
@@ -13,6 +14,7 @@ import type { FenceRecord } from "../fencer/types.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { HealthChange } from "./degradations.ts";
 import { MAX_OUTAGE_ALERTS, type Outage } from "./outage-tracker.ts";
+import type { StrayChange } from "./strays.ts";
 
 /** What the sender adds for each recipient. */
 type Envelope = "deliveryId" | "sequence" | "epochMs" | "timestamp" | "cluster" | "sender" | "recipient";
@@ -149,6 +151,18 @@ export function outageAlerts(outages: readonly Outage[], node: string): AlertEve
 export function outageEnded(resource: string, node: string): AlertEvent {
   const text = `${resource} no longer counts as down: it runs again, or the cluster is no longer asked to run it.`;
   return { ...PROBE, node, resource, ok: true, rc: OCF.ok, execTimeMs: 0, reason: "", text };
+}
+
+/** Sent as a probe that should have found the resource stopped. */
+export function strayChanged({ instance: resource, node, reason = "", hasEnded }: StrayChange): AlertEvent {
+  const probe = { ...PROBE, node, resource, targetRc: OCF.notRunning, execTimeMs: 0 };
+  if (hasEnded) {
+    const text = `${resource} no longer counts as a stray copy on ${node}: it has stopped, or the cluster has taken it over or no longer checks it.`;
+    return { ...probe, ok: true, rc: OCF.notRunning, reason: "", text };
+  }
+
+  const text = `${resource} runs on ${node}, outside the cluster's control. ${reason && `${sentence(reason)} `}Stop it there.`;
+  return { ...probe, ok: false, rc: OCF.ok, reason, text };
 }
 
 /** Marks an expected effect of planned work. */

@@ -10,16 +10,27 @@ const UNMANAGED = `${PLACEMENT_PREFIX}unmanaged`;
 const WAS_UNMANAGED = `${PLACEMENT_PREFIX}was_unmanaged`;
 const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
 
+export function placementMeta({
+  isExcluded,
+  isUnmanaged,
+  wasUnmanaged,
+  virtualIps,
+}: Placement): Record<string, string> {
+  const meta: Record<string, string> = { [EXCLUDED]: `${isExcluded}` };
+  if (isUnmanaged) meta[UNMANAGED] = "true";
+  if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
+  if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
+  return meta;
+}
+
 export function withPlacement(call: AgentCall, placement: Placement | undefined, wasUnmanaged = false): AgentCall {
   if (placement === undefined) return call;
 
-  const { isExcluded, isUnmanaged, virtualIps } = placement;
-  const meta: Record<string, string> = { ...call.meta, [EXCLUDED]: `${isExcluded}` };
   // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
-  if (isUnmanaged && call.verb === "monitor") meta[UNMANAGED] = "true";
-  if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
-  if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
-  return { ...call, meta };
+  const isUnmanaged = placement.isUnmanaged && call.verb === "monitor";
+  const { isExcluded, virtualIps } = placement;
+  const meta = placementMeta({ isExcluded, isUnmanaged, virtualIps, ...(wasUnmanaged && { wasUnmanaged }) });
+  return { ...call, meta: { ...call.meta, ...meta } };
 }
 
 export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {

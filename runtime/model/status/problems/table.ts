@@ -297,6 +297,15 @@ const PROBLEMS = {
     command: commandLine("resource", "why", resource),
     resource,
   }),
+  /** `others`: the nodes on which the cluster runs it. */
+  "stray-copy": (resource: string, nodes: Names, others: Names, reason: string | undefined) => {
+    const title = `${resource} ${others.length > 0 ? "also runs" : "runs"} on ${named(nodes)}, outside the cluster's control`;
+    const placed = `The cluster runs it ${others.length > 0 ? `on ${named(others)}` : "nowhere"}, and leaves this copy alone.`;
+    const cause = reason === undefined ? placed : `${sentence(reason)} ${placed}`;
+    const fix = `Stop it on ${named(nodes)}, and disable whatever has started it. Then check again with "${commandLine("doctor")}".`;
+    const node = nodes.length === 1 ? nodes[0] : undefined;
+    return { ...critical(title), cause, fix, command: commandLine("doctor"), resource, node };
+  },
   "transition-loop": (resources: string) => {
     const title = `The cluster repeats the same actions on ${resources}`;
     const cause = "No new failure or change explains that, so it is a bug in the scheduler or in an agent.";

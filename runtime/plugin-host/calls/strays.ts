@@ -1,0 +1,117 @@
+// Asks an agent whether its service runs on this node, although the cluster has not started it.
+//
+// Like a preflight, it bypasses the executor and the start records. So a copy is neither adopted nor stopped.
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { isAgentError } from "../../../sdk/errors.ts";
+import { parseMonitorResult } from "../../../sdk/monitor-result.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
+import { oneLine } from "../../model/one-line.ts";
+import { MAX_STRAY_REASON_CHARACTERS, type StrayFinding } from "../../model/preflight/strays.ts";
+import { parseMilliseconds } from "../../model/values/duration.ts";
+import { unlessAborted, withDeadline } from "../../os/deadline.ts";
+import { ownFacts } from "../../os/files/resource-files.ts";
+import { isNative } from "../../services/executor/ocf.ts";
+import { placementOf } from "../../services/executor/placement-meta.ts";
+import { readingOf } from "../../services/start-records/readings.ts";
+import { tracelessContext } from "../capabilities/read-only.ts";
+import { resolveSecrets } from "../catalogue/secret-references.ts";
+import { SYSTEM_PATHS } from "../classes/service-common.ts";
+import { GuestFailure } from "../sandbox/session.ts";
+import type { StrayCall } from "../types.ts";
+import type { ScriptRunner } from "./agents.ts";
+import type { CheckCalls } from "./checks.ts";
+import { createInstance, type InstanceDeps } from "./instance.ts";
+import type { AgentSource } from "./plugin-agents.ts";
+import { signOfService } from "./stray-signs.ts";
+
+/** As for an operation without a timeout. */
+const TIMEOUT_MS = 20_000;
+
+const RUNNING: StrayFinding = { state: "running" };
+const ABSENT: StrayFinding = { state: "absent" };
+const UNKNOWN: StrayFinding = { state: "unknown" };
+
+export interface StraySearchDeps {
+  readonly plugins: AgentSource;
+  readonly instances: InstanceDeps;
+  readonly scripts: Pick<ScriptRunner, "serves" | "run">;
+  readonly checks: CheckCalls;
+  /** Whether a call would have to start the agent's process. */
+  readonly isIdle: (resource: StrayCall["resource"]) => boolean;
+  readonly closing: AbortSignal;
+}
+
+function isUnit({ class: name }: StrayCall["resource"]): boolean {
+  return name === "systemd" || (name === "service" && ownFacts(SYSTEM_PATHS.runtimeDirectory) !== undefined);
+}
+
+function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): boolean {
+  const { resource, scope } = call;
+  if (!isNative(resource) && !isUnit(resource)) return scope === "scripts";
+  return scope !== "light" || (signOfService(call) ?? !isIdle(resource));
+}
+
+async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSignal): Promise<StrayFinding> {
+  const { resource, parameters, meta } = call;
+  if (!deps.scripts.serves(resource)) return ABSENT;
+
+  const resolved = await resolveSecrets(parameters, resource.id, resource.id, deps.instances.readSecret);
+  const probe = { id: 0, verb: "monitor", resource, parameters, meta, intervalMs: 0, timeoutMs: TIMEOUT_MS } as const;
+  const invocation = { call: probe, permissions: {}, secrets: {}, isLenient: false, begin() {} };
+  const outcome = await deps.scripts.run(invocation, resolved, signal);
+  if (outcome.outcome !== "exit") return UNKNOWN;
+  if (readingOf(outcome) === "active") return RUNNING;
+
+  // A script also fails for a stale pid file. The error of a unit means that it is changing, or could not be read.
+  return isUnit(resource) && outcome.code === OCF.genericError ? UNKNOWN : ABSENT;
+}
+
+/** A failure proves no copy: it may be a leftover, such as a failed unit without processes. */
+function findingOfMonitor(answer: unknown): StrayFinding {
+  const state = parseMonitorResult(answer)?.state;
+  if (state === undefined) return UNKNOWN;
+  return state === "running" || state === "promoted" ? RUNNING : ABSENT;
+}
+
+function findingOfCheck(answer: unknown, redact: (text: string) => string): StrayFinding {
+  if (answer === undefined || answer === null) return ABSENT;
+  if (typeof answer !== "string" || answer.trim() === "") return UNKNOWN;
+  return { state: "running", reason: oneLine(redact(answer), MAX_STRAY_REASON_CHARACTERS) };
+}
+
+async function askPlugin(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
+  const { resource, parameters } = call;
+  const plugin = await deps.plugins.load("resource-agent", resource.type);
+  const { manifest } = plugin;
+  if (deps.checks.isHung(plugin)) return UNKNOWN;
+
+  const member = manifest.functions.includes("strayCheck") ? "strayCheck" : "monitor";
+  const timeoutMs = Math.max(TIMEOUT_MS, parseMilliseconds(manifest.timeouts["monitor"] ?? "") || 0);
+  const ask = async (signal: AbortSignal): Promise<StrayFinding> => {
+    // As an event, a denial would be repeated in every round.
+    const instance = await createInstance(manifest, resource.id, parameters, { ...deps.instances, onEvent() {} });
+    const caller = instance.caller(signal, performance.now() + timeoutMs, { placement: placementOf(call) });
+    const answer = await deps.checks.call(plugin, member, caller, tracelessContext);
+    return member === "monitor" ? findingOfMonitor(answer) : findingOfCheck(answer, instance.redact);
+  };
+  return await withDeadline(timeoutMs, (signal) => unlessAborted(ask(signal), signal), deps.closing);
+}
+
+/** Never rejects. */
+export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
+  try {
+    // Without a turn of the event loop, a round of many resources would block the node.
+    if (!isInScope(call, deps)) return await nextTurn(UNKNOWN);
+    if (isNative(call.resource)) return await askPlugin(call, deps);
+    return await withDeadline(
+      TIMEOUT_MS,
+      (signal) => unlessAborted(askClass(call, deps, signal), signal),
+      deps.closing,
+    );
+  } catch (error) {
+    await nextTurn();
+    const hasCode = error instanceof GuestFailure || isAgentError(error);
+    return hasCode && error.code === "not-installed" ? ABSENT : UNKNOWN;
+  }
+}
