@@ -59,7 +59,8 @@ export const AREAS = {
   tickets: { paths: /ticket|booth/, gate: ["interop/booth"] },
   access: { paths: /access|acl|secret|redact|token|hostile/, gate: ["process/acls", "process/api/secrets"] },
   reports: {
-    paths: /observer|availab|readiness|preflight|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
+    paths:
+      /observer|availab|readiness|preflight|stray-c|strays|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
   operation: {

@@ -11,6 +11,7 @@ import { runnableOn } from "../../model/preflight/targets.ts";
 import { definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import { parseBoolean } from "../../model/values/text.ts";
 import { unescapedField } from "../../os/files/mounts.ts";
+import { fileCall } from "../../os/files/resource-files.ts";
 import { deviceNumber } from "../../os/files/storage.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
@@ -74,7 +75,8 @@ const namesDisk = ({ source }: Volume): boolean => TAG.test(source) || source.st
 
 /** MAJOR:MINOR by source, for the disks that this node has now. */
 async function diskNumbers(volumes: readonly Volume[], findDisk: FindDisk): Promise<Map<string, string | undefined>> {
-  const numberOf = async (source: string) => deviceNumber(TAG.test(source) ? await findDisk(source) : source);
+  const numberOf = async (source: string) =>
+    await deviceNumber(await fileCall("realpath", TAG.test(source) ? await findDisk(source) : source));
   const sources = [...new Set(volumes.filter(namesDisk).map(({ source }) => source))];
   return new Map(
     await Promise.all(sources.map(async (source) => [source, await numberOf(source).catch(() => undefined)] as const)),

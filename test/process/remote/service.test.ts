@@ -2,9 +2,11 @@
 // failures. All steps share one cluster.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { checkHealth } from "../../../runtime/client/diagnostics/doctor.ts";
 import { connect } from "../../../runtime/client/mod.ts";
+import { findNodeState } from "../../../runtime/model/cib/status-section.ts";
 import { preflightOf } from "../../../runtime/model/records/preflight.ts";
 import { momentNow } from "../../../runtime/os/time-zone.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
@@ -54,6 +56,23 @@ const SERVICES: Readonly<Record<string, Step>> = {
     await rig.cluster.until("the readiness has the fault", () =>
       rig.cluster.status(rig.n1)?.readiness?.faults.find(({ code, node }) => code === "preflight" && node === "r1"),
     );
+  },
+
+  async "doctor finds a stray copy there"(rig) {
+    const pid = rig.read("marker.r1").split(" ")[0];
+    await rig.systole(`resource create copy ocf:lab:marker --disabled --param directory=${rig.path("copy")} --wait`);
+    const probed = async () => JSON.stringify(findNodeState(await rig.cib(), "r1")).includes("copy_last_0");
+    await eventually(probed, "r1 has probed copy");
+
+    mkdirSync(rig.path("copy"));
+    writeFileSync(rig.path("copy/marker.r1"), `${pid} 0\n`);
+    const reports = async () => (await checkHealth(rig.cluster.client(rig.n1))).some(({ text }) => /^copy /.test(text));
+    await eventually(reports, "doctor reports the copy");
+    await rig.cluster.event("the alert", 0, { code: "stray-copy", node: "r1", resource: "copy" });
+
+    rmSync(rig.path("copy"), { recursive: true });
+    await eventually(async () => !(await reports()), "the report has ended");
+    await rig.systole("resource delete copy --wait");
   },
 
   async "the commands and the console show it"(rig) {

@@ -72,6 +72,7 @@ function start(cluster, answer = (_id) => ({ result: "ready", paths: [] })) {
       return new Set(["key"]);
     },
     isIdle: ({ type }) => node.idleAgents.includes(type),
+    findStray: async () => ({ state: "absent" }),
     survey: async ({ resource: { id } }, request) => cluster.survey?.(id, request),
     async preflight({ resource: { id }, isRunning }) {
       if (isRunning) return cluster.restartCheck ?? { result: "ready", paths: [] };
