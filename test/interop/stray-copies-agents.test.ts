@@ -1,0 +1,77 @@
+// Starts Debian's servers by hand beside their disabled resources. Each bundled agent finds its copy, without touching
+// it or writing anything to the CIB.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { statusOfReport } from "../../runtime/client/status-of-report.ts";
+import { problemsOf } from "../../runtime/model/status/problems/problems.ts";
+import { eventually } from "../eventually.ts";
+import { configuration } from "../lab/cluster.ts";
+import { hostMachines } from "../lab/machines/overlay.ts";
+import { recipeMachines } from "../lab/recipes.ts";
+import { requires } from "../lab/requires.ts";
+
+const skip = requires("namespaces", "overlays", {
+  pg_ctlcluster: "postgresql",
+  "redis-server": "redis-server",
+  mariadbd: "mariadb-server",
+  nginx: "nginx-light",
+});
+
+const POSTGRESQL = "pg_ctlcluster --skip-systemctl-redirect 15 main";
+const SERVICES = {
+  db: {
+    create: "postgresql --promotable --param dataDirectory=/var/lib/postgresql/15/main",
+    start: `${POSTGRESQL} start`,
+    stop: `${POSTGRESQL} stop`,
+  },
+  ip: {
+    create: "ip-address --param address=192.0.2.10/24 --param device=eth0",
+    start: "ip address add 192.0.2.10/24 dev eth0",
+    stop: "ip address del 192.0.2.10/24 dev eth0",
+  },
+  kv: {
+    create: "redis --promotable",
+    start: "runuser -u redis -- redis-server /etc/redis/redis.conf --daemonize yes",
+    stop: "redis-cli shutdown",
+  },
+  sql: {
+    create: "mariadb",
+    start:
+      "install -d -o mysql /run/mysqld; setpriv --reuid mysql --regid mysql --clear-groups mariadbd --tmpdir=/var/tmp &",
+    stop: "mariadb-admin --wait=30 shutdown",
+  },
+  web: { create: "nginx --clone", start: "nginx", stop: "nginx -s stop" },
+};
+
+test("the bundled agents find a server that was started by hand, and leave it alone", { skip }, async (t) => {
+  const cluster = await recipeMachines(t, 1, {}, hostMachines);
+  const node = cluster.node("n1");
+  await cluster.startAll();
+  await cluster.give(node, configuration(cluster, { resources: "" }));
+  for (const [id, { create }] of Object.entries(SERVICES))
+    await cluster.sh(node, `systole resource create ${id} ${create} --disabled --wait`);
+
+  const client = cluster.client(node);
+  const shows = (expected: readonly string[]) =>
+    eventually(async () => {
+      await client.call("checkup", {});
+      const problems = problemsOf(statusOfReport(await client.call("status", {})));
+      const found = problems.filter(({ code }) => code === "stray-copy").map(({ resource }) => resource);
+      return assert.deepEqual(found, expected) ?? true;
+    }, `the copies are: ${expected}`);
+  const written = async () => {
+    const cib = await cluster.sh(node, "systole cib query");
+    return cib.split("\n").filter((line) => !/<cib |systole-preflight|_attributes\b/.test(line));
+  };
+  await shows([]);
+  const before = await written();
+
+  for (const { start } of Object.values(SERVICES)) await cluster.sh(node, `exec >/dev/null 2>&1; ${start}`);
+  await shows(Object.keys(SERVICES));
+  assert.deepEqual(await written(), before);
+
+  // Each of these fails unless its copy still runs.
+  for (const { stop } of Object.values(SERVICES)) await cluster.sh(node, stop);
+  await shows([]);
+});
