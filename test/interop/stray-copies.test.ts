@@ -10,6 +10,7 @@ import { statusOfReport } from "../../runtime/client/status-of-report.ts";
 import { nodeStates } from "../../runtime/model/cib/status-section.ts";
 import { historiesOf } from "../../runtime/model/history/entries.ts";
 import { problemsOf } from "../../runtime/model/status/problems/problems.ts";
+import { ROUND_MS } from "../../runtime/node/preflights.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, configuration, PROGRAM, pairs } from "../lab/cluster.ts";
 import { runSync } from "../lab/command.ts";
@@ -118,6 +119,17 @@ test("stray copies on a standby", { skip }, async (t) => {
     await shows("");
     await cluster.event("the end", 0, { code: "stray-copy-ended", node: "n2", resource: "disk" });
     assert.deepEqual(await histories(), before);
+  });
+
+  await t.test("an ordinary round finds a unit, without a command", async () => {
+    await onStandby("systemctl start app web");
+    await cluster.until(
+      "both units are reported",
+      () => cluster.status(n1)?.reportedProblems?.filter(({ code }) => code === "stray-copy")[1],
+      2 * ROUND_MS,
+    );
+    await onStandby("systemctl stop app web");
+    await shows("");
   });
 
   await t.test("a move is no copy", async () => {

@@ -61,6 +61,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
     "os/panic.ts",
     "os/processes/control-groups.ts",
     "os/processes/cpu-group.ts",
+    "os/processes/daemon-token.ts",
     "os/processes/login-sessions.ts",
     "os/processes/marks.ts",
     "os/processes/operation-groups.ts",

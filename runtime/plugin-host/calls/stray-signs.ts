@@ -1,11 +1,10 @@
 // Tells, without starting a process, whether a search for a stray copy is worth one. A sign decides only when the agent
 // is asked, never what it answers.
 
-import { lstatSync } from "node:fs";
 import { join } from "node:path";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
-import { tryOrUndefined } from "../../os/best-effort.ts";
 import { mountTable } from "../../os/files/mounts.ts";
+import { fileCall, ownFacts } from "../../os/files/resource-files.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
 import { unitOf } from "../classes/service-common.ts";
@@ -15,22 +14,22 @@ import type { StrayCall } from "../types.ts";
 const INVOCATIONS = "/run/systemd/units";
 const UNIT_DIRECTORIES = ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system"];
 
-const entryAt = (path: string) => tryOrUndefined(() => lstatSync(path, { throwIfNoEntry: false }));
+const isLink = (path: string) => fileCall("readlink", path).then(Boolean, () => false);
 
-function signOfUnit(unit: string): boolean | undefined {
-  if (entryAt(join(INVOCATIONS, `invocation:${unit}`)) !== undefined) return true;
-  if (!unit.endsWith(".service") || entryAt(INVOCATIONS) === undefined) return undefined;
+async function signOfUnit(unit: string): Promise<boolean | undefined> {
+  if (await isLink(join(INVOCATIONS, `invocation:${unit}`))) return true;
+  if (!unit.endsWith(".service") || ownFacts(INVOCATIONS) === undefined) return undefined;
 
   // The link has the unit's main name.
-  const isAlias = UNIT_DIRECTORIES.some((directory) => entryAt(join(directory, unit))?.isSymbolicLink());
-  return isAlias ? undefined : false;
+  const aliases = await Promise.all(UNIT_DIRECTORIES.map((directory) => isLink(join(directory, unit))));
+  return aliases.includes(true) ? undefined : false;
 }
 
 /** For a plugin or a unit. Undefined if there is no sign either way. */
-export function signOfService({ resource, parameters }: StrayCall): boolean | undefined {
+export async function signOfService({ resource, parameters }: StrayCall): Promise<boolean | undefined> {
   const { unitParameter = "", mountParameter = "", diskParameter = "" } = BUNDLED_TRAITS[agentName(resource)] ?? {};
   const unit = isNative(resource) ? parameters[unitParameter] : resource.type;
-  if (unit !== undefined) return signOfUnit(unitOf(unit));
+  if (unit !== undefined) return await signOfUnit(unitOf(unit));
 
   const [directory, device] = [parameters[mountParameter], parameters[diskParameter]];
   if (directory === undefined) return undefined;

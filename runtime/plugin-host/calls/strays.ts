@@ -46,10 +46,10 @@ function isUnit({ class: name }: StrayCall["resource"]): boolean {
   return name === "systemd" || (name === "service" && ownFacts(SYSTEM_PATHS.runtimeDirectory) !== undefined);
 }
 
-function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): boolean {
+async function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): Promise<boolean> {
   const { resource, scope } = call;
   if (!isNative(resource) && !isUnit(resource)) return scope === "scripts";
-  return scope !== "light" || (signOfService(call) ?? !isIdle(resource));
+  return scope !== "light" || ((await signOfService(call)) ?? !isIdle(resource));
 }
 
 async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSignal): Promise<StrayFinding> {
@@ -102,7 +102,7 @@ async function askPlugin(call: StrayCall, deps: StraySearchDeps): Promise<StrayF
 export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
   try {
     // Without a turn of the event loop, a round of many resources would block the node.
-    if (!isInScope(call, deps)) return await nextTurn(UNKNOWN);
+    if (!(await isInScope(call, deps))) return await nextTurn(UNKNOWN);
     if (isNative(call.resource)) return await askPlugin(call, deps);
     return await withDeadline(
       TIMEOUT_MS,
