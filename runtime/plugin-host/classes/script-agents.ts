@@ -62,6 +62,8 @@ export interface AgentClass {
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
   /** Undoes what the class has set up for a service that keeps running outside the cluster. */
   release?(type: string, run: RunProgram, signal: AbortSignal): Promise<void>;
+  /** Like that of a plugin. Without it, the monitor is asked. */
+  strayCheck?(type: string, run: RunProgram, signal: AbortSignal): Promise<string | undefined>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
 }
@@ -152,13 +154,14 @@ export class ScriptAgents implements ScriptRunner {
     parameters: AgentCall["parameters"],
     signal: AbortSignal,
   ): Promise<void> {
-    const context = { signal, childEnvironment: this.#deps.childEnvironment };
-    const run: RunProgram = (program, args) => runCommand(program, args, { allowFailure: true }, context);
-
     // No plugin is called for a release. One that runs a unit has the same drop-in as the class.
     const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
     const kind = this.#classes.get(unit === undefined ? resource.class : "systemd");
-    await kind?.release?.(unit ?? resource.type, run, signal);
+    await kind?.release?.(unit ?? resource.type, this.#runner(signal), signal);
+  }
+
+  async strayCheck(resource: AgentCall["resource"], signal: AbortSignal): Promise<string | undefined> {
+    return await this.#classes.get(resource.class)?.strayCheck?.(resource.type, this.#runner(signal), signal);
   }
 
   async preflight(
@@ -182,6 +185,12 @@ export class ScriptAgents implements ScriptRunner {
         redact: (text, notes) => redact(text, [...secrets, ...secretValues(parameters, notes)]),
       },
     );
+  }
+
+  /** For calls that are no operations. */
+  #runner(signal: AbortSignal): RunProgram {
+    const context = { signal, childEnvironment: this.#deps.childEnvironment };
+    return (program, args) => runCommand(program, args, { allowFailure: true }, context);
   }
 
   async #runScript(

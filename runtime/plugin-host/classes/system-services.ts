@@ -31,6 +31,7 @@ export function systemServices(
     command: (call, run, warn) => present().command(call, run, warn),
     preflight: (call, check) => present().preflight(call, check),
     release: async (...args) => present().release?.(...args),
+    strayCheck: async (...args) => present().strayCheck?.(...args),
     watchesOf: (type) => present().watchesOf?.(type) ?? [],
   };
   return { lsb, systemd, service };
@@ -49,6 +50,7 @@ function lazySystemdUnits(paths: SystemdPaths): Required<AgentClass> {
     command: async (...args) => (loaded ?? (await load())).command(...args),
     preflight: async (...args) => (await load()).preflight(...args),
     release: async (...args) => (await load()).release(...args),
+    strayCheck: async (...args) => (await load()).strayCheck(...args),
     watchesOf: (type) => loaded?.watchesOf(type) ?? [],
   };
 }

@@ -44,7 +44,7 @@ const FILES: Omit<SystemdAccess, "systemctl" | "warn"> = {
   remove: (path) => rm(path, { force: true }),
 };
 
-function callOf(signal: AbortSignal, timeoutMs: number): UnitCall {
+function callOf(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): UnitCall {
   const endsMs = nowMs() + timeoutMs;
   return { neverKills: true, remainingMs: () => endsMs - nowMs(), sleep: (ms) => sleep(ms, undefined, { signal }) };
 }
@@ -96,8 +96,10 @@ export function systemdUnits({ systemctl: path, runtimeDirectory }: SystemdPaths
       return loaded === "ready" ? await checkUnitFiles(shown) : loaded;
     },
     async release(type, run, signal) {
-      if (existsSync(runtimeDirectory)) await open(type, run).handBack(callOf(signal, Number.POSITIVE_INFINITY));
+      if (existsSync(runtimeDirectory)) await open(type, run).handBack(callOf(signal));
     },
+    strayCheck: async (type, run, signal) =>
+      existsSync(runtimeDirectory) ? await open(type, run).describeActive(callOf(signal)) : undefined,
     watchesOf: (type) => watchedUnits(unitOf(type)).map((unit) => ({ unit })),
   };
 }

@@ -11,17 +11,23 @@ const WAS_UNMANAGED = `${PLACEMENT_PREFIX}was_unmanaged`;
 const VIRTUAL_IPS = `${PLACEMENT_PREFIX}virtual_ips`;
 const RESTART_TIMEOUT = `${PLACEMENT_PREFIX}restart_timeout`;
 
-export function withPlacement(call: AgentCall, placement: Placement | undefined, wasUnmanaged = false): AgentCall {
-  if (placement === undefined) return call;
-
-  const { isExcluded, isUnmanaged, virtualIps, restartTimeoutMs } = placement;
-  const meta: Record<string, string> = { ...call.meta, [EXCLUDED]: `${isExcluded}` };
-  // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
-  if (isUnmanaged && call.verb === "monitor") meta[UNMANAGED] = "true";
+export function placementMeta(placement: Placement): Record<string, string> {
+  const { isExcluded, isUnmanaged, wasUnmanaged, virtualIps, restartTimeoutMs } = placement;
+  const meta: Record<string, string> = { [EXCLUDED]: `${isExcluded}` };
+  if (isUnmanaged) meta[UNMANAGED] = "true";
   if (wasUnmanaged) meta[WAS_UNMANAGED] = "true";
   if (virtualIps.length > 0) meta[VIRTUAL_IPS] = virtualIps.join(" ");
   if (restartTimeoutMs !== undefined) meta[RESTART_TIMEOUT] = `${restartTimeoutMs}`;
-  return { ...call, meta };
+  return meta;
+}
+
+export function withPlacement(call: AgentCall, placement: Placement | undefined, wasUnmanaged = false): AgentCall {
+  if (placement === undefined) return call;
+
+  // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
+  const isUnmanaged = placement.isUnmanaged && call.verb === "monitor";
+  const meta = placementMeta({ ...placement, isUnmanaged, ...(wasUnmanaged && { wasUnmanaged }) });
+  return { ...call, meta: { ...call.meta, ...meta } };
 }
 
 export function placementOf({ meta }: Pick<AgentCall, "meta">): Placement {
