@@ -42,7 +42,7 @@ jobs:
           path: ~/.cache/systole
           key: releases-${{ runner.arch }}-${{ hashFiles('test/releases.ts') }}
 
-      # For the programs that Debian 12 lacks: actionlint, moto, and a second release of PostgreSQL.
+      # For the programs that Debian 12 lacks: the package's Node.js, actionlint, moto, and a second release of PostgreSQL.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

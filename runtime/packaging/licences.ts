@@ -21,7 +21,7 @@ const LEGAL_FILE = /(^|\/)(licen[cs]e|copying|notice|3rd-party-licenses)(-\w+)?(
 
 const PACKAGE_DIRECTORY = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/;
 
-function section(title: string, text: string): string {
+export function licenceSection(title: string, text: string): string {
   const rule = "=".repeat(78);
   return `${rule}\n${title}\n${rule}\n\n${text}\n`;
 }
@@ -47,7 +47,7 @@ function packageSection(root: string, directory: string): string {
 
   const owner = BELONGS_TO[name.split("/")[0] ?? ""];
   const texts = legalTexts(owner === undefined ? directory : join(root, "node_modules", owner));
-  return section(`${name} ${version}: ${license}`, texts.join("\n\n") || suppliedText(root, name, license));
+  return licenceSection(`${name} ${version}: ${license}`, texts.join("\n\n") || suppliedText(root, name, license));
 }
 
 /** `files`: the absolute paths of the bundler's inputs. */
@@ -68,7 +68,7 @@ export function packageLicences(
 ): string {
   return [
     "Third-party software in this package, with its licences.\n",
-    section(`Node.js ${node.version}`, node.licence.trim()),
+    licenceSection(`Node.js ${node.version}`, node.licence.trim()),
     ...directories.map((directory) => packageSection(root, directory)),
     readFileSync(join(root, "dist", BUNDLED_LICENCES), "utf8"),
   ].join("\n");

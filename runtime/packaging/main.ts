@@ -6,8 +6,10 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { $ } from "zx/core";
+import { errorText } from "../os/errors.ts";
 import { ARCHITECTURES, type Architecture, architectureNamed } from "./architectures.ts";
 import { buildPackage } from "./build-package.ts";
+import { nodeRelease } from "./node-release.ts";
 import { CONFFILES, canRun, DESCRIPTION, PRIVATE, putProgram } from "./program-tree.ts";
 import { DEPENDS, RECOMMENDS, SUGGESTS } from "./relations.ts";
 import { buildRpm } from "./rpm.ts";
@@ -63,6 +65,9 @@ if (architecture === undefined)
 await requireProgram("dpkg-deb", "dpkg");
 if (values.rpm) await requireProgram("rpmbuild", "rpm (on Fedora: rpm-build)");
 
+const node = await nodeRelease(architecture.node).catch((error: unknown) => fail(errorText(error)));
+process.stdout.write(`The package gets Node.js ${node.version}.\n`);
+
 const hasCaches = architecture.node === process.arch || (canRun(architecture) && !values.quick);
 if (!canRun(architecture))
   process.stdout.write(
@@ -74,7 +79,7 @@ const version = values.version ?? manifest.version;
 const options = { folder: values.folder, workDirectory: ROOT, compression: values.quick ? "none" : "xz" } as const;
 const tree = mkdtempSync(join(ROOT, "dist.package-"));
 try {
-  await putProgram(tree, architecture, hasCaches);
+  await putProgram(tree, architecture, node, hasCaches);
   const main = basename(await buildPackage(mainPackage(tree, version, architecture), options));
   process.stdout.write(`${main} is ready. Install it on each node: apt install ./${main}\n`);
 

@@ -1,10 +1,11 @@
 // Fetches an npm package by version and hash, without installing it.
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { $ } from "zx/core";
+import { cachedDirectory } from "./download-cache.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -14,27 +15,15 @@ export interface PinnedPackage {
   readonly integrity: string | undefined;
 }
 
-/** Resolves with the directory of its files, which is cached. `files`: only these are unpacked. */
-export async function downloadPackage(pinned: PinnedPackage, files: readonly string[] = []): Promise<string> {
-  const { name, version, integrity } = pinned;
-  const directory = join(ROOT, "node_modules/.cache", `${name.replace("/", "-")}-${version}`);
-  if (existsSync(directory)) return directory;
-
-  mkdirSync(dirname(directory), { recursive: true });
-  const scratch = mkdtempSync(`${directory}.`);
-  try {
+/** Resolves with the directory of its files, which is cached. */
+export function downloadPackage({ name, version, integrity }: PinnedPackage): Promise<string> {
+  return cachedDirectory(`${name.replace("/", "-")}-${version}`, async (directory, scratch) => {
     const shell = $({ cwd: ROOT, quiet: true });
     await shell`npm pack --prefer-offline --ignore-scripts --pack-destination ${scratch} ${name}@${version}`;
-    const archive = join(scratch, readdirSync(scratch)[0] ?? "");
+    const archive = join(scratch, readdirSync(scratch).find((file) => file.endsWith(".tgz")) ?? "");
     if (`sha512-${createHash("sha512").update(readFileSync(archive)).digest("base64")}` !== integrity)
       throw new Error(`${name}@${version} does not have the pinned hash. Check which npm registry is configured.`);
 
-    const members = files.map((file) => `package/${file}`);
-    await shell`tar --extract --no-same-owner --file ${archive} --directory ${scratch} ${members}`;
-    // Another build may have finished first.
-    if (!existsSync(directory)) renameSync(join(scratch, "package"), directory);
-    return directory;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-  }
+    await shell`tar --extract --no-same-owner --strip-components=1 --file ${archive} --directory ${directory}`;
+  });
 }

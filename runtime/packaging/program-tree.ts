@@ -6,7 +6,7 @@
 //   /usr/lib/systemd/system    the units of the node and the web console, neither enabled nor started
 //   /etc/systole               for the configuration, the key and drop-in plugins (plugins.d)
 
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
@@ -15,7 +15,7 @@ import { $ } from "zx/core";
 import { type Architecture, emulatorOf } from "./architectures.ts";
 import { type Dependency, dependencies } from "./dependencies.ts";
 import { packageLicences } from "./licences.ts";
-import { NODE_VERSION, type NodeRelease, nodeRelease } from "./node-release.ts";
+import type { NodeRelease } from "./node-release.ts";
 import { filesBelow, put } from "./tree.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -50,6 +50,12 @@ const UNUSED = /^dist\/.*\.(map|cache)$|\/musl_\w+\/|^node_modules\/esbuild\/bin
  */
 const NATIVE_PROGRAMS = /^node_modules\/(@deno\/[^/]+\/deno|@esbuild\/[^/]+\/bin\/esbuild)$/;
 
+/**
+ * Node.js finds its libraries relative to itself, and the container of a bundle gets only dist/ and node_modules/ of a
+ * release. So both lie here, and bin/node is a link.
+ */
+const NODE_DIRECTORY = "node_modules/.node";
+
 /** Conffiles: an upgrade keeps local changes. */
 export const CONFFILES = {
   "etc/logrotate.d/systole": "logrotate",
@@ -82,14 +88,13 @@ async function putManual(tree: string): Promise<void> {
   rmSync(directory, { recursive: true });
 }
 
-async function putRelease(release: string, node: NodeRelease, packages: readonly Dependency[]): Promise<void> {
+async function putRelease(release: string, packages: readonly Dependency[]): Promise<void> {
   mkdirSync(release, { recursive: true });
   await $`cp -a --parents ${PROGRAM} ${release}`;
   for (const { directory, path } of packages) {
     mkdirSync(dirname(join(release, path)), { recursive: true });
     await $`cp -aT ${directory} ${join(release, path)}`;
   }
-  put(release, "bin/node", node.program, 0o755);
 
   for (const path of filesBelow(release)) {
     const file = join(release, path);
@@ -97,6 +102,16 @@ async function putRelease(release: string, node: NodeRelease, packages: readonly
     else if (path.startsWith("node_modules/")) chmodSync(file, NATIVE_PROGRAMS.test(path) ? 0o755 : 0o644);
   }
   rmSync(join(release, "dist/maps"), { recursive: true });
+}
+
+function putNode(release: string, node: NodeRelease): void {
+  for (const path of filesBelow(node.directory)) {
+    const file = join(node.directory, path);
+    if (file !== node.licence) put(release, join(NODE_DIRECTORY, path), file, file === node.program ? 0o755 : 0o644);
+  }
+
+  mkdirSync(join(release, "bin"));
+  symlinkSync(join("..", NODE_DIRECTORY, "bin/node"), join(release, "bin/node"));
 }
 
 /**
@@ -113,11 +128,16 @@ async function putCaches(release: string, architecture: Architecture): Promise<v
   rmSync(script);
 }
 
-export async function putProgram(tree: string, architecture: Architecture, hasCaches: boolean): Promise<void> {
+export async function putProgram(
+  tree: string,
+  architecture: Architecture,
+  node: NodeRelease,
+  hasCaches: boolean,
+): Promise<void> {
   const packages = (await dependencies(ROOT, architecture.node)).filter(({ name }) => name !== DUPLICATE_PACKAGE);
-  const node = await nodeRelease(architecture.node);
   const release = join(tree, "usr/lib/systole/release");
-  await putRelease(release, node, packages);
+  await putRelease(release, packages);
+  putNode(release, node);
   if (hasCaches) await putCaches(release, architecture);
 
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
@@ -135,7 +155,7 @@ export async function putProgram(tree: string, architecture: Architecture, hasCa
   put(tree, "usr/share/doc/systole/NOTICE", join(ROOT, "NOTICE"));
   const directories = packages.map(({ directory }) => directory);
   const notices = packageLicences(ROOT, directories, {
-    version: NODE_VERSION,
+    version: node.version,
     licence: readFileSync(node.licence, "utf8"),
   });
   put(tree, "usr/share/doc/systole/third-party-licences.gz", { text: gzipSync(notices, { level: 9 }) });

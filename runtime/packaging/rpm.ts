@@ -32,7 +32,7 @@ function fileList(tree: string): string[] {
 
 function specification(version: string, tree: string): string {
   const [summary, ...description] = DESCRIPTION;
-  // The programs stay their makers' builds: nothing is stripped, and no dependency is guessed from them.
+  // Node.js, Deno and esbuild stay as they were fetched: nothing is stripped, and no dependency is guessed from them.
   // postinst copies the release, so it must run after the files of the old one have gone: in %posttrans, not in %post.
   return `%global __os_install_post %{nil}
 %global _build_id_links none

@@ -1,7 +1,16 @@
 // The directory tree from which a Debian package is built, and the files that every package has.
 
 import { createHash } from "node:crypto";
-import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 
@@ -73,7 +82,7 @@ Description: ${description.join("\n ")}
 export function putControl(tree: string, debian: DebianPackage): void {
   const { name, conffiles } = debian;
   put(tree, `usr/share/doc/${name}/changelog.gz`, { text: gzipSync(changelog(debian), { level: 9 }) });
-  const files = filesBelow(tree).filter((path) => !path.startsWith("DEBIAN/"));
+  const files = filesBelow(tree).filter((path) => !path.startsWith("DEBIAN/") && lstatSync(join(tree, path)).isFile());
   const kibibytes = files.reduce((sum, path) => sum + Math.ceil(statSync(join(tree, path)).size / 1024), 0);
   const md5 = (path: string) =>
     createHash("md5")

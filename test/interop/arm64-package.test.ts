@@ -1,11 +1,14 @@
 // Builds the package for arm64, whatever this machine is, and runs a node from it under qemu-user, with a plugin in its
 // sandbox.
+//
+// No Node.js is pinned for arm64. Unless SYSTOLE_NODE_ARCHIVES supplies the release, Debian 13's build takes its place.
+// That tests everything in the package but the release of Node.js, and the name of the test says so.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createKeyFile } from "../../runtime/node/config/key.ts";
@@ -16,9 +19,12 @@ import { eventually } from "../eventually.ts";
 import { PROGRAM } from "../lab/cluster.ts";
 import { allowed, attempt, outputOf, PID_NAMESPACE, runSync } from "../lab/command.ts";
 import { requires } from "../lab/requires.ts";
+import { writeNodeArchive } from "./node-archive.ts";
 
 const HANDLER = "/usr/lib/binfmt.d/qemu-aarch64.conf";
-const LIBRARIES = "/usr/aarch64-linux-gnu/lib";
+const ARCHIVES = process.env["SYSTOLE_NODE_ARCHIVES"];
+const DEBIAN_NODE = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "systole/node-arm64/usr");
+const LIBRARIES = ARCHIVES ? "/usr/aarch64-linux-gnu/lib" : join(DEBIAN_NODE, "lib/aarch64-linux-gnu");
 const ELF_AARCH64 = 183;
 const BUILD_TIMEOUT_MS = 600_000;
 
@@ -26,15 +32,16 @@ const skip =
   requires("namespaces", "overlays", {
     "dpkg-deb": "dpkg",
     [HANDLER]: "qemu-user-static",
-    [`${LIBRARIES}/libstdc++.so.6`]: "libstdc++6-arm64-cross",
+    [`${LIBRARIES}/libstdc++.so.6`]: ARCHIVES ? "libstdc++6-arm64-cross" : "nodejs:arm64, which .ci/install unpacks",
   }) ||
   (!allowed("unshare", "--map-root-user", "--mount", "mount", "-t", "binfmt_misc", "none", "/mnt") &&
     "not on this kernel: a user namespace cannot have its own binfmt_misc");
 
 /** Waits for its user map. The handler for arm64 is registered in this user namespace only. */
 const MACHINE = `echo; read -r _; exec sh -ec '
-  ln -s ${LIBRARIES} root/usr/lib/aarch64-linux-gnu
-  ln -s ${LIBRARIES}/ld-linux-aarch64.so.1 root/usr/lib/
+  cp -a ${LIBRARIES} root/usr/lib/aarch64-linux-gnu
+  ln -s aarch64-linux-gnu/ld-linux-aarch64.so.1 root/usr/lib/
+  ${ARCHIVES ? "" : `cp -a ${DEBIAN_NODE}/share/nodejs root/usr/share/`}
   ln -s release root/usr/lib/systole/current
   mount -t overlay overlay -o "lowerdir=$PWD/root/usr:/usr" /usr
   mount -t binfmt_misc none /mnt
@@ -80,16 +87,21 @@ function processorOf(file: string): number | undefined {
   return header.toString("latin1", 0, 4) === "\x7fELF" ? header.readUInt16LE(18) : undefined;
 }
 
-test("the package for arm64 has no other binary, and its node runs a plugin", { skip }, async (t) => {
+const WITH_NODE = ARCHIVES ? "with the supplied Node.js" : "with Debian's Node.js in place of the release";
+
+test(`the package for arm64, ${WITH_NODE}, has no other binary, and its node runs a plugin`, { skip }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "systole-arm-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
+  const archives = ARCHIVES || join(directory, "archives");
+  if (!ARCHIVES) writeNodeArchive(archives, "arm64", join(DEBIAN_NODE, "bin/node"));
+  const buildEnv = { ...process.env, SYSTOLE_NODE_ARCHIVES: archives };
   const build = [process.execPath, "--import", "tsx", "runtime/packaging/main.ts", "--arch", "arm64", "--quick"];
-  runSync([...build, "--folder", directory], { cwd: ROOT, timeout: BUILD_TIMEOUT_MS });
+  runSync([...build, "--folder", directory], { cwd: ROOT, env: buildEnv, timeout: BUILD_TIMEOUT_MS });
   const root = join(directory, "root");
   runSync(["dpkg-deb", "--extract", join(directory, `systole_${releaseVersion()}_arm64.deb`), root]);
 
   const processors = filesBelow(root).flatMap((path) => processorOf(join(root, path)) ?? []);
-  assert.deepEqual(processors, Array(4).fill(ELF_AARCH64), "Node.js, Deno, esbuild and koffi");
+  assert.deepEqual(processors, Array(5).fill(ELF_AARCH64), "Node.js and its link, Deno, esbuild and koffi");
 
   createKeyFile(join(directory, "cluster.key"));
   writeFileSync(join(directory, "processor.ts"), AGENT);

@@ -8,7 +8,7 @@ import { machine, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { releaseVersion } from "../../runtime/os/version.ts";
-import { NODE_VERSION } from "../../runtime/packaging/node-release.ts";
+import { nodeRelease } from "../../runtime/packaging/node-release.ts";
 import { DEPENDS, SUGGESTS } from "../../runtime/packaging/relations.ts";
 import { bundledFiles, bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";
 import { ROOT, readPage } from "../docs/pages.ts";
@@ -137,7 +137,11 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   const completed =
     'source /usr/share/bash-completion/completions/systole; COMP_LINE="systole tick" COMP_POINT=12; _systole; echo "$COMPREPLY"';
   assert.equal(run("bash", "-c", completed), "ticket");
-  assert.equal(run("/usr/lib/systole/release/bin/node", "--version"), `v${NODE_VERSION}`);
+  assert.equal(run("/usr/lib/systole/release/bin/node", "--version"), `v${(await nodeRelease()).version}`);
+  assert.equal(run("dpkg", "--verify", "systole").replace(/^missing .*\/usr\/share\/man\/.*\n?/gm, ""), "");
+  // The container of a bundle gets only node_modules/, dist/ and package.json.
+  const mapped = run("/usr/lib/systole/current/bin/node", "--print", 'fs.readFileSync("/proc/self/maps", "utf8")');
+  assert.deepEqual(mapped.match(/\/usr\/lib\/systole\/(?!copy\.\w+\/node_modules\/).*/g), null);
   run("test", "-x", "/usr/lib/systole/current/dist/cluster-tools/crm_master");
   run("cp", one.configPath, "/etc/systole/node.json");
   assert.match(run("systole", "node", "--check", "/etc/systole/node.json"), /is valid/);

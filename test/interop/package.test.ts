@@ -5,8 +5,9 @@ import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
+import { nodeRelease } from "../../runtime/packaging/node-release.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 const directory = mkdtempSync(join(tmpdir(), "systole-package-"));
@@ -132,13 +133,32 @@ test("a project with a cluster scenario conforms, installs elsewhere, and takes 
   assert.ok(existsSync(join(copy, "node_modules/systole/docs/upgraded.md")));
 });
 
-test("a global installation from a git URL has the same files, and carries its commit", { skip }, async () => {
-  const prefix = join(directory, "global");
-  const commit = (await done(ROOT, "git", "rev-parse", "HEAD")).slice(0, 7);
-  await done(directory, "npm", "install", "--global", "--prefix", prefix, `git+file://${ROOT}`, ...QUIET);
-  const packed = readdirSync(join(here, "node_modules/systole")).sort();
-  assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
-  assert.equal((await done(directory, join(prefix, "bin/systole"), "--version")).trim().split("+")[1], commit);
-  // This needs esbuild, a dependency that is not bundled.
-  await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
-});
+/** The arguments of npm in the manual's command, for this repository. */
+function gitInstallation(): string[] {
+  const page = readFileSync(join(ROOT, "docs/install.md"), "utf8");
+  const [, command] = /^npm (install .*git\+)URL$/m.exec(page) ?? [];
+  assert.ok(command);
+  return [...command.split(" ").slice(0, -1), `git+file://${ROOT}`];
+}
+
+for (const version of ["10.9.11", "11.21.3", "12.2.3"])
+  test(`with npm ${version}, a global installation from a git URL has the same files, and carries its commit`, {
+    skip,
+  }, async () => {
+    const tools = join(directory, `npm-${version}`);
+    await done(directory, "npm", "install", "--prefix", tools, `npm@${version}`, ...QUIET);
+    // npm 12 does not run on Node.js 20.
+    const path = [join(tools, "node_modules/.bin"), dirname((await nodeRelease()).program), env["PATH"]].join(":");
+    const npm = (...args: string[]) => done(directory, "env", `PATH=${path}`, "npm", ...args);
+    assert.equal((await npm("--version")).split("\n")[0], version);
+    const prefix = join(tools, "global");
+    const commit = (await done(ROOT, "git", "rev-parse", "HEAD")).slice(0, 7);
+
+    await npm(...gitInstallation(), "--prefix", prefix, ...QUIET);
+
+    const packed = readdirSync(join(here, "node_modules/systole")).sort();
+    assert.deepEqual(readdirSync(join(prefix, "lib/node_modules/systole")).sort(), packed);
+    assert.equal((await done(directory, join(prefix, "bin/systole"), "--version")).trim().split("+")[1], commit);
+    // This needs esbuild and Deno, which are not bundled, and whose installation scripts npm 12 does not run.
+    await done(directory, join(prefix, "bin/systole"), "plugin", "describe", join(here, "work/lamp-post"));
+  });

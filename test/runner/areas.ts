@@ -80,7 +80,7 @@ export const AREAS = {
     gate: ["interop/move-from-pacemaker", "process/import"],
   },
   node: { paths: /node\/|os\/|real-time\/|refusals|hung-share|launcher/, gate: ["real-time/busy-failover"] },
-  packages: { paths: /packag|build-version/, gate: ["interop/tools-package"] },
+  packages: { paths: /packag|build-version/, gate: ["interop/tools-package", "interop/node-package"] },
   manual: {
     paths: /docs|readme|tutorial|demo|two-node-site|interop\/(total-loss|patch\.)/,
     gate: ["interop/tutorial"],

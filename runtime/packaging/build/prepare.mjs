@@ -36,7 +36,7 @@ if (isTemporaryClone) restoreDestination();
 if (!existsSync(join(ROOT, "node_modules/esbuild")) && isGlobal) {
   process.stderr.write(
     "Systole cannot be built: its dependencies are not installed. Run `npm ci` in this directory first. " +
-      "From a git URL, run `npm pack URL`, then `npm install --global ./systole-VERSION.tgz`.\n",
+      "From a git URL, run `npm pack --allow-git=root URL`, then `npm install --global ./systole-VERSION.tgz`.\n",
   );
   process.exit(1);
 }

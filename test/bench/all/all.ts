@@ -101,7 +101,7 @@ export async function benchAll(args: readonly string[]): Promise<void> {
   const steps = chooseSteps(values.only, values.options);
   const lacking = machineMissing();
   if (lacking) throw new Error(`The benchmarks cannot run: ${lacking}.`);
-  const { program: shippedNode } = await nodeRelease();
+  const { program: shippedNode, version: shippedVersion } = await nodeRelease();
   // Does nothing if the build is current.
   execFileSync(process.execPath, ["runtime/packaging/build/main.mjs"], { cwd: PROJECT, stdio: "inherit" });
   const busy = await machineBusy(values.busy ? 1 : IDLE_WAIT_SECONDS);
@@ -114,7 +114,7 @@ export async function benchAll(args: readonly string[]): Promise<void> {
     process.stdout.write(text);
     appendFileSync(join(directory, "all.log"), text);
   };
-  const machine = `${describeMachine()}${busy ? `\nThe machine was not idle: ${busy}.` : ""}`;
+  const machine = `${describeMachine(shippedVersion)}${busy ? `\nThe machine was not idle: ${busy}.` : ""}`;
   const minutes = steps.reduce((sum, { expectedSeconds }) => sum + expectedSeconds, 0) / 60;
   print(`Date: ${now}Z\nCommit: ${describeCommit()}\n${machine}\nLeft out: ${Object.keys(LEFT_OUT).join("; ")}\n`);
   print(`About ${minutes.toFixed(0)} minutes. The results go to ${directory}\n`);

@@ -5,7 +5,6 @@ import { existsSync, readFileSync } from "node:fs";
 import { arch, availableParallelism, cpus, release, totalmem } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { NODE_VERSION } from "../../../runtime/packaging/node-release.ts";
 import { requires } from "../../lab/requires.ts";
 import { PROGRAMS } from "./steps.ts";
 
@@ -45,14 +44,14 @@ export function describeCommit(): string {
   return `${git("rev-parse", "--short", "HEAD")}${git("status", "--porcelain") === "" ? "" : " with changes"}`;
 }
 
-export function describeMachine(): string {
+export function describeMachine(shippedNodeVersion: string): string {
   const releaseFile = existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : "";
   const system = /^PRETTY_NAME="(.*)"$/m.exec(releaseFile)?.[1] ?? "Linux";
   const versionOf = (program: string, flag: string) =>
     /\d+(\.\d+)+/.exec(execFileSync(program, [flag], { encoding: "utf8" }))?.[0];
   return [
     `Machine: ${availableParallelism()} cores (${cpus()[0]?.model}, ${arch()}), ${(totalmem() / 2 ** 30).toFixed(1)} GiB, ${system}, kernel ${release()}`,
-    `Node.js: ${process.versions.node}; the package ships ${NODE_VERSION}`,
+    `Node.js: ${process.versions.node}; the package ships ${shippedNodeVersion}`,
     `Peers: Pacemaker ${versionOf("pacemakerd", "--version")}, Corosync ${versionOf("corosync", "-v")}`,
   ].join("\n");
 }
