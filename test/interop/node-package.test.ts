@@ -78,7 +78,7 @@ test("a copy of conda-forge's build uses the machine's /etc/ssl", {
 
   assert.equal(node("--print", "crypto.getFips()"), "0");
   const fips = "nodejs_conf = init\n[init]\nalg_section = algorithms\n[algorithms]\ndefault_properties = fips=yes\n";
-  const providers = "[init]\nproviders = providers\n[providers]\ndefault = default\n[default]\nactivate = 1\n";
+  const providers = "[init]\nproviders = providers\n[providers]\ndefault = builtin\n[builtin]\nactivate = 1\n";
   const randomness = "[init]\nrandom = random\n[random]\nproperties = -fips\nseed_properties = -fips\n";
   writeFileSync(join(directory, "ssl/openssl.cnf"), fips + providers + randomness);
   assert.equal(node("--print", "crypto.getFips()"), "1");
@@ -104,7 +104,7 @@ test("an archive of the Node.js project is used only with its checksum", async (
 
 test("without a source of Node.js, the build stops and names the alternative", (t) => {
   const directory = scratch(t);
-  for (const path of ["package.json", "runtime/packaging", "runtime/os", "runtime/kernel", "node_modules/zx"])
+  for (const path of ["package.json", "runtime", "node_modules/zx"])
     cpSync(join(ROOT, path), join(directory, path), { recursive: true });
   mkdirSync(join(directory, "bin"));
   cpSync("/bin/bash", join(directory, "bin/bash"));
