@@ -6,7 +6,6 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { $ } from "zx/core";
-import { errorText } from "../os/errors.ts";
 import { ARCHITECTURES, type Architecture, architectureNamed } from "./architectures.ts";
 import { buildPackage } from "./build-package.ts";
 import { nodeRelease } from "./node-release.ts";
@@ -65,7 +64,9 @@ if (architecture === undefined)
 await requireProgram("dpkg-deb", "dpkg");
 if (values.rpm) await requireProgram("rpmbuild", "rpm (on Fedora: rpm-build)");
 
-const node = await nodeRelease(architecture.node).catch((error: unknown) => fail(errorText(error)));
+const node = await nodeRelease(architecture.node).catch((error: unknown) =>
+  fail(error instanceof Error ? error.message : String(error)),
+);
 process.stdout.write(`The package gets Node.js ${node.version}.\n`);
 
 const hasCaches = architecture.node === process.arch || (canRun(architecture) && !values.quick);

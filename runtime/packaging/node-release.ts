@@ -4,7 +4,6 @@
 
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { errorText } from "../os/errors.ts";
 import { ARCHIVES_ADVICE, archivedNode } from "./node-archive.ts";
 import { condaNode } from "./node-conda.ts";
 import { CONDA_NODE_VERSION } from "./node-conda-pins.ts";
@@ -39,7 +38,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   try {
     process.stdout.write(`${dirname((await nodeRelease()).program)}\n`);
   } catch (error) {
-    process.stderr.write(`${errorText(error)}\n`);
+    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     process.exitCode = 1;
   }
 }

@@ -46,11 +46,13 @@ const PROMOTABLE = `bundle("db", {
 
 /** A machine with Systole installed, which starts its daemon at boot once it has joined. */
 const GUEST_SET_UP = `mkdir -p /srv/guest
-echo 'test -e /guest/remote.json && /node ${PROGRAM} remote run /guest/remote.json & exec sleep 3600' > /srv/guest/boot`;
+echo 'test -e /guest/remote.json && /node/bin/node ${PROGRAM} remote run /guest/remote.json & exec sleep 3600' > /srv/guest/boot`;
 const INSTALLATION = dirname(dirname(PROGRAM));
+/** With the libraries of a Node.js that has its own. */
+const NODE_PREFIX = join(process.execPath, "../..");
 const GUEST = `resource("vm", "container", {
   image: "localhost/web:1", command: "/bin/sh /guest/boot", network: "host", killAfter: "0s",
-  volumes: "/srv/guest:/guest /srv/pages:/www ${process.execPath}:/node:ro ${INSTALLATION}:${INSTALLATION}:ro",
+  volumes: "/srv/guest:/guest /srv/pages:/www ${NODE_PREFIX}:/node:ro ${INSTALLATION}:${INSTALLATION}:ro",
 }, { meta: { "remote-node": "g1", "remote-addr": "192.0.2.1", "remote-port": 4000 } }),
 resource("shop", "process", { program: "/bin/httpd", arguments: "-f -p 8081 -h /www" },
   { operations: [{ name: "monitor", interval: "10s", "on-fail": "restart-container" }] })`;
@@ -201,7 +203,7 @@ test("bundles and a guest node", { skip }, async (t) => {
     await apply(cluster, GUEST, ["shop only-on g1"]);
     await cluster.runs(n1, "vm");
     const { token } = await cluster.client(n1).call("remote-invite", { who: "test", node: "g1", forMs: 600_000 });
-    await cluster.sh(n1, `podman exec vm /node ${PROGRAM} remote join ${token} --dir /guest`);
+    await cluster.sh(n1, `podman exec vm /node/bin/node ${PROGRAM} remote join ${token} --dir /guest`);
     await cluster.runs(n1, "shop", (node) => node === "g1");
 
     const [since, machine] = [cluster.watch.events.length, await containerId(cluster, n1, "vm")];

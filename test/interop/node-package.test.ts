@@ -104,7 +104,7 @@ test("an archive of the Node.js project is used only with its checksum", async (
 
 test("without a source of Node.js, the build stops and names the alternative", (t) => {
   const directory = scratch(t);
-  for (const path of ["package.json", "runtime", "node_modules/zx"])
+  for (const path of ["package.json", "runtime/packaging", "node_modules/zx"])
     cpSync(join(ROOT, path), join(directory, path), { recursive: true });
   mkdirSync(join(directory, "bin"));
   cpSync("/bin/bash", join(directory, "bin/bash"));
