@@ -60,7 +60,9 @@ function licenceOf({ name, version, build, suppliedLicence }: CondaPackage, reco
 
 /** Resolves with the directory of bin/node, lib/ and LICENSE. */
 export function condaNode(): Promise<string> {
-  const pinsHash = createHash("sha256").update(JSON.stringify(CONDA_PACKAGES)).digest("hex");
+  const pinsHash = createHash("sha256")
+    .update(JSON.stringify([OPENSSL_PREFIX, CONDA_PACKAGES]))
+    .digest("hex");
   return cachedDirectory(`node-conda-${pinsHash.slice(0, 16)}`, async (directory, scratch) => {
     const prefix = join(scratch, "environment");
     await install(prefix, join(scratch, "root"));
