@@ -49,7 +49,13 @@ export const AREAS = {
   },
   agents: {
     paths: /agent|ocf|recipe|-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers/,
-    gate: ["interop/web-failover", "interop/ocf-apache", "interop/mistyped-agents", "interop/systemd"],
+    gate: [
+      "interop/web-failover",
+      "interop/ocf-apache",
+      "interop/mistyped-agents",
+      "interop/systemd",
+      "interop/systemd-units",
+    ],
   },
   databases: {
     paths: /postgresql|redis|mariadb|database|replica|switchover|second-fault|manual-failover|candidates|sap-hana/,
