@@ -149,6 +149,11 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--seed N] [--each N] [--only SERVICE,...] [--files PATTERN] [--parallel N] [--detection-ms N] [--list]",
     run: async (options) => (await import("./defects/defects.ts")).defects(options),
   },
+  administration: {
+    options:
+      "[--services|--controls|--steps|--places|--phases|--beside NAME,...] [--seed N] [--trials N] [--minutes N] [--monitor-seconds N]",
+    run: async (options) => (await import("./administration/administration.ts")).administration(options),
+  },
   plans: {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),

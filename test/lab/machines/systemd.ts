@@ -32,7 +32,7 @@ const OUTSIDE = `${MOUNT_CGROUPS} && echo $$ > "/sys/fs/cgroup/$0/cgroup.procs" 
 /**
  * Mounts private copies of the files that systemd would change; with "layers", all changes to programs, /etc and /var
  * are private. With a host name, it has a boot id and enabled units of its own. Then starts systemd, which
- * may neither set the clock nor reboot the host.
+ * may neither set the clock nor reboot the host. LAB_UNIT_PATH and LAB_GENERATOR_PATH give it further units, and generators.
  */
 const INSIDE = `set -e
 home="$0"
@@ -71,8 +71,8 @@ if [ -n "$2" ]; then
   chmod 1777 /dev/shm
   ln -s /proc/self/fd /dev/fd
 fi
-export container=systole-test SYSTEMD_UNIT_PATH="$units"
-export SYSTEMD_GENERATOR_PATH="$home/none" SYSTEMD_ENVIRONMENT_GENERATOR_PATH="$home/none"
+export container=systole-test SYSTEMD_UNIT_PATH="$units\${LAB_UNIT_PATH:+:$LAB_UNIT_PATH}"
+export SYSTEMD_GENERATOR_PATH="\${LAB_GENERATOR_PATH:-$home/none}" SYSTEMD_ENVIRONMENT_GENERATOR_PATH="$home/none"
 exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio ${INIT} --system --unit=multi-user.target --log-target=console`;
 
 /** `unitOf`: the text of a node's unit. Where there is none, a package that the test installs has to bring it. */

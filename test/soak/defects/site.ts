@@ -156,7 +156,7 @@ export class Site {
 }
 
 /** Each power cut unmounts overlays, which would sync the host's disk. */
-function memoryDirectory(scope: Scope): string {
+export function memoryDirectory(scope: Scope): string {
   const directory = mkdtempSync(join(tmpdir(), "lab-"));
   runSync(["mount", "-t", "tmpfs", "-o", "mode=755", "disks", directory]);
   scope.after(() => {
