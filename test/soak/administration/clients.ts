@@ -19,7 +19,7 @@ const WRITE_POLL_MS = 200;
 
 export class Clients {
   readonly #clients = new Map<Service, Client>();
-  readonly #outcomes = new EventEmitter();
+  readonly #outcomes = new EventEmitter().setMaxListeners(0);
   readonly #hosts: readonly Host[];
   readonly #send: (order: Order) => void;
   #lastId = 0;
@@ -35,7 +35,7 @@ export class Clients {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     });
     child.on("message", ({ id, isServed }: Outcome) => this.#outcomes.emit(`${id}`, isServed));
-    this.#send = (order) => child.send(order);
+    this.#send = (order) => child.send(order, (error) => error && this.#outcomes.emit(`${order.id}`, false));
     this.#hosts = hosts;
 
     for (const service of services) {

@@ -84,6 +84,7 @@ export class Host {
 
     const units = services.map(unitsOf).join(" ");
     await this.sh(`${this.#systemFiles()}
+      hostname -F /etc/hostname
       printf '#!/bin/sh\\nexit 101\\n' | install /dev/stdin /usr/sbin/policy-rc.d
       echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
       if [ -e /usr/sbin/exim4 ]; then dpkg --purge --force-depends exim4 exim4-{base,config,daemon-light}; fi
@@ -176,6 +177,7 @@ export class Host {
     const network = `[Match]\nName=eth0\n[Network]\nAddress=192.0.2.${id}/24\nLinkLocalAddressing=no\nKeepConfiguration=yes\n`;
     const packaged = (name: string) => readFileSync(join(ROOT, "runtime/packaging/debian", name), "utf8");
     const files = {
+      "/etc/hostname": `${this.name}\n`,
       "/etc/hosts": `127.0.0.1 localhost\n127.0.1.1 ${this.name}.test ${this.name}\n`,
       "/etc/fstab": "backups /var/backups tmpfs size=1m 0 0\n",
       "/etc/systemd/network/10-eth0.network": network,

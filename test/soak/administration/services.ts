@@ -73,7 +73,7 @@ export const SERVICES: readonly Service[] = [
     unit: "uuidd.service",
     triggers: ["uuidd.socket"],
     daemon: "uuidd",
-    configuration: dropIn("uuidd.socket", "port", "[Socket]", "ListenStream=7000"),
+    configuration: dropIn("uuidd.socket", "port", "[Socket]", "ListenStream=", "ListenStream=7000"),
     // A random UUID, after its length.
     client: { port: 7000, request: "\x03", answer: "^\x10\0\0\0" },
   },

@@ -82,7 +82,7 @@ export class Site {
     for (const service of services) {
       const { name } = service;
       await site.systole(
-        `resource create ${name}-ip ip-address --param address=${addressOf(service)}/24 --group ${name}-group`,
+        `resource create ${name}-ip ip-address --param address=${addressOf(service)}/24 --group ${name}-group --no-wait`,
       );
       await site.control(service, trials.find((trial) => trial.service === service)?.control ?? "agent");
     }
