@@ -2,7 +2,7 @@
 // process table.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { findProcesses } from "../../../runtime/os/processes/find.ts";
 import { procText } from "../../../runtime/os/processes/proc.ts";
 import { eventually } from "../../eventually.ts";
@@ -23,7 +23,8 @@ const SCRIPT_TIMEOUT_MS = 600_000;
 
 const PROGRAMS = {
   reinstall: `exec dpkg --install --force-confold ${PACKAGE_DIRECTORY}/"$1"_*.deb`,
-  "kill-daemon": 'pkill -KILL --parent 1 --exact "$1"',
+  // A simple unit is active before its daemon runs.
+  "kill-daemon": 'for _ in $(seq 25); do pkill -KILL --parent 1 --exact "$1" && exit; sleep 0.2; done; exit 1',
   // Keeps a unit in its start or stop, once, until the file is removed.
   hold: 'mv "/run/$1.armed" "/run/$1.held" 2>/dev/null || exit 0\nwhile [ -e "/run/$1.held" ]; do sleep 0.2; done',
 };
@@ -40,8 +41,6 @@ export class Host {
 
     const command = `ExecStart=${process.execPath} ${PROGRAM} node ${machine.node.configPath}`;
     machine.unit("systole.service", UNIT.replace(/^ExecStart=.*$/m, command));
-    // A real-time node would preempt the other tests.
-    machine.unit("systole.service.d/priority.conf", "[Service]\nCapabilityBoundingSet=~CAP_SYS_NICE\n");
 
     // An empty file masks a dependency or a unit.
     for (const directory of readdirSync(DEBIAN_UNITS).filter((entry) => entry.endsWith(".target.wants"))) {
@@ -64,7 +63,7 @@ export class Host {
   /** Waits for systemd, and then puts the rest of the host's files out of the reach of the packages' scripts. */
   async isolate(): Promise<void> {
     await eventually(() => this.machine.isBooted, `${this.name} boots`);
-    const kept = [this.#cluster.directory, ROOT, process.execPath, PACKAGE_DIRECTORY];
+    const kept = [this.#cluster.directory, ROOT, dirname(PROGRAM), process.execPath, PACKAGE_DIRECTORY];
     await this.sh(`mount -t tmpfs tmp /mnt
       for path in ${kept.filter((path) => path.startsWith("/tmp/")).join(" ")}; do
         [ -d "$path" ] || path=$(dirname "$path")

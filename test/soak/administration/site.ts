@@ -19,6 +19,8 @@ import { addressOf, type Service, unitsOf } from "./services.ts";
 const FENCE_DEVICE = join(import.meta.dirname, "../../lab/machine-power.ts");
 /** An installation can starve a node on a busy machine. */
 const PATIENT = { detectionTimeoutMs: 15_000, mainSilenceMs: 60_000 };
+/** A real-time node would preempt the other tests. */
+const ORDINARY_PRIORITY = { realTimePriority: false, warnWithoutPriority: false };
 /** That of `resource create`. */
 const DEFAULT_MONITOR_SECONDS = 10;
 /** After this, the repair reboots the machines. */
@@ -59,7 +61,7 @@ export class Site {
     const { services, trials } = options;
     const directory = memoryDirectory(scope);
     const plugin = join(directory, "machine-power.mjs");
-    const config = { ...PATIENT, quorum: { twoNode: true }, plugins: [plugin] };
+    const config = { ...PATIENT, ...ORDINARY_PRIORITY, quorum: { twoNode: true }, plugins: [plugin] };
     const cluster = await Cluster.create(scope, {
       nodes: 2,
       networks: true,
@@ -166,6 +168,7 @@ export class Site {
 
   async #restore(service: Service): Promise<void> {
     const { name } = service;
+    await Promise.all(this.hosts.map((host) => host.sh(`rm -f /run/${name}-*.{armed,held}`)));
     await eventually(() => this.isIdle, "the cluster is idle", { timeoutMs: REPAIR_TIMEOUT_MS });
     const isDead = async (host: Host) => this.shownOn(name).includes(host.name) && !(await host.copyOf(service));
     if ((await Promise.all(this.hosts.map(isDead))).includes(true))

@@ -20,6 +20,9 @@ const BUSY_MONITOR_RUN_MS = 10_000;
 /** A start and a stop that both time out. */
 const SETTLE_TIMEOUT_MS = 210_000;
 const POLL_MS = 200;
+const EXEC_LIMIT = { timeoutMs: 10_000 };
+/** The first events show the cause, and the rest its consequences. */
+const MAX_EVENTS = 15;
 
 export interface Result {
   readonly findings: readonly Finding[];
@@ -49,7 +52,10 @@ async function collect(site: Site, trial: Trial, story: string[]): Promise<Evide
   assert.ok(active !== undefined && standby !== undefined, `${service.name}-ip runs`);
   const host = place === "active" ? active : standby;
   if (step.preparation !== undefined) await host.sh(step.preparation);
-  if (phase === "starting") await site.systole(`resource stop ${service.name} --yes --wait`);
+  if (phase === "starting") {
+    await site.systole(`resource stop ${service.name} --yes --wait`);
+    assert.ok(!(await site.clients.isServed(service)), `${service.name} still serves after \`resource stop\``);
+  }
 
   const firstEvent = site.cluster.watch.events.length;
   const release = await enterPhase(site, trial, active);
@@ -60,6 +66,9 @@ async function collect(site: Site, trial: Trial, story: string[]): Promise<Evide
   const running = host.attempt(script);
   await release(host, running);
   const { code, out, err } = await running;
+  // A simple unit is active before its daemon runs.
+  const isStartedByHand = code === 0 && step.starts === "surely" && host === standby;
+  if (isStartedByHand) await eventually(() => host.copyOf(service), `a copy runs on ${host.name}`, EXEC_LIMIT);
   const afterStep = await site.copiesOf(service);
   story.push(`${host.name}# ${script}`, ...`${out}${err}`.trim().split("\n").slice(-8).filter(Boolean));
   story.push(`exit code ${code}; copies: ${JSON.stringify(afterStep)}`);
@@ -71,7 +80,8 @@ async function collect(site: Site, trial: Trial, story: string[]): Promise<Evide
     kind === "operation" && /^(start|stop|.*-failed)$/.test(code) ? [{ resource, node, code }] : [],
   );
   const told = events.filter(({ kind, severity }) => kind === "operation" || severity !== "info");
-  story.push(...new Set(told.map(({ text }) => `event: ${text}`)), `after one round: ${JSON.stringify(last)}`);
+  const texts = [...new Set(told.map(({ text }) => `event: ${text}`))];
+  story.push(...texts.slice(0, MAX_EVENTS), `after one round: ${JSON.stringify(last)}`);
   // Only a step that competes with the cluster for the unit has a reason to fail.
   assert.ok(code === 0 || isFenced() || (place === "active" && phase !== "running"), "the step has failed");
 
