@@ -264,6 +264,38 @@ test("a writer of the data is proven only by its command, because it may be a ba
   assert.deepEqual(await find(["3>>"], { MODE: "debug" }), [[pid, "other", "command"]]);
 });
 
+test("the same command is no proof if the process does not use the declared data", async () => {
+  const script = join(directory, "indexer");
+  writeFileSync(script, "#!/bin/sh\necho 1\nread line\n", { mode: 0o755 });
+  const { pid } = await startByHand(script, []);
+  const data = [join(directory, "var/index")];
+
+  assert.deepEqual(await act("find", [script, []]), [[pid, "other", "command"]]);
+  assert.deepEqual(await act("find", [script, [], [], { paths: data, data }]), [[pid, "other", "possible"]]);
+});
+
+test("the same command is no proof if the process has an undeclared user", { skip: requires("root") }, async () => {
+  const { pid } = await startByHand("sh", ["-c", "echo 1; exec sleep 4242"], { uid: 1 });
+  await eventually(async () => (await act("inspect", [pid])) === "4242", "it sleeps");
+
+  assert.deepEqual(await act("find", ["sleep", ["4242"]]), [[pid, "other", "possible"]]);
+  assert.deepEqual(await act("find", ["sleep", ["4242"], [], { user: "daemon" }]), [[pid, "other", "command"]]);
+});
+
+test("process is not ready beside a server that answers its URL, but beside a proxy whose backend is down", async () => {
+  const results = [];
+  for (const status of [200, 502]) {
+    const server = `const s = require("http").createServer((_, r) => r.writeHead(${status}).end())
+      .listen(0, "127.0.0.1", () => console.log("" + s.address().port))`;
+    const { pid, printed: port } = await startByHand(process.execPath, ["-e", server]);
+    const parameters = { program: "sleep", arguments: "4243", readyUrl: `http://127.0.0.1:${port}/` };
+    const resource = { id: "app", class: "ocf", provider: "systole", type: "process" };
+    const { result } = await host.preflight({ resource, parameters, meta: {}, timeoutMs: 60_000 });
+    results.push(result === "ready" ? result : JSON.stringify(result).includes(`notReady":"node (pid ${pid})`));
+  }
+  assert.deepEqual(results, [true, "ready"]);
+});
+
 test("where the resource is excluded, only a process that writes its data is a copy", async () => {
   const file = writeScript("var/spool/log", "");
   const script = writeScript("stock", IDLE.replace("echo", `[ -z "$WRITE" ] || exec 3>>${file}\necho`));
