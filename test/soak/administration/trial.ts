@@ -93,8 +93,14 @@ async function collect(site: Site, trial: Trial, story: string[]): Promise<Evide
     longestGapMs: site.clients.longestGapMs(other, since.ms),
   }));
   return {
-    ...{ active: active.name, standby: standby.name, hasStepSucceeded: code === 0 },
-    ...{ before, afterStep, last, isIdle, operations },
+    active: active.name,
+    standby: standby.name,
+    hasStepSucceeded: code === 0,
+    before,
+    afterStep,
+    last,
+    isIdle,
+    operations,
     bystanders: await Promise.all(bystanders),
     fenced: site.power.fenced.slice(since.fences),
   };
