@@ -173,7 +173,7 @@ export class Host {
   /** Without KeepConfiguration, a restart of systemd-networkd removes the virtual IPs. */
   #systemFiles(): string {
     const { id } = this.machine.node;
-    const network = `[Match]\nName=eth0\n[Network]\nAddress=192.0.2.${id}/24\nLinkLocalAddressing=no\nKeepConfiguration=yes\n`;
+    const network = `[Match]\nName=eth0\n[Network]\nAddress=192.0.2.${id}/24\nLinkLocalAddressing=no\nKeepConfiguration=static\n`;
     const packaged = (name: string) => readFileSync(join(ROOT, "runtime/packaging/debian", name), "utf8");
     const files = {
       "/etc/hostname": `${this.name}\n`,

@@ -45,6 +45,7 @@ export const SERVICES: readonly Service[] = [
     daemon: "master",
     configuration: "postconf inet_interfaces=all smtpd_peername_lookup=no",
     client: { port: 25, request: "", answer: "^220 " },
+    isStoppedByUpgrade: true,
   },
   {
     name: "postgresql",

@@ -80,6 +80,8 @@ export class Site {
     const fencing = `<primitive id="power" class="stonith" type="systole:machine-power"><instance_attributes id="power-params">${parameters}</instance_attributes></primitive>`;
     const contents = { fencing, resources: "", options: { "stonith-action": "off" } };
     await cluster.give(cluster.node("n1"), configuration(cluster, contents));
+    // As `cluster init` does.
+    await site.systole("defaults set resource-stickiness 1");
 
     for (const service of services) {
       const { name } = service;
