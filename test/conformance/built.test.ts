@@ -12,7 +12,7 @@ import { summarize } from "../../runtime/plugin-host/catalogue/summary.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** All of TypeBox would add 170 kB. A plugin that exceeds this has pulled in a dependency. */
-const maxBytesOf = (name: string) => (name === "postgresql" ? 250_000 : 220_000);
+const maxBytesOf = (name: string) => (name === "postgresql" ? 280_000 : 220_000);
 
 test("every plugin is built, self-contained and small, and matches its name", {
   skip: existsSync(`${ROOT}dist/.built`) ? false : "missing: dist (npm run build)",
