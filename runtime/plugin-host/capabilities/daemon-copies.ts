@@ -19,7 +19,7 @@ import { allPids, isAlive, procText } from "../../os/processes/proc.ts";
 import { tokenOf } from "../../os/processes/service-search.ts";
 import { hasConfiguration, hasFurtherConfiguration } from "./copies/configuration.ts";
 import { type Candidate, candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
-import { heldBy, withDescendants } from "./copies/family.ts";
+import { heldBy, serviceUnitOf, withDescendants } from "./copies/family.ts";
 import { hasOtherMounts } from "./copies/mounts.ts";
 import { matchOf } from "./copies/rule.ts";
 import { type DeclaredCommand, Files, resolveTargets, type Target } from "./copies/target.ts";
@@ -111,7 +111,7 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   const match = doubt === undefined || likeness.match === "address" ? likeness.match : "possible";
 
   const name = procText(`${pid}/comm`)?.trim();
-  const unit = live.parent === 1 ? /\/([^/\n]+\.service)$/m.exec(procText(`${pid}/cgroup`) ?? "")?.[1] : undefined;
+  const unit = serviceUnitOf(pid);
   const isManaged = (markOf(pid) ?? (await tokenOf(pid, ticksSinceBoot()))) !== undefined;
   const startedBy = isManaged ? "cluster" : "other";
   return { identity: live.identity, ...given({ name, unit, doubt }), startedBy, match, ...addressesOf(held) };

@@ -88,6 +88,16 @@ export class DaemonProcesses {
     return this.#groups().some(isPopulated);
   }
 
+  /** Whether an earlier stop has signalled the daemon, and was interrupted. */
+  get isStopping(): boolean {
+    return this.#record.isStopping === true;
+  }
+
+  noteStopping(): void {
+    this.#record = { ...this.#record, isStopping: true };
+    if (readRecord(this.#state)?.token === this.#record.token) succeeds(() => writeRecord(this.#state, this.#record));
+  }
+
   killMembers(): void {
     for (const group of this.#groups()) killMembers(group);
   }

@@ -16,6 +16,8 @@ const recordMembers = {
   sessions: Type.Optional(Type.Array(Type.Object({ group: Type.String(), inode: Type.Number() }))),
   /** Absent with a group, where the system allows none, and in records of feature level 1. */
   mark: Type.Optional(Type.Integer()),
+  /** A stop has signalled it. */
+  isStopping: Type.Optional(Type.Boolean()),
   program: Type.String(),
   logFile: Type.String(),
   /** Device and inode of the log file. */

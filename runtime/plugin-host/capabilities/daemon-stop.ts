@@ -8,22 +8,45 @@ import { backoff } from "../../kernel/backoff.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { lives, signalProcess } from "../../os/processes/find.ts";
 import { startMemoryReader } from "../../os/processes/memory-files.ts";
-import { processFacts, trySignal } from "../../os/processes/proc.ts";
+import { childrenOf, processFacts, procText, trySignal } from "../../os/processes/proc.ts";
 import type { DaemonProcesses } from "./daemon-processes.ts";
 import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 
 /** Cap of the backoff with which a stopping daemon is polled. */
 const MAX_POLL_MS = 20;
+/** About 100 ms. Only a longer stop is recorded, so that most need no further write. */
+const QUICK_STOP_POLLS = 8;
+const USER_SWITCHES = ["su", "runuser"];
 /** A thread starts within this time, unless the machine is overloaded. */
 const READER_START_MS = 200;
 
-/** Signals a leader that lives. Returns whether its process group has got the signal too. */
-function signalFirst(leader: ProcessIdentity, signal: NodeJS.Signals, to: DaemonStop["to"]): boolean {
-  // The program may have left its process group.
-  if (to !== "leader" && lives(leader) && trySignal(-leader.pid, signal)) return true;
+/** At a signal, these kill their command two seconds later. They exit by themselves when it has. */
+function isUserSwitch(pid: number): boolean {
+  return USER_SWITCHES.includes(procText(`${pid}/comm`)?.trim() ?? "") && (childrenOf(pid)?.length ?? 0) > 0;
+}
 
-  signalProcess(leader, signal);
-  return false;
+/** The process itself, or the command that it runs as another user. */
+function behindSwitch(pid: number): number[] {
+  return isUserSwitch(pid) ? (childrenOf(pid) ?? []).flatMap(behindSwitch) : [pid];
+}
+
+/** Signals a leader that lives, by default with its process group. Returns a test of which processes that covers. */
+function signalFirst(
+  leader: ProcessIdentity,
+  all: readonly ProcessIdentity[],
+  signal: NodeJS.Signals,
+  to: DaemonStop["to"],
+): (pid: number) => boolean {
+  if (!lives(leader)) return () => false;
+
+  const isInGroup = (pid: number) => to !== "leader" && processFacts(pid)?.group === leader.pid;
+  const first = [leader.pid, ...all.map(({ pid }) => pid).filter(isInGroup)];
+  // The program may have left its process group.
+  if (to !== "leader" && !first.some(isUserSwitch) && trySignal(-leader.pid, signal)) return isInGroup;
+
+  const targets = new Set(first.flatMap(behindSwitch));
+  for (const identity of all.filter(({ pid }) => targets.has(pid))) signalProcess(identity, signal);
+  return (pid) => targets.has(pid);
 }
 
 /** The leader gets the signal first. Once it has exited, so does each process that has not got it yet. */
@@ -37,18 +60,20 @@ export async function stopDaemon(
   // The search for what the daemon leaves behind needs this thread. Until the signal, clients are still served.
   if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
 
+  // After an interrupted stop, any file that is open may be that of a save.
   const signal = readSignal(options.signal ?? "SIGTERM");
-  const isGraceOver = await beginGracePeriod(options.graceMs, lives(leader) ? [leader.pid] : [], call);
+  const unsignalled = lives(leader) && !processes.isStopping ? [leader.pid] : [];
+  const isGraceOver = await beginGracePeriod(options.graceMs, unsignalled, call);
 
   // Before the signal, while the descendants still have their parents.
-  processes.follow();
+  const all = processes.follow();
   let isKilling = options.graceMs === 0;
-  const hasSignalledGroup = !isKilling && signalFirst(leader, signal, options.to);
-  const isUnsignalled = ({ pid }: ProcessIdentity) => !hasSignalledGroup || processFacts(pid)?.group !== leader.pid;
+  const isSignalled = isKilling ? () => true : signalFirst(leader, all, signal, options.to);
   let hasSignalledRest = false;
 
   for (let retry = 0; ; retry += 1) {
     if (isKilling) kill(leader, processes);
+    if (retry === QUICK_STOP_POLLS) processes.noteStopping();
     await wait(backoff(retry, 1, MAX_POLL_MS), undefined, { signal: abort });
 
     // The leader is checked once per round: it may end between two checks, and its children would then be missed.
@@ -58,7 +83,8 @@ export async function stopDaemon(
 
     if (!leaderLives && !hasSignalledRest && !isKilling) {
       hasSignalledRest = true;
-      for (const identity of left.filter(isUnsignalled)) signalProcess(identity, signal);
+      const rest = left.filter(({ pid }) => !isSignalled(pid) && !isUserSwitch(pid));
+      for (const identity of rest) signalProcess(identity, signal);
     }
     isKilling ||= await isGraceOver(left.map(({ pid }) => pid));
   }
@@ -67,7 +93,7 @@ export async function stopDaemon(
 function kill(leader: ProcessIdentity, processes: DaemonProcesses): void {
   const left = processes.follow();
   processes.killMembers();
-  signalFirst(leader, "SIGKILL", undefined);
+  if (lives(leader)) trySignal(-leader.pid, "SIGKILL");
   for (const identity of left) signalProcess(identity, "SIGKILL");
 }
 

@@ -10,7 +10,7 @@ import { readMemoryFile } from "../../../os/processes/memory-files.ts";
 import { procLink, procText } from "../../../os/processes/proc.ts";
 import { placesOf } from "../../../os/programs/find-program.ts";
 import { findAccount } from "../../../os/programs/user.ts";
-import { heldBy, withDescendants } from "./family.ts";
+import { heldBy, serviceUnitOf, withDescendants } from "./family.ts";
 import type { Evidence } from "./rule.ts";
 import { type Argument, type Files, RUNTIME, splitOptions, type Target } from "./target.ts";
 
@@ -151,9 +151,10 @@ function uidOf({ thread }: Candidate): number {
   return Number(/^Uid:\s+(\d+)/m.exec(procText(`${thread}/status`) ?? "")?.[1]);
 }
 
-/** Another instance can have the same command, and take its data from its user or from an undeclared variable. */
-function needsMore(candidate: Candidate, { data = [], user }: Target): boolean {
-  return data.length > 0 || (user === undefined && uidOf(candidate) !== process.getuid?.());
+function isSetApart(candidate: Candidate, { user, names }: Target): boolean {
+  const unit = serviceUnitOf(candidate.pid);
+  const isInOtherUnit = unit !== undefined && !names.some((name) => unit === `${name}.service`);
+  return isInOtherUnit || (user === undefined && uidOf(candidate) !== process.getuid?.());
 }
 
 async function settingsOf(candidate: Candidate, target: Target, files: Files): Promise<Evidence["settings"]> {
@@ -257,6 +258,8 @@ export async function evidenceOf(
     files: candidate.isInContainer ? "unknown" : named === "unknown" && isInPath ? "same" : named,
     address: isAlike && address === "absent" && (await listensAnywhere(candidate)) ? "other" : address,
     usesData,
-    needsMore: needsMore(candidate, target),
+    sharesOnlyDirectory: named === "unknown" && isInPath,
+    hasDeclaredData: (target.data ?? []).length > 0,
+    isSetApart: isSetApart(candidate, target),
   };
 }

@@ -1,9 +1,9 @@
-// Finds the descendants of a process, and the sockets that processes hold.
+// Finds the descendants and the unit of a process, and the sockets that processes hold.
 
 import type { ProcessIdentity } from "../../../../sdk/mod.ts";
 import { processTrees } from "../../../os/processes/descendants.ts";
 import { liveThread, openFilesOf } from "../../../os/processes/inspect.ts";
-import { isAlive } from "../../../os/processes/proc.ts";
+import { isAlive, processFacts, procText } from "../../../os/processes/proc.ts";
 
 /** The live ones of these processes, and their descendants. */
 export function withDescendants(roots: readonly ProcessIdentity[]): ProcessIdentity[] {
@@ -12,6 +12,13 @@ export function withDescendants(roots: readonly ProcessIdentity[]): ProcessIdent
   if (first === undefined) return [];
 
   return processTrees(live.map(({ pid }) => pid)).map(({ pid, startTicks }) => ({ ...first, pid, startTicks }));
+}
+
+/** The systemd service in which it runs as a child of systemd, unless this process runs there too. */
+export function serviceUnitOf(pid: number): string | undefined {
+  const unitOf = (process: number | "self") => /\/([^/\n]+\.service)$/m.exec(procText(`${process}/cgroup`) ?? "")?.[1];
+  const unit = processFacts(pid)?.parent === 1 ? unitOf(pid) : undefined;
+  return unit === unitOf("self") ? undefined : unit;
 }
 
 export async function heldBy<Held extends { socket: string }>(pids: readonly number[], sockets: readonly Held[]) {

@@ -20,13 +20,16 @@ export interface Evidence {
   readonly address: "same" | "wider" | "narrower" | "other" | "absent" | "undeclared";
   /** It has a file of the data open for writing, or works in a declared path and hides its arguments. */
   readonly usesData: boolean;
-  /** Its command alone does not identify the service: it has declared data, or the process runs as an undeclared user. */
-  readonly needsMore: boolean;
+  /** Whether `files` is `same` only because it works in a declared path. */
+  readonly sharesOnlyDirectory: boolean;
+  readonly hasDeclaredData: boolean;
+  /** It runs as an undeclared user, or in a unit that is not named after the program, as another instance would. */
+  readonly isSetApart: boolean;
 }
 
 /** Undefined if it is something else. */
 export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "address"> | undefined {
-  const { program, hasArguments, settings, files, address, usesData, needsMore } = evidence;
+  const { program, hasArguments, settings, files, address, usesData } = evidence;
   if (program === "other" || files === "other") return undefined;
 
   const listens = address === "same" || address === "wider";
@@ -35,8 +38,13 @@ export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "addre
   const isIdentical = hasCommand && settings === "same";
   const usesFiles = files === "same" || usesData;
   if (hasCommand && address === "same") return "command";
-  if (isIdentical && (overlaps || (address === "undeclared" && !needsMore))) return "command";
-  if (hasCommand && settings !== "unset" && usesFiles && address !== "other") return "command";
+  if (isIdentical && overlaps) return "command";
+
+  // Without the address, an equal command may take its data from its user or from an undeclared variable.
+  const { sharesOnlyDirectory, hasDeclaredData, isSetApart } = evidence;
+  const hasOwnFiles = usesData || (files === "same" && !(sharesOnlyDirectory && isSetApart));
+  if (isIdentical && address === "undeclared" && !hasDeclaredData && !isSetApart) return "command";
+  if (hasCommand && settings !== "unset" && hasOwnFiles && address !== "other") return "command";
 
   // Another command needs the address: a second instance, a backup or a check may use the same files.
   if (listens && (program === "unknown" ? usesData : usesFiles)) return "program";

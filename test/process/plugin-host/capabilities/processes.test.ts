@@ -275,11 +275,18 @@ test("the same command is no proof if the process does not use the declared data
 });
 
 test("the same command is no proof if the process has an undeclared user", { skip: requires("root") }, async () => {
-  const { pid } = await startByHand("sh", ["-c", "echo 1; exec sleep 4242"], { uid: 1 });
+  mkdirSync(join(directory, "var/shared"), { recursive: true });
+  const { pid } = await startByHand("sh", ["-c", "echo 1; exec sleep 4242"], {
+    uid: 1,
+    cwd: join(directory, "var/shared"),
+  });
   await eventually(async () => (await act("inspect", [pid])) === "4242", "it sleeps");
 
   assert.deepEqual(await act("find", ["sleep", ["4242"]]), [[pid, "other", "possible"]]);
   assert.deepEqual(await act("find", ["sleep", ["4242"], [], { user: "daemon" }]), [[pid, "other", "command"]]);
+
+  const inData = { paths: [join(directory, "var/shared")], data: [join(directory, "var/shared")] };
+  assert.deepEqual(await act("find", ["sleep", ["4242"], [], inData]), [[pid, "other", "possible"]]);
 });
 
 test("process is not ready beside a server that answers its URL, but beside a proxy whose backend is down", async () => {
