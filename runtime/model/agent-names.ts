@@ -49,3 +49,8 @@ export function shortName({ class: kind, provider, type = "" }: AgentAttributes)
 /** The built-in agent of the connection to a remote node. */
 export const CONNECTION_AGENT = { class: "ocf", provider: "pacemaker", type: "remote" } as const;
 export const REMOTE_AGENT = `${CONNECTION_AGENT.class}:${CONNECTION_AGENT.provider}:${CONNECTION_AGENT.type}` as const;
+
+/** The unit of a resource of the class `systemd`. */
+export function unitOf(type: string): string {
+  return /\.(service|socket|timer|target|mount|path)$/.test(type) ? type : `${type}.service`;
+}

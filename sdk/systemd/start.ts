@@ -44,6 +44,13 @@ export async function startFamily(deps: UnitDeps, family: Family): Promise<void>
   if (failed !== undefined) throw new AgentError("generic", await describeFailure(deps.access, idOf(failed), failed));
 
   const [name] = missing.map(idOf);
+  const isTransient =
+    unitProperty(family.main, "Type") === "oneshot" && unitProperty(family.main, "RemainAfterExit") === "no";
+  if (name !== undefined && isTransient)
+    throw new AgentError(
+      "generic",
+      `${name} is not running, because it is a one-shot unit. Set RemainAfterExit=yes in it.`,
+    );
   if (name !== undefined)
     throw new AgentError(
       "generic",

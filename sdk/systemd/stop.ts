@@ -11,6 +11,8 @@ import { idOf, listProperty, type ShownUnit, unitProperty } from "./properties.t
 
 /** Share of the stop's timeout after which the units are killed. */
 const GRACEFUL_SHARE = 0.8;
+/** Share after which the stop no longer waits for other units to stop first. */
+const PATIENT_SHARE = 0.5;
 
 export interface UnitDeps {
   readonly access: SystemdAccess;
@@ -37,6 +39,8 @@ export class UnitStop {
   readonly #family: Family;
   /** The time that is left when the units are killed. */
   readonly #killAtMs: number;
+  /** The time that is left when the unit's job stops waiting for its turn. Negative once that has happened. */
+  #skipQueueAtMs: number;
   /** By unit that another resource can trigger: the run that has to end. */
   readonly #triggeredRuns = new Map<string, string>();
   /** The units whose leftover processes have been dealt with. */
@@ -47,6 +51,7 @@ export class UnitStop {
     const remainingMs = deps.call.remainingMs();
     this.#deps = deps;
     this.#family = family;
+    this.#skipQueueAtMs = Number.isFinite(remainingMs) ? remainingMs * (1 - PATIENT_SHARE) : -1;
     this.#killAtMs = deps.call.neverKills || !Number.isFinite(remainingMs) ? -1 : remainingMs * (1 - GRACEFUL_SHARE);
   }
 
@@ -66,6 +71,7 @@ export class UnitStop {
 
       // Again at each poll: an administrator's start replaces the job.
       await this.#requestStop(busy.filter(needsRequest));
+      await this.#skipQueueIfLate(busy);
       await this.#killIfLate(left);
       await manager.pause();
     }
@@ -111,6 +117,20 @@ export class UnitStop {
     const isTaken = async () => (await this.#read(names)).every((unit) => hasJob(unit) || !needsRequest(unit));
     const refusal = await manager.request(["stop", "--no-block", ...options, "--", ...names], isTaken);
     if (refusal !== undefined) throw new AgentError("generic", refusal);
+  }
+
+  /** A unit that depends on this one stops first. If that is slow, the service would get no time for a clean stop. */
+  async #skipQueueIfLate(busy: readonly ShownUnit[]): Promise<void> {
+    const { access, call } = this.#deps;
+    const name = idOf(this.#family.main);
+    const isWaiting = busy.some((unit) => idOf(unit) === name && hasJob(unit) && needsRequest(unit));
+    if (!isWaiting || call.remainingMs() > this.#skipQueueAtMs) return;
+
+    const { code } = await access.systemctl(["stop", "--no-block", "--job-mode=ignore-dependencies", "--", name]);
+    if (code !== 0) return;
+
+    this.#skipQueueAtMs = -1;
+    access.warn(`${name} has waited for other units to stop, and now stops before them. See: systemctl list-jobs`);
   }
 
   /** Processes that outlive their unit may still be saving data. */

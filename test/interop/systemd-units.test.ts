@@ -134,13 +134,16 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
 
 test("the creation takes the unit's timeouts, and names what else starts it, as doctor does", { skip }, async (t) => {
   const { cluster, sh } = await startSite(t, () => ({
-    "slow.service": `${SLEEP}TimeoutStartSec=infinity\nTimeoutStopSec=4min\n`,
+    "slow.service": `${SLEEP}TimeoutStartSec=infinity\nTimeoutStopSec=5min\n`,
     "endless.service": `${SLEEP}TimeoutStopSec=1h\n`,
     "wanted.service": SLEEP,
     "booted.service": `[Unit]\nWants=wanted.service\n${WRAPPER}`,
     "multi-user.target.d/more.conf": "[Unit]\nWants=booted.service\n",
     "job.service": SLEEP,
     "job.timer": "[Timer]\nOnActiveSec=1h\n",
+    "stack.target": "[Unit]\nWants=loose.service wanted.service\n",
+    "loose.service": SLEEP,
+    "front.service": `[Unit]\nRequires=slow.service\n${SLEEP}`,
     "stubborn.service": SLEEP,
     "stubborn.service.d/zzz.conf": "[Service]\nRestart=always\n",
   }));
@@ -151,17 +154,34 @@ test("the creation takes the unit's timeouts, and names what else starts it, as 
   assert.doesNotMatch(await create("slow"), /Warning/);
   assert.match(await create("endless"), /shutdown-escalation/);
   const operations = await sh("systole cib query");
-  for (const id of ["slow-start-advised-100s", "slow-stop-advised-5m", "endless-stop-advised-100s"])
+  for (const id of ["slow-start-advised-100s", "slow-stop-advised-380s", "endless-stop-advised-100s"])
     assert.ok(operations.includes(id), `${id} in ${operations}`);
 
   const causes = {
     wanted: /starts wanted\.service/,
     job: /disable --now job\.timer/,
+    front: /front starts that of slow/,
     stubborn: /zzz\.conf sets Restart=always/,
   };
   for (const [id, cause] of Object.entries(causes)) assert.match(await create(id, AGENTS.class), cause);
   const { out } = await cluster.attempt(cluster.node("n1"), "systole doctor");
   for (const cause of Object.values(causes)) assert.match(out, cause);
+
+  const target = await sh("systole resource create stack systemd:stack.target --disabled");
+  assert.deepEqual(target.match(/starts \S+, but does not stop it/g), ["starts loose.service, but does not stop it"]);
+
+  await sh(/systole constraint add .*/.exec(out)?.[0] ?? "false");
+  assert.doesNotMatch((await cluster.attempt(cluster.node("n1"), "systole doctor")).out, causes.front);
+});
+
+test("a unit gets a clean stop although a unit outside the cluster is slow to stop before it", { skip }, async (t) => {
+  const { sh, failures } = await startSite(t, () => ({
+    "app.service": `${SLEEP}ExecStop=/bin/touch /run/clean\n`,
+    "local.service": `[Unit]\nRequires=app.service\nAfter=app.service\n${SLEEP}ExecStop=/bin/sleep 600\nTimeoutStopSec=600\n`,
+  }));
+  await sh(`systole resource create app ${AGENTS.class("app.service")} --op "stop timeout=12s" --wait`);
+  await sh("systemctl start local; systole resource stop app --wait; test -e /run/clean");
+  assert.deepEqual(failures(), []);
 });
 
 test("systemd-unit waits for its address, names a taken port, and detects a hang but not a restart", {

@@ -17,7 +17,7 @@ import type { IfMissing } from "../existing/compare.ts";
 import { existingResource } from "../existing/elements.ts";
 import type { Session } from "../session.ts";
 import { siteDefaultsFor } from "./site-defaults.ts";
-import { type UnitAdvice, unitAdvice } from "./unit-advice.ts";
+import { dependencyWarnings, type UnitAdvice, unitAdvice } from "./unit-advice.ts";
 
 const SERVICE_MONITOR = "10s";
 /** Each monitor logs in to the device, and many devices tolerate few logins. */
@@ -105,7 +105,10 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
       advice ??= await unitAdvice(session, cib, { ...resource, agent });
       return createAsAdvised(cib, resource, advice);
     },
-    check: checkAgents(session, force),
+    check: async (before, after) => [
+      ...(await checkAgents(session, force)(before, after)),
+      ...(advice === undefined ? [] : dependencyWarnings(after, id, advice)),
+    ],
     goal: (cib) => (disabled || isDisabled(cib, id) ? undefined : { kind: "running", resources: [id], otherwise }),
     force,
   });

@@ -5,6 +5,7 @@ import { groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
 import { traitsOf, traitValues } from "../../model/plugins/traits.ts";
+import { type UnitRelations, untiedUnits } from "../../model/unit-dependencies.ts";
 import { formatInterval, parseIntervalMs } from "../../model/values/duration.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -22,6 +23,7 @@ const ROUNDING_MS = 10_000;
 export interface UnitAdvice {
   readonly timeouts: Agent["timeouts"];
   readonly warnings: readonly string[];
+  readonly relations?: UnitRelations;
 }
 
 interface NewUnit {
@@ -32,7 +34,7 @@ interface NewUnit {
   readonly on: readonly string[];
 }
 
-export function adviceFrom(nodes: Inspections, { id, agent }: NewUnit, escalationMs: number): UnitAdvice {
+function adviceFrom(nodes: Inspections, { id, agent }: NewUnit, escalationMs: number): UnitAdvice {
   const timeouts = { ...agent.timeouts };
   const warnings: string[] = [];
 
@@ -41,7 +43,7 @@ export function adviceFrom(nodes: Inspections, { id, agent }: NewUnit, escalatio
     const wantedMs = Math.ceil((unitMs * MARGIN) / ROUNDING_MS) * ROUNDING_MS;
     if (wantedMs <= parseIntervalMs(timeouts[operation])) continue;
 
-    if (wantedMs < escalationMs) timeouts[operation] = formatInterval(wantedMs);
+    if (wantedMs < escalationMs) timeouts[operation] = `${wantedMs / 1_000}s`;
     else
       warnings.push(
         `Warning: systemd gives the ${operation} of "${id}" ${formatInterval(unitMs)}, which is too long for shutdown-escalation, so the cluster does not take that timeout. To set one: systole resource update ${id} --op "${operation} timeout=DURATION"`,
@@ -51,7 +53,18 @@ export function adviceFrom(nodes: Inspections, { id, agent }: NewUnit, escalatio
   const found = nodes.flatMap(({ node, findings }) => findings.map((finding) => ({ node, ...finding })));
   for (const [text, same] of groupBy(found, (finding) => `${finding.text} Run there: ${finding.command}`))
     warnings.push(`Warning: on ${same.map(({ node }) => node).join(", ")}, ${text}`);
-  return { timeouts, warnings };
+
+  const relations = {
+    pulledIn: nodes.flatMap(({ pulledIn }) => pulledIn),
+    pulledBy: nodes.flatMap(({ pulledBy }) => pulledBy),
+  };
+  return { timeouts, warnings, relations };
+}
+
+/** `cib` has the new resource. */
+export function dependencyWarnings(cib: Element, id: string, { relations }: UnitAdvice): string[] {
+  const found = relations === undefined ? [] : untiedUnits(cib, id, relations, momentNow());
+  return found.map(({ text, command }) => `Warning: ${text} Run: ${command}`);
 }
 
 /** Without a unit, or if no node answers, the agent's own timeouts. */

@@ -7,10 +7,11 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { traitValues } from "../../model/plugins/traits.ts";
 import { runnableOn } from "../../model/preflight/targets.ts";
 import { type Definition, definitionOn, primitivesById } from "../../model/records/preflight.ts";
+import { untiedUnits } from "../../model/unit-dependencies.ts";
 import { parseBoolean } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
-import { familyFindings, familyOf, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
+import { familyFindings, familyOf, relationsOf, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Half of the findings that a health check may have. */
 const MAX_UNITS = 512;
@@ -44,7 +45,11 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
   const findingsOf = async ({ resource, name, isPackaged }: ServiceUnit): Promise<Finding[]> => {
     const family = await familyOf(read, name);
     if (family === undefined) return [];
-    if (!isPackaged) return await familyFindings(read, family, resource);
+    if (!isPackaged) {
+      const untied = untiedUnits(cib, resource, relationsOf(family), moment);
+      const ofOthers = untied.map((finding): Finding => ({ topic: "cluster", ...finding }));
+      return [...(await familyFindings(read, family, resource)), ...ofOthers];
+    }
 
     // A packaged unit that runs is either another instance, or a stray copy that the agent reports. Its parts may be
     // other instances too.

@@ -7,10 +7,11 @@ import { given } from "../../kernel/objects.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { UnitInspection } from "../../protocol/peer/health-check.ts";
 import type { RpcParams } from "../../protocol/peer/rpc.ts";
-import { familyFindings, familyOf, UNIT_NAME, unitReader } from "./unit-starters.ts";
+import { familyFindings, familyOf, relationsOf, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Below the timeout of the request. */
 const TIMEOUT_MS = 4_000;
+const NOTHING: UnitInspection = { findings: [], pulledIn: [], pulledBy: [] };
 const DAY_MS = 86_400_000;
 /** The units in which systemctl prints a time span: systemd.time(7). */
 const UNITS_MS: Readonly<Record<string, number>> = {
@@ -38,7 +39,7 @@ function parseTimeSpan(text: string): number | undefined {
 async function inspectUnit(systemctl: Systemctl, name: string, resource: string): Promise<UnitInspection> {
   const read = unitReader(systemctl);
   const family = UNIT_NAME.test(name) ? await familyOf(read, name) : undefined;
-  if (family === undefined) return { findings: [] };
+  if (family === undefined) return NOTHING;
 
   const longestMs = (property: string) => {
     const finite = membersOf(family).flatMap((unit) => parseTimeSpan(unitProperty(unit, property)) ?? []);
@@ -46,6 +47,7 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
   };
   return {
     findings: await familyFindings(read, family, resource),
+    ...relationsOf(family),
     ...given({ startTimeoutMs: longestMs("TimeoutStartUSec"), stopTimeoutMs: longestMs("TimeoutStopUSec") }),
   };
 }
@@ -54,5 +56,5 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
 export function inspectUnitHere({ unit, resource }: RpcParams<"unit">): Promise<UnitInspection> {
   const systemctl: Systemctl = async (args) =>
     (await runTool(["systemctl", ...args], { timeoutMs: TIMEOUT_MS })).stdout;
-  return inspectUnit(systemctl, unit, resource).catch(() => ({ findings: [] }));
+  return inspectUnit(systemctl, unit, resource).catch(() => NOTHING);
 }

@@ -15,6 +15,7 @@ import {
   splitUnits,
   unitProperty,
 } from "../../../sdk/systemd/properties.ts";
+import type { UnitRelations } from "../../model/unit-dependencies.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 
 const STARTED_BY = ["WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"];
@@ -85,10 +86,15 @@ function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", res
   return { topic: "cluster", text, command };
 }
 
-/** Follows the dependents of the family, breadth first. */
-export async function starterFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
+/** Follows the dependents of the family, breadth first, except the `skipped` ones. */
+export async function starterFindings(
+  read: ReadUnits,
+  family: Family,
+  resource: string,
+  skipped: readonly string[] = [],
+): Promise<Finding[]> {
   const findings: Finding[] = [];
-  const seen = new Set(membersOf(family).map(idOf));
+  const seen = new Set([...membersOf(family).map(idOf), ...skipped]);
   const chains = membersOf(family).map((unit) => ({ unit, chain: [unit] }));
 
   for (const { unit, chain } of chains) {
@@ -120,9 +126,40 @@ async function restartFindings(unit: ShownUnit, resource: string): Promise<Findi
   return [];
 }
 
+/** A target or a one-shot unit has no process of its own, so the services that it starts are what the resource runs. */
+async function uncoveredFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
+  const { main } = family;
+  if (!idOf(main).endsWith(".target") && unitProperty(main, "Type") !== "oneshot") return [];
+
+  const covered = membersOf(family).map(idOf);
+  const names = pulledInBy([main]).filter((name) => name.endsWith(".service") && !covered.includes(name));
+  const findings: Finding[] = [];
+
+  for (const unit of await read(names)) {
+    const isDaemon = unitProperty(unit, "LoadState") === "loaded" && unitProperty(unit, "Type") !== "oneshot";
+    if (!isDaemon || isResource(unit) || covered.includes(idOf(unit))) continue;
+    // What starts by itself belongs to the machine.
+    if ((await starterFindings(read, { main: unit, parts: [] }, resource, covered)).length > 0) continue;
+
+    const text = `${idOf(main)} starts ${idOf(unit)}, but does not stop it. So ${resource} does not monitor it, and leaves it running after a move. If it belongs to the service, add PartOf=${idOf(main)} to its section [Unit].`;
+    findings.push({ topic: "cluster", text, command: `systemctl edit ${idOf(unit)}` });
+  }
+  return findings;
+}
+
+export function relationsOf(family: Family): UnitRelations {
+  const members = membersOf(family);
+  const pulledBy = members.flatMap((unit) => listProperty(unit, "WantedBy", "RequiredBy", "BoundBy", "UpheldBy"));
+  return { pulledIn: pulledInBy(members), pulledBy };
+}
+
 export async function familyFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
   const restarts = await Promise.all(membersOf(family).map((unit) => restartFindings(unit, resource)));
-  return [...(await starterFindings(read, family, resource)), ...restarts.flat()];
+  return [
+    ...(await starterFindings(read, family, resource)),
+    ...restarts.flat(),
+    ...(await uncoveredFindings(read, family, resource)),
+  ];
 }
 
 export async function familyOf(read: ReadUnits, name: string): Promise<Family | undefined> {

@@ -2,12 +2,12 @@
 // is asked, never what it answers.
 
 import { join } from "node:path";
+import { unitOf } from "../../model/agent-names.ts";
 import { BUNDLED_TRAITS } from "../../model/plugins/bundled-traits.ts";
 import { mountTable } from "../../os/files/mounts.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
-import { unitOf } from "../classes/service-common.ts";
 import type { StrayCall } from "../types.ts";
 
 /** Has a link for each service that runs. */

@@ -27,7 +27,3 @@ export const SYSTEM_PATHS = {
   systemctl: "/usr/bin/systemctl",
   runtimeDirectory: "/run/systemd/system",
 };
-
-export function unitOf(type: string): string {
-  return /\.(service|socket|timer|target|mount|path)$/.test(type) ? type : `${type}.service`;
-}

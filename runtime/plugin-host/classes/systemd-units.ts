@@ -8,6 +8,7 @@ import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import type { SystemdAccess, UnitCall } from "../../../sdk/systemd/access.ts";
 import { checkUnit } from "../../../sdk/systemd/properties.ts";
 import { SystemdUnit, watchedUnits } from "../../../sdk/systemd/unit.ts";
+import { unitOf } from "../../model/agent-names.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { nowMs } from "../../os/clock.ts";
@@ -15,7 +16,7 @@ import { runTool } from "../../os/programs/run.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
 import { checkUnitFiles, showArguments } from "../survey/units.ts";
 import type { AgentClass, RunProgram, ScriptResult } from "./script-agents.ts";
-import { unitOf, verbFor } from "./service-common.ts";
+import { verbFor } from "./service-common.ts";
 
 export interface SystemdPaths {
   readonly systemctl: string;

@@ -6,6 +6,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInputPath } from "../../../sdk/daemon/paths.ts";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { listProperty, unitProperty } from "../../../sdk/systemd/properties.ts";
+import { unitOf } from "../../model/agent-names.ts";
 import type { FilesRequest } from "../../model/preflight/survey.ts";
 import { fileCall, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
@@ -13,7 +14,7 @@ import { ANYBODY_MAY_EXECUTE, findInstalled } from "../../os/programs/find-progr
 import { interpreterProblem } from "../../os/programs/interpreter.ts";
 import { runCommand } from "../../os/programs/run.ts";
 import { isUnknownName } from "../../os/system-names.ts";
-import { SYSTEM_PATHS, unitOf } from "../classes/service-common.ts";
+import { SYSTEM_PATHS } from "../classes/service-common.ts";
 import type { WantedFile } from "./examiner.ts";
 
 const PROPERTIES = [

@@ -19,6 +19,9 @@ export const unitRequest = { unit: name, resource: name };
 /** The timeouts are the longest finite ones of the unit and its parts. */
 export const unitInspectionSchema = closed({
   findings: Type.Array(findingSchema, { maxItems: 1_024 }),
+  /** The units that their start brings up, and the loaded ones whose start brings them up. */
+  pulledIn: Type.Array(name),
+  pulledBy: Type.Array(name),
   startTimeoutMs: Type.Optional(Type.Number()),
   stopTimeoutMs: Type.Optional(Type.Number()),
 });
