@@ -24,6 +24,13 @@ const POLL_INTERVAL_MS = 3_000;
 const RETRY_MS = 60_000;
 
 const NEEDS_ATTENTION: ReadonlySet<DropIn["state"]> = new Set(["pending", "changed", "refused"]);
+const EVENT_OF_STATE = {
+  pending: "drop-in-pending",
+  approved: "drop-in-approved",
+  superseded: "drop-in-superseded",
+  changed: "drop-in-changed",
+  refused: "drop-in-refused",
+} as const;
 
 export interface DropInOptions {
   /** There are no drop-ins without it. */
@@ -168,7 +175,7 @@ export class DropIns {
     for (const { state, text } of open) {
       if (this.#announced.has(text)) continue;
       const severity = state === "refused" ? "warning" : "info";
-      this.#options.onEvent({ kind: "plugin", code: `drop-in-${state}`, text, severity });
+      this.#options.onEvent({ kind: "plugin", code: EVENT_OF_STATE[state], text, severity });
     }
     this.#announced = new Set(open.map(({ text }) => text));
   }

@@ -157,9 +157,11 @@ export class Site {
   /** Undoes what a trial has left. If that is not enough, or a node is off, it reboots both machines. */
   async repair(service: Service): Promise<void> {
     if (this.hosts.every(({ machine }) => machine.isRunning)) {
-      const repair = this.#restore(service).then(() => this.#healthy(REPAIR_TIMEOUT_MS));
+      const repair = this.#restore(service, REPAIR_TIMEOUT_MS).then(() => this.#healthy(REPAIR_TIMEOUT_MS));
       // The reboot handles whatever has failed here.
-      if (await repair.then(() => true).catch(() => false)) return;
+      const failure = await repair.then(() => undefined, String);
+      if (failure === undefined) return;
+      console.log(`Rebooting, because the repair has failed: ${failure}`);
     }
 
     await Promise.all(this.hosts.map(({ machine }) => this.power.cut(machine).then(() => machine.dispose())));
@@ -168,10 +170,11 @@ export class Site {
     await this.#healthy();
   }
 
-  async #restore(service: Service): Promise<void> {
+  async #restore(service: Service, timeoutMs?: number): Promise<void> {
     const { name } = service;
     await Promise.all(this.hosts.map((host) => host.sh(`rm -f /run/${name}-*.{armed,held}`)));
-    await eventually(() => this.isIdle, "the cluster is idle", { timeoutMs: REPAIR_TIMEOUT_MS });
+    const state = async () => (await this.attempt("status")).out;
+    await eventually(() => this.isIdle, "the cluster is idle", { state, ...(timeoutMs && { timeoutMs }) });
     const isDead = async (host: Host) => this.shownOn(name).includes(host.name) && !(await host.copyOf(service));
     if ((await Promise.all(this.hosts.map(isDead))).includes(true))
       await this.systole(`resource stop ${name} --yes --wait`);

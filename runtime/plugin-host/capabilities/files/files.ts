@@ -58,6 +58,12 @@ async function readHeld({ file }: HeldPath, path: string): Promise<Buffer | unde
   }
 }
 
+/** The file of a process or a control group that has ended since it was opened is as missing as it is a moment later. */
+function hasVanished(path: string, error: unknown): boolean {
+  const code = error instanceof AgentError ? error.systemCode : systemCode(error);
+  return (code === "ESRCH" && path.startsWith("/proc/")) || (code === "ENODEV" && path.startsWith("/sys/fs/cgroup/"));
+}
+
 async function readFile(grants: PathGrants, path: string): Promise<Buffer | undefined> {
   const read = async (target: string, whole: boolean): Promise<Buffer | undefined> => {
     const held = await holdPath(grants, { kind: "read", path: target }, whole);
@@ -66,6 +72,7 @@ async function readFile(grants: PathGrants, path: string): Promise<Buffer | unde
   try {
     return readInMemoryFile(grants, path) ?? (await read(path, false));
   } catch (error) {
+    if (hasVanished(path, error)) return undefined;
     if (!(error instanceof AgentError) || error.systemCode !== "ELOOP") throw error;
     return await throughLink(grants, { kind: "read", path }, (target) => read(target, true));
   }
