@@ -25,11 +25,11 @@ const RETRY_MS = 60_000;
 
 const NEEDS_ATTENTION: ReadonlySet<DropIn["state"]> = new Set(["pending", "changed", "refused"]);
 const EVENT_OF_STATE = {
-  pending: "drop-in-pending",
   approved: "drop-in-approved",
-  superseded: "drop-in-superseded",
   changed: "drop-in-changed",
+  pending: "drop-in-pending",
   refused: "drop-in-refused",
+  superseded: "drop-in-superseded",
 } as const;
 
 export interface DropInOptions {
