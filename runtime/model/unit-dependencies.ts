@@ -1,4 +1,4 @@
-// Finds the resources whose systemd units start one another, although the cluster may place them on different nodes.
+// Finds the resources whose systemd units start one another, although no constraint ties them together.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { unitOf } from "./agent-names.ts";
@@ -8,7 +8,7 @@ import { agentOf, type ConfiguredResource, readParameters } from "./cib/resource
 import { commandLine } from "./command-line.ts";
 import { prerequisitesOf } from "./dependencies.ts";
 import { traitsOf, traitValues } from "./plugins/traits.ts";
-import { isOnOneNode } from "./preflight/targets.ts";
+import { cloneOf } from "./preflight/targets.ts";
 import { primitivesById } from "./records/preflight.ts";
 
 /** What systemd says about the unit of a resource and its parts. */
@@ -32,7 +32,12 @@ function unitOfResource(resource: ConfiguredResource, configuration: Configurati
 export function untiedUnits(cib: Element, id: string, { pulledIn, pulledBy }: UnitRelations, moment: Moment) {
   const configuration = configurationAt(cib, moment);
   const primitives = primitivesById(configuration);
-  const follows = (one: string, other: string) => [...prerequisitesOf(cib, one, "anchors")].includes(other);
+  const follows = (one: string, other: string, relation: "anchors" | "predecessors") =>
+    [...prerequisitesOf(cib, one, relation)].includes(other);
+  const targetOf = (primitive: string) => {
+    const resource = primitives.get(primitive);
+    return (resource && cloneOf(resource)?.id) ?? primitive;
+  };
 
   const pairs = [...primitives.values()].flatMap((other): (readonly [dependent: string, dependency: string])[] => {
     const unit = other.id === id ? undefined : unitOfResource(other, configuration);
@@ -41,11 +46,17 @@ export function untiedUnits(cib: Element, id: string, { pulledIn, pulledBy }: Un
   });
 
   return pairs.flatMap(([dependent, dependency]) => {
-    const resource = primitives.get(dependency);
-    if (!resource || !isOnOneNode(resource) || follows(dependent, dependency) || follows(dependency, dependent))
-      return [];
+    // Constraints in this direction would close a cycle.
+    if (follows(dependency, dependent, "anchors") || follows(dependency, dependent, "predecessors")) return [];
 
-    const text = `The unit of ${dependent} starts that of ${dependency}, so ${dependency} runs twice if the cluster places them on different nodes. Keep both on one node, by a group or a colocation.`;
-    return { text, command: commandLine("constraint", "add", dependent, "with", dependency) };
+    const [later, first] = [targetOf(dependent), targetOf(dependency)];
+    const missing = [
+      ...(follows(dependent, dependency, "anchors") ? [] : [commandLine("constraint", "add", later, "with", first)]),
+      ...(follows(dependent, dependency, "predecessors")
+        ? []
+        : [commandLine("constraint", "add", first, "before", later)]),
+    ];
+    const text = `The unit of ${dependent} starts that of ${dependency}, also where and when the cluster does not run ${dependency}. Put both into a group, or add a colocation and an order.`;
+    return missing.length === 0 || later === first ? [] : { text, command: missing.join(" && ") };
   });
 }

@@ -44,6 +44,13 @@ export async function readFamily(read: ReadUnits, main: ShownUnit): Promise<Fami
   }
 }
 
+/** The units that a socket, timer or path of the family starts, unless they are other resources. */
+export async function readTriggered(read: ReadUnits, family: Family): Promise<ShownUnit[]> {
+  const ids = membersOf(family).map(idOf);
+  const names = membersOf(family).flatMap((unit) => listProperty(unit, "Triggers"));
+  return (await read(names.filter((name) => !ids.includes(name)))).filter((unit) => !isResource(unit));
+}
+
 export function hasJob(unit: ShownUnit): boolean {
   return unitProperty(unit, "Job") !== "";
 }

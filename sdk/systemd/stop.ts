@@ -3,11 +3,11 @@
 import { AgentError } from "../errors.ts";
 import type { SystemdAccess, UnitCall } from "./access.ts";
 import { isResource } from "./drop-ins.ts";
-import { type Family, hasEnded, hasJob, membersOf, triggersOf } from "./family.ts";
+import { type Family, hasEnded, hasJob, membersOf, readTriggered, triggersOf } from "./family.ts";
 import type { Manager } from "./manager.ts";
 import { unitStopArguments } from "./ordering.ts";
 import { hasProcesses, mainLives, sparesProcesses } from "./processes.ts";
-import { idOf, listProperty, type ShownUnit, unitProperty } from "./properties.ts";
+import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
 
 /** Share of the stop's timeout after which the units are killed. */
 const GRACEFUL_SHARE = 0.8;
@@ -37,14 +37,16 @@ function needsRequest(unit: ShownUnit): boolean {
 export class UnitStop {
   readonly #deps: UnitDeps;
   readonly #family: Family;
-  /** The time that is left when the units are killed. */
-  readonly #killAtMs: number;
+  /** The time that is left when the stop is late. */
+  readonly #lateAtMs: number;
   /** The time that is left when the unit's job stops waiting for its turn. Negative once that has happened. */
   #skipQueueAtMs: number;
   /** By unit that another resource can trigger: the run that has to end. */
   readonly #triggeredRuns = new Map<string, string>();
   /** The units whose leftover processes have been dealt with. */
   readonly #signalled = new Set<string>();
+  /** What the family has started as a trigger. */
+  #triggeredIds: readonly string[] = [];
   #isKilling = false;
 
   constructor(deps: UnitDeps, family: Family) {
@@ -52,7 +54,7 @@ export class UnitStop {
     this.#deps = deps;
     this.#family = family;
     this.#skipQueueAtMs = Number.isFinite(remainingMs) ? remainingMs * (1 - PATIENT_SHARE) : -1;
-    this.#killAtMs = deps.call.neverKills || !Number.isFinite(remainingMs) ? -1 : remainingMs * (1 - GRACEFUL_SHARE);
+    this.#lateAtMs = Number.isFinite(remainingMs) ? remainingMs * (1 - GRACEFUL_SHARE) : -1;
   }
 
   /** Resolves with whether another resource may trigger the unit again at once. */
@@ -64,7 +66,7 @@ export class UnitStop {
       const units = await this.#read(targets);
       const busy = units.filter((unit) => !hasEnded(unit));
       const left = busy.length > 0 ? busy : await this.#withSurvivors(units);
-      if (left.length === 0) {
+      if (left.length === 0 || this.#leavesTriggered(left)) {
         await this.#resetFailures(units);
         return this.#triggeredRuns.size > 0;
       }
@@ -82,9 +84,9 @@ export class UnitStop {
     const { manager } = this.#deps;
     const members = membersOf(this.#family);
     const ids = members.map(idOf);
-    const others = (names: readonly string[]) => manager.read(names.filter((name) => !ids.includes(name)));
-    const triggers = await others(triggersOf(members));
-    const triggered = await others(members.flatMap((unit) => listProperty(unit, "Triggers")));
+    const triggers = await manager.read(triggersOf(members).filter((name) => !ids.includes(name)));
+    const triggered = await readTriggered(manager.read, this.#family);
+    this.#triggeredIds = triggered.map(idOf);
 
     const resources = triggers.filter((unit) => isResource(unit) && !hasEnded(unit)).map(idOf);
     for (const unit of members.filter((member) => triggersOf([member]).some((name) => resources.includes(name))))
@@ -92,6 +94,17 @@ export class UnitStop {
 
     const isFree = (unit: ShownUnit) => !isResource(unit) && unitProperty(unit, "CanStop") !== "no";
     return [...new Set([...triggers.filter(isFree).map(idOf), ...ids, ...triggered.filter(isFree).map(idOf)])];
+  }
+
+  /** Without a kill, the slow stop of a timer's job must not get the node fenced. systemd goes on stopping it. */
+  #leavesTriggered(left: readonly ShownUnit[]): boolean {
+    const { access, call } = this.#deps;
+    const names = left.map(idOf);
+    const isLate = call.neverKills === true && call.remainingMs() <= this.#lateAtMs;
+    if (!isLate || !names.every((name) => this.#triggeredIds.includes(name))) return false;
+
+    access.warn(`${names.join(", ")} is still stopping, and is left to systemd. Raise the timeout of the stop.`);
+    return true;
   }
 
   /** Without the units that another resource has started again. */
@@ -154,7 +167,7 @@ export class UnitStop {
   /** A failed stop would get the node fenced. */
   async #killIfLate(units: readonly ShownUnit[]): Promise<void> {
     const { access, call } = this.#deps;
-    if (call.remainingMs() > this.#killAtMs) return;
+    if (call.neverKills || call.remainingMs() > this.#lateAtMs) return;
 
     const names = units.map(idOf);
     if (!this.#isKilling) access.warn(`${names.join(", ")} does not stop in time, so its processes are killed.`);

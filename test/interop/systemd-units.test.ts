@@ -170,7 +170,7 @@ test("the creation takes the unit's timeouts, and names what else starts it, as 
   const target = await sh("systole resource create stack systemd:stack.target --disabled");
   assert.deepEqual(target.match(/starts \S+, but does not stop it/g), ["starts loose.service, but does not stop it"]);
 
-  await sh(/systole constraint add .*/.exec(out)?.[0] ?? "false");
+  await sh(/systole constraint add .* before .*/.exec(out)?.[0] ?? "false");
   assert.doesNotMatch((await cluster.attempt(cluster.node("n1"), "systole doctor")).out, causes.front);
 });
 
@@ -182,6 +182,20 @@ test("a unit gets a clean stop although a unit outside the cluster is slow to st
   await sh(`systole resource create app ${AGENTS.class("app.service")} --op "stop timeout=12s" --wait`);
   await sh("systemctl start local; systole resource stop app --wait; test -e /run/clean");
   assert.deepEqual(failures(), []);
+});
+
+test("a timer takes the stop timeout of its job, whose slow stop fails nothing", { skip }, async (t) => {
+  const { sh, show, failures } = await startSite(t, () => ({
+    "job.service": `${SLEEP}ExecStop=/bin/sleep 600\nTimeoutStopSec=300\n`,
+    "job.timer": "[Timer]\nOnActiveSec=1h\n",
+  }));
+  await sh(`systole resource create job ${AGENTS.class("job.timer")} --wait`);
+  assert.match(await sh("systole cib query"), /job-stop-advised-380s/);
+
+  await sh(
+    'systole resource update job --op "stop timeout=10s"; systemctl start job; systole resource stop job --wait',
+  );
+  assert.deepEqual([failures(), show("ActiveState", "job")], [[], "deactivating"]);
 });
 
 test("systemd-unit waits for its address, names a taken port, and detects a hang but not a restart", {

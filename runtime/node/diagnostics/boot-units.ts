@@ -46,7 +46,7 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
     const family = await familyOf(read, name);
     if (family === undefined) return [];
     if (!isPackaged) {
-      const untied = untiedUnits(cib, resource, relationsOf(family), moment);
+      const untied = untiedUnits(cib, resource, await relationsOf(read, family), moment);
       const ofOthers = untied.map((finding): Finding => ({ topic: "cluster", ...finding }));
       return [...(await familyFindings(read, family, resource)), ...ofOthers];
     }

@@ -1,8 +1,8 @@
 // Asks systemd about the unit of a resource that is being created.
 
-import { membersOf } from "../../../sdk/systemd/family.ts";
+import { membersOf, readTriggered } from "../../../sdk/systemd/family.ts";
 import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
-import { unitProperty } from "../../../sdk/systemd/properties.ts";
+import { type ShownUnit, unitProperty } from "../../../sdk/systemd/properties.ts";
 import { given } from "../../kernel/objects.ts";
 import { runTool } from "../../os/programs/run.ts";
 import type { UnitInspection } from "../../protocol/peer/health-check.ts";
@@ -41,14 +41,19 @@ async function inspectUnit(systemctl: Systemctl, name: string, resource: string)
   const family = UNIT_NAME.test(name) ? await familyOf(read, name) : undefined;
   if (family === undefined) return NOTHING;
 
-  const longestMs = (property: string) => {
-    const finite = membersOf(family).flatMap((unit) => parseTimeSpan(unitProperty(unit, property)) ?? []);
+  const started = membersOf(family);
+  const stopped = [...started, ...(await readTriggered(read, family))];
+  const longestMs = (units: readonly ShownUnit[], property: string) => {
+    const finite = units.flatMap((unit) => parseTimeSpan(unitProperty(unit, property)) ?? []);
     return finite.length === 0 ? undefined : Math.max(...finite);
   };
   return {
     findings: await familyFindings(read, family, resource),
-    ...relationsOf(family),
-    ...given({ startTimeoutMs: longestMs("TimeoutStartUSec"), stopTimeoutMs: longestMs("TimeoutStopUSec") }),
+    ...(await relationsOf(read, family)),
+    ...given({
+      startTimeoutMs: longestMs(started, "TimeoutStartUSec"),
+      stopTimeoutMs: longestMs(stopped, "TimeoutStopUSec"),
+    }),
   };
 }
 

@@ -4,7 +4,7 @@
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { DROP_INS, isResource } from "../../../sdk/systemd/drop-ins.ts";
-import { type Family, membersOf, phaseOf, pulledInBy, readFamily } from "../../../sdk/systemd/family.ts";
+import { type Family, membersOf, phaseOf, pulledInBy, readFamily, readTriggered } from "../../../sdk/systemd/family.ts";
 import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
 import {
   idOf,
@@ -147,10 +147,10 @@ async function uncoveredFindings(read: ReadUnits, family: Family, resource: stri
   return findings;
 }
 
-export function relationsOf(family: Family): UnitRelations {
+export async function relationsOf(read: ReadUnits, family: Family): Promise<UnitRelations> {
   const members = membersOf(family);
   const pulledBy = members.flatMap((unit) => listProperty(unit, "WantedBy", "RequiredBy", "BoundBy", "UpheldBy"));
-  return { pulledIn: pulledInBy(members), pulledBy };
+  return { pulledIn: pulledInBy([...members, ...(await readTriggered(read, family))]), pulledBy };
 }
 
 export async function familyFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
