@@ -132,7 +132,7 @@ async function observe(lab: CorosyncRing, manager: Manager): Promise<ReadonlyMap
 }
 
 /** The deliberate differences, which docs/ocf-agents.md lists, and Systole's additions. */
-const IGNORED = /^((HA|PCMK)_log(facility|file)|SYSTOLE_\w+|HA_SBIN_DIR|HOME)$/i;
+const IGNORED = /^((HA|PCMK)_log(facility|file)|SYSTOLE_\w+|HA_SBIN_DIR|HOME|LVM_SUPPRESS_FD_WARNINGS)$/i;
 /** Times, versions and sentences: only their presence is compared. */
 const VARYING = /^CRM_(alert|notify)_(timestamp\w*|exec_time|node_sequence|version|desc)$|_crm_feature_set$/;
 /** Pacemaker reads metadata in its controller, for one resource. Systole reads it once for all resources. */
