@@ -111,7 +111,7 @@ const CAUSE = /has failed \(exit-code\).*exit code 3/;
  */
 const REFUSED = [
   ["masked", "", /systemctl unmask c-masked\.service/, /systemctl unmask a-masked\.service/],
-  ["absent", undefined, /not found/, /This node has no unit a-absent/],
+  ["absent", undefined, /This node has no unit c-absent/, /This node has no unit a-absent/],
   ["broken", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'exit 3'", CAUSE, CAUSE],
   ["unmet", "[Unit]\nConditionPathExists=/none\n[Service]\nExecStart=/bin/sleep 9", /not running/, /a condition/],
 ] as const;
