@@ -40,6 +40,8 @@ const RESTART_TIMEOUT_MS = 200_000;
 
 /** By unit name. */
 const memories = new Map<string, Memory>();
+/** By main name: the last run of a forking unit in which its daemon was seen. */
+const daemonRuns = new Map<string, string>();
 /** Adoptions share a reload of systemd. One for each unit could make their probes time out. */
 let sharedReload: Promise<RunResult> | undefined;
 
@@ -50,6 +52,15 @@ export function watchedUnits(name: string): readonly string[] {
 
 function runOf(units: readonly ShownUnit[]): string {
   return units.map((unit) => unitProperty(unit, "InvocationID")).join();
+}
+
+function runsDaemon(unit: ShownUnit): boolean {
+  return unitProperty(unit, "Type") === "forking" && unitProperty(unit, "SubState") === "running";
+}
+
+/** With `RemainAfterExit=yes`, as for most init scripts, a unit stays active when its last process has ended. */
+function hasLostDaemon(unit: ShownUnit): boolean {
+  return unitProperty(unit, "SubState") === "exited" && !hasJob(unit) && daemonRuns.get(idOf(unit)) === runOf([unit]);
 }
 
 /** The unit, and the parts that have to be active. */
@@ -119,9 +130,11 @@ export class SystemdUnit {
     return health;
   }
 
-  /** For `strayCheck`: says which of the unit and its parts is active. */
+  /** For `strayCheck`: says which of the unit and its parts is active. For a wrapper, only the parts count. */
   async describeActive(call: UnitCall): Promise<string | undefined> {
-    const active = membersOf(await this.#family(this.#depsFor(call))).findLast((unit) => phaseOf(unit) === "up");
+    const family = await this.#family(this.#depsFor(call));
+    const units = (await this.#isWrapper(family)) ? family.parts : membersOf(family);
+    const active = units.findLast((unit) => phaseOf(unit) === "up");
     return active && `${idOf(active)} is active.`;
   }
 
@@ -267,6 +280,13 @@ export class SystemdUnit {
     return await readFamily(manager.read, await manager.readUnit(this.#name));
   }
 
+  /** Whether the unit runs nothing itself, and has parts that do. It stays active when they end. */
+  async #isWrapper({ main, parts }: Family): Promise<boolean> {
+    if (!parts.some((part) => isExpected(part, false))) return false;
+    if (idOf(main).endsWith(".target")) return true;
+    return unitProperty(main, "SubState") === "exited" && !(await hasProcesses(this.#access, main));
+  }
+
   /** Most restarts end while it waits. */
   async #settledFamily(deps: UnitDeps): Promise<Family> {
     const limitMs = Math.min(RESTART_POLL_MS, deps.call.remainingMs() / 4);
@@ -281,7 +301,9 @@ export class SystemdUnit {
   /** Undefined if all that is expected runs, or is being restarted. */
   async #outageOf(deps: UnitDeps, family: Family): Promise<UnitFailure | "stopped" | undefined> {
     const expected = expectedOf(family);
-    const failed = expected.find((unit) => phaseOf(unit) === "failed");
+    for (const unit of expected.filter(runsDaemon)) daemonRuns.set(idOf(unit), runOf([unit]));
+
+    const failed = expected.find((unit) => phaseOf(unit) === "failed" || hasLostDaemon(unit));
     const down = expected.find((unit) => phaseOf(unit) === "down");
     if ((failed ?? down) === undefined) return undefined;
 

@@ -109,6 +109,52 @@ for (const [kind, agent] of Object.entries(AGENTS)) {
     assert.deepEqual([failures(), show("ActiveState", "app")], [[], "inactive"]);
   });
 
+  test(`${kind}: the end of an init script's daemon is a failure, and a script without one has none`, {
+    skip,
+  }, async (t) => {
+    const script = (command: string) =>
+      `[Service]\nType=forking\nRemainAfterExit=yes\nGuessMainPID=no\nExecStart=/bin/sh -c '${command}'\n`;
+    const { cluster, sh, failures, recovers } = await startSite(t, () => ({
+      "daemon.service": script("sleep infinity &"),
+      "rules.service": script("true"),
+    }));
+    await sh(`systole resource create daemon ${agent("daemon.service")} --monitor 1s --wait`);
+    await sh(`systole resource create rules ${agent("rules.service")} --monitor 1s --wait`);
+
+    await recovers("daemon", "systemctl kill --signal=KILL daemon");
+    await sh("systemctl restart daemon; systole resource refresh rules");
+    assert.equal(failures().length, 1, JSON.stringify(cluster.watch.events));
+    assert.match(failures()[0]?.text ?? "", /daemon\.service has ended/);
+  });
+
+  test(`${kind}: a wrapper that is active without its part is no stray copy`, { skip }, async (t) => {
+    const { cluster, sh } = await startSite(t, () => ({
+      "mail.service": `[Unit]\nWants=mail@-.service\n${WRAPPER}`,
+      "mail@.service": PART + SLEEP,
+    }));
+    const check = async () => (await cluster.attempt(cluster.node("n1"), "systole doctor")).out;
+    await sh(`systole resource create mail ${agent("mail.service")} --wait; systole resource stop mail --wait`);
+
+    await sh("systemctl start mail");
+    assert.match(await check(), /mail@-\.service is active/);
+
+    await sh("systemctl kill --signal=KILL mail@-");
+    assert.doesNotMatch(await check(), /\.service is active/);
+  });
+
+  test(`${kind}: a restart that outlasts the timeouts of stop and start is a failure`, { skip }, async (t) => {
+    const { cluster, sh } = await startSite(t, () => ({
+      "app.service": `${SLEEP}ExecStartPre=/bin/sh -c 'while [ -e /run/held ]; do sleep 0.1; done'\n`,
+    }));
+    const timeouts = '--op "start timeout=4s" --op "stop timeout=5s"';
+    await sh(`systole resource create app ${agent("app.service")} --monitor 1s ${timeouts} --wait`);
+
+    await sh("touch /run/held; systemctl restart --no-block app");
+    const { text } = await cluster.event("app fails", 0, { code: "monitor-failed", resource: "app" });
+    assert.match(text, /within 9 s/);
+    await sh("rm /run/held");
+  });
+
   test(`${kind}: a socket that is another resource stays, and takes its service along at its own stop`, {
     skip,
   }, async (t) => {
