@@ -7,7 +7,7 @@ import type { Moment } from "./cib/moment.ts";
 import { agentOf, type ConfiguredResource, readParameters } from "./cib/resources.ts";
 import { commandLine } from "./command-line.ts";
 import { prerequisitesOf } from "./dependencies.ts";
-import { traitsOf, traitValues } from "./plugins/traits.ts";
+import { traitsOf, unitNameOf } from "./plugins/traits.ts";
 import { cloneOf } from "./preflight/targets.ts";
 import { primitivesById } from "./records/preflight.ts";
 
@@ -21,12 +21,9 @@ export interface UnitRelations {
 
 /** Undefined unless the resource runs a systemd unit. */
 function unitOfResource(resource: ConfiguredResource, configuration: Configuration): string | undefined {
-  const { class: agentClass = "", type = "" } = resource.config.attributes;
-  if (["systemd", "service"].includes(agentClass)) return unitOf(type);
-
   const traits = traitsOf(agentOf(resource), configuration);
-  if (traits.unitParameter === undefined) return undefined;
-  return traitValues(traits, "unitParameter", readParameters(resource, configuration.input))[0];
+  const name = unitNameOf(resource.config.attributes, traits, readParameters(resource, configuration.input));
+  return name && unitOf(name);
 }
 
 export function untiedUnits(cib: Element, id: string, { pulledIn, pulledBy }: UnitRelations, moment: Moment) {

@@ -14,7 +14,7 @@ import {
 } from "../../model/cib/resources.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
-import { traitsOf, traitValues } from "../../model/plugins/traits.ts";
+import { traitsOf, traitValues, unitNameOf } from "../../model/plugins/traits.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -90,13 +90,11 @@ export function sortPrimitives(cib: Element, resource: Element, epochMs: number)
 /** Where the output of a service is that no plugin starts. */
 function whereElse(primitive: ConfiguredResource, configuration: Configuration): string | undefined {
   const { id, config } = primitive;
-  const { class: agentClass, type } = config.attributes;
   const agent = agentOf(primitive);
   const traits = traitsOf(agent, configuration);
   const parameters = readParameters(primitive, configuration.input);
 
-  const isUnit = agentClass === "systemd" || agentClass === "service";
-  const unit = isUnit ? type : traitValues(traits, "unitParameter", parameters)[0];
+  const unit = unitNameOf(config.attributes, traits, parameters);
   if (unit !== undefined)
     return `The output of "${id}" is in the journal of the node that ran it. Run there: journalctl -u ${unit}`;
 

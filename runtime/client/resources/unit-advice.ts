@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { propertiesIn } from "../../model/cib/properties.ts";
-import { traitsOf, traitValues } from "../../model/plugins/traits.ts";
+import { traitsOf, unitNameOf } from "../../model/plugins/traits.ts";
 import { type UnitRelations, untiedUnits } from "../../model/unit-dependencies.ts";
 import { formatInterval, parseIntervalMs } from "../../model/values/duration.ts";
 import { SystoleError } from "../../os/errors.ts";
@@ -70,9 +70,7 @@ export function dependencyWarnings(cib: Element, id: string, { relations }: Unit
 /** Without a unit, or if no node answers, the agent's own timeouts. */
 export async function unitAdvice(connection: Connection, cib: Element, resource: NewUnit): Promise<UnitAdvice> {
   const { id, agent, params, on } = resource;
-  const { class: agentClass = "", type } = agent.attributes;
-  const hasUnitClass = ["systemd", "service"].includes(agentClass);
-  const unit = hasUnitClass ? type : traitValues(traitsOf(agent.reference, cib), "unitParameter", params)[0];
+  const unit = unitNameOf(agent.attributes, traitsOf(agent.reference, cib), params);
   if (unit === undefined) return { timeouts: agent.timeouts, warnings: [] };
 
   // An older node, or a user who may not run agents, must not fail the change.

@@ -8,6 +8,7 @@ import { Check } from "typebox/schema";
 import type { Traits } from "../../../sdk/agent-traits.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { isRecord, memoize } from "../../kernel/objects.ts";
+import type { AgentAttributes } from "../agent-names.ts";
 import { literalValue } from "../cib/attribute-sets.ts";
 import type { Configuration } from "../cib/configuration.ts";
 import { isPluginKind, referenceOf } from "../plugin-kinds.ts";
@@ -57,6 +58,16 @@ export function traitValues(
     [...pairs].flatMap(([name, value]) => (names.includes(name) ? value : []));
   const values = valuesIn(parameters);
   return values.length > 0 ? values : valuesIn(Object.entries(traits.defaults ?? {}));
+}
+
+/** The systemd unit that a resource runs, as its configuration spells it. */
+export function unitNameOf(
+  { class: agentClass, type }: Partial<AgentAttributes>,
+  traits: KnownTraits,
+  parameters: Iterable<readonly [name: string, value: string]>,
+): string | undefined {
+  if (agentClass === "systemd" || agentClass === "service") return type;
+  return traitValues(traits, "unitParameter", parameters)[0];
 }
 
 export function knownTraitsOf({ traits, parameters }: Declaration): KnownTraits | undefined {

@@ -4,7 +4,7 @@ import type { Systemctl } from "../../../sdk/systemd/ordering.ts";
 import { unitProperty } from "../../../sdk/systemd/properties.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { traitValues } from "../../model/plugins/traits.ts";
+import { unitNameOf } from "../../model/plugins/traits.ts";
 import { runnableOn } from "../../model/preflight/targets.ts";
 import { type Definition, definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import { untiedUnits } from "../../model/unit-dependencies.ts";
@@ -24,11 +24,9 @@ interface ServiceUnit {
 }
 
 function unitsOf({ resource: { id: resource, config }, traits, parameters }: Definition): ServiceUnit[] {
-  const { class: agentClass = "", type = "" } = config.attributes;
-  const isUnit = ["systemd", "service"].includes(agentClass);
-  const managed = isUnit ? [type] : traitValues(traits, "unitParameter", parameters);
+  const managed = unitNameOf(config.attributes, traits, parameters);
   return [
-    ...managed.map((name) => ({ resource, name, isPackaged: false })),
+    ...(managed === undefined ? [] : [{ resource, name: managed, isPackaged: false }]),
     ...(traits.packagedUnits?.split(" ") ?? []).map((name) => ({ resource, name, isPackaged: true })),
   ];
 }
