@@ -183,7 +183,7 @@ export class Site {
     await this.#stopByHand(service, others);
 
     const status = this.cluster.status(this.#liveNode);
-    if (status?.failures.length || status?.failedOperations.length) await this.systole("resource cleanup --yes");
+    if (status?.failures.length || status?.failedOperations.length) await this.systole("resource cleanup");
     if (this.#resource(name)?.disabled) await this.systole(`resource start ${name} --yes --wait`);
   }
 

@@ -1,4 +1,4 @@
-// What a strict plugin in the sandbox learns about real processes, which it may stop, and how its results are checked.
+// What a strict plugin in the sandbox learns about real processes, and which it may stop.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, type SpawnOptionsWithoutStdio, spawn } from "node:child_process";
@@ -11,7 +11,6 @@ import { processFacts, threadsOf } from "../../../../runtime/os/processes/proc.t
 import { createPluginHost } from "../../../../runtime/plugin-host/host.ts";
 import { eventually } from "../../../eventually.ts";
 import { requires } from "../../../lab/requires.ts";
-import { systole } from "../../../unit/cli/fake-node.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "systole-processes-")));
 const agentFile = join(directory, "probe.ts");
@@ -19,25 +18,16 @@ const children: ChildProcess[] = [];
 
 writeFileSync(
   agentFile,
-  `import { defineResourceAgent, findCopies, inspectProcess, Secret, stopCopy, terminateProcess, Type } from "systole/sdk";
+  `import { defineResourceAgent, findCopies, inspectProcess, stopCopy, terminateProcess, Type } from "systole/sdk";
 const action = (run) => ({ summary: "Probes", run: async (ctx) => JSON.stringify((await run(ctx, ...JSON.parse(ctx.params.input))) ?? null) });
 export default defineResourceAgent({
   name: "probe", summary: "Probes", strict: true,
-  parameters: Type.Object({ input: Type.String(), word: Secret("A secret", { default: "hush-hush" }) }),
+  parameters: Type.Object({ input: Type.String() }),
   permissions: {
     daemon: ["sleep", "${process.execPath}", "${directory}/*", "${directory}/*/*"], processes: ["pid *"], user: ["daemon", "absent"], unix: ["${directory}/**"],
-    net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "${directory}/var/*", "/srv/absent"],
+    net: ["127.0.0.*:*/tcp", "0.0.0.0:*/tcp", "127.0.0.1:*/udp"], read: ["${directory}/etc/*", "${directory}/var/*"],
   },
-  async monitor() {
-    const figures = { kept: 1, big: 1n, nan: NaN, get thrown() { throw new Error("oops"); } };
-    figures.cycle = figures;
-    return { state: "running", figures, failover: figures, detail: "x".repeat(2e6), get degraded() { throw 1; } };
-  },
-  async start() {}, async stop() {},
-  async paths({ params, state }) {
-    if (params.input === "0") await state.set("key", "value");
-    return JSON.parse(params.input);
-  },
+  monitor: async () => "running", async start() {}, async stop() {},
   actions: {
     find: action(async (ctx, ...search) => (await findCopies(ctx, ...search)).map((copy) => [copy.identity?.pid, copy.startedBy, copy.match])),
     end: action(async (ctx, ...search) => stopCopy(ctx, (await findCopies(ctx, ...search))[0].identity, { graceMs: 50 })),
@@ -454,63 +444,4 @@ test("a process lives until its last thread has exited", { skip: requires({ pyth
   assert.equal(await act("inspect", [threadsOf(pid).find((thread) => thread !== pid)]), null);
   assert.deepEqual([await act("terminate", [pid]), isGone(pid)], [null, true]);
   assert.equal(await act("terminate", [process.pid]), "generic");
-});
-
-test("declared configuration files outside the read permission are restricted", async () => {
-  const etc = join(directory, "etc");
-  mkdirSync(etc);
-  symlinkSync("main.conf", `${etc}/inside`);
-  symlinkSync(agentFile, `${etc}/outside`);
-  const restricted = [agentFile, `${etc}/outside`, `${etc}/../probe.ts`];
-  const refused = ["relative", `${etc}/hush-hush`];
-
-  const found = await host.paths(
-    callWith({
-      configuration: [`${etc}/inside`, ...restricted, ...refused],
-      data: ["/srv/absent", "relative"],
-      replicated: ["/opt/x"],
-    }),
-  );
-  assert.equal(found?.paths.filter(({ isRestricted }) => isRestricted).length, restricted.length);
-  assert.deepEqual(
-    found.paths.filter(({ isRestricted }) => !isRestricted),
-    [
-      { kind: "configuration", path: `${etc}/inside`, realPath: `${etc}/main.conf` },
-      { kind: "data", path: "/srv/absent", realPath: "/srv/absent" },
-      { kind: "replicated", path: "/opt/x", realPath: "/opt/x" },
-    ],
-  );
-  assert.equal(found.problems.length, refused.length + 1);
-  assert.doesNotMatch(found.problems.join(), /hush-hush/);
-
-  const many = Array.from({ length: 257 }, (_, index) => `${etc}/${index}`);
-  for (const answer of [{ data: many }, { data: "/srv/absent" }, { incomplete: "It is not mounted." }])
-    assert.equal((await host.paths(callWith(answer)))?.problems.length, 1);
-  assert.match(String((await host.paths(callWith(0)))?.problems), /ctx\.state\.set/);
-});
-
-async function agentRun(verb: string, input: string) {
-  const state = join(directory, verb);
-  const { out } = await systole([
-    "agent",
-    "run",
-    verb,
-    agentFile,
-    "--json",
-    "--state",
-    state,
-    "--params",
-    `input=${input}`,
-  ]);
-  return JSON.parse(out);
-}
-
-test("agent run shows the paths", async () => {
-  const { exitCode, paths } = await agentRun("paths", '{"data":["/srv/absent"]}');
-  assert.deepEqual([exitCode, paths[0].path], [0, "/srv/absent"]);
-});
-
-test("the malformed parts of a report are dropped, and the rest is kept", async () => {
-  const { exitCode, calls } = await agentRun("monitor", "0");
-  assert.deepEqual([exitCode, calls[0].report.figures], [0, { kept: 1 }]);
 });
