@@ -23,6 +23,13 @@ export function isUncallable(reason: string | undefined): boolean {
   return reason?.startsWith(UNCALLABLE) === true;
 }
 
+/** Begins the reason of a probe in which the agent of a recorded service has run, but given no verdict. */
+export const UNREADABLE = "It may still run here, and its agent cannot tell.";
+
+export function isUnreadable(reason: string | undefined): boolean {
+  return reason?.startsWith(UNREADABLE) === true;
+}
+
 export interface OpenFailure {
   readonly entry: Element;
   /** Without an instance number. */

@@ -14,6 +14,7 @@ import { configuredAs, type StartRecords } from "./records.ts";
 import { act, invokeConfigured } from "./secrets.ts";
 import { isStarting, recordFailedReload, reload, start } from "./starts.ts";
 import { end, nothingToStop, stop } from "./stops.ts";
+import { unfinishedAfter } from "./unfinished.ts";
 
 /** One call of the executor. */
 export interface Dispatch {
@@ -83,7 +84,9 @@ function recordState(job: Job, outcome: AgentOutcome): void {
   const { call, record } = job;
   if (record === undefined) return;
 
-  const { state: before, ...rest } = record;
+  const { state: stateBefore, unfinished: unfinishedBefore, ...rest } = record;
   const state = stateAfter(call, outcome, record);
-  if (state !== before) job.update({ ...rest, ...given({ state }) });
+  const unfinished = unfinishedAfter(call, outcome, record);
+  if (state !== stateBefore || unfinished !== unfinishedBefore)
+    job.update({ ...rest, ...given({ state, unfinished }) });
 }

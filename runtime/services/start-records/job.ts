@@ -7,6 +7,7 @@ import { parametersAsStarted } from "../executor/outdated.ts";
 import { sameParameters } from "../operation.ts";
 import type { Attempt, Invocation, Revisions, SecretReading, Steps, Terms } from "./invocation.ts";
 import { identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
+import { changingVerb } from "./unfinished.ts";
 
 /**
  * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
@@ -101,6 +102,7 @@ export class Job {
       ...given({ code, defaults: as.defaults }),
       begin: (current) => {
         onBegin?.(current, secrets);
+        if (verb !== "monitor") this.#noteBegun();
         terms = current;
         this.isInvoked = true;
       },
@@ -109,5 +111,14 @@ export class Job {
 
     const outcome = servedBy === undefined ? attempt.outcome : { ...attempt.outcome, servedBy };
     return { ...attempt, outcome, secrets, ...given({ terms }) };
+  }
+
+  #noteBegun(): void {
+    const { record } = this;
+    const unfinished = changingVerb(this.call);
+    if (record === undefined || unfinished === undefined) return;
+
+    this.node.records.takeInterrupted(this.id);
+    if (record.unfinished !== unfinished) this.update({ ...record, unfinished });
   }
 }

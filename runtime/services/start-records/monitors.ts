@@ -14,6 +14,7 @@ import { readingOf, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
 import { readBack } from "./stops.ts";
+import { asInterrupted } from "./unfinished.ts";
 
 export function* monitor(job: Job): Steps {
   const attempt = yield* readState(job);
@@ -28,6 +29,12 @@ function* readState(job: Job): Steps {
   const isProbe = call.intervalMs === 0;
   const ending = isProbe ? job.node.endings.get(job.id) : undefined;
   const as = job.asStarted();
+
+  const interrupted = isProbe && as !== undefined ? job.node.records.takeInterrupted(job.id) : undefined;
+  if (interrupted !== undefined && as !== undefined) {
+    const isCurrent = !(DELETED_PROBE in call.meta) && isSame(as, configuredAs(call));
+    return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), as);
+  }
 
   let attempt: Attempt;
   if (ending !== undefined) attempt = yield* readBack(job, ending);

@@ -2,6 +2,7 @@
 
 import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import { UNREADABLE } from "../../model/history/stop-rules.ts";
 import { UNSTARTABLE } from "../../model/records/resource-report.ts";
 import type { AgentOutcome } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
@@ -41,11 +42,14 @@ export function asUnstartable<Result extends Attempt>(attempt: Result, problem: 
   return { ...attempt, report: { ...attempt.report, degraded } };
 }
 
-/** Turns a refusal that would count as "not running" into a failure. */
+/** Marks a probe in which the agent gave no verdict. A refusal that would count as "not running" becomes a failure. */
 export function withoutRefusal(attempt: Attempt): Attempt {
   const { outcome } = attempt;
-  if (!UNUSABLE.has(exitStatusOf(outcome, false).rc)) return attempt;
+  const reason = `${UNREADABLE} ${outcome.reason ?? ""}`.trim();
+  if (!UNUSABLE.has(exitStatusOf(outcome, false).rc)) {
+    const isUnanswered = outcome.outcome === "error" && attempt.obstacle === undefined && !("isStarting" in outcome);
+    return isUnanswered ? withOutcome(attempt, { ...outcome, reason }) : attempt;
+  }
 
-  const reason = `It may still run here, and its agent cannot work. ${outcome.reason ?? ""}`.trim();
   return withOutcome(attempt, { outcome: "error", code: "generic", reason });
 }

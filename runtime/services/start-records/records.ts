@@ -17,6 +17,8 @@ const RECORD_KEY = "host:started-as";
 /** The boot id of the machine when the record was written. Earlier releases do not write it. */
 const BOOT_KEY = "host:started-boot";
 
+export const UNFINISHED_VERBS = ["start", "stop", "promote", "demote", "migrateTo", "migrateFrom"] as const;
+
 const parametersSchema = Type.Record(Type.String(), Type.String());
 const permissionsSchema = Type.Record(
   Type.String(),
@@ -53,6 +55,8 @@ const recordSchema = Type.Object({
    * releases do not write it.
    */
   state: Type.Optional(Type.Enum(["promoted", "unpromoted", "failed"])),
+  /** The operation that has begun, and whose success is not confirmed. Releases up to 0.3.0 do not write it. */
+  unfinished: Type.Optional(Type.Enum(UNFINISHED_VERBS)),
   /** The last reload, if it failed: its parameters and error. */
   failedReload: Type.Optional(Type.Object({ parameters: parametersSchema, reason: Type.String() })),
 });
@@ -122,6 +126,7 @@ export class StartRecords {
    * Cached, because every monitor reads its record. Only those that may run, because the others may have been deleted.
    */
   readonly #entries = new Map<string, Entry>();
+  readonly #interrupted = new Map<string, StartRecord["unfinished"]>();
 
   constructor(storage: RecordStorage, boot: string) {
     this.#storage = storage;
@@ -135,6 +140,13 @@ export class StartRecords {
 
   mayRun(resource: string): boolean {
     return this.#entry(resource).mayRun;
+  }
+
+  /** The operation that an earlier process has left unfinished. It is told once, like any other failure. */
+  takeInterrupted(resource: string): StartRecord["unfinished"] {
+    const interrupted = this.mayRun(resource) ? this.#interrupted.get(resource) : undefined;
+    this.#interrupted.delete(resource);
+    return interrupted;
   }
 
   /** By resource. Includes those that could not be written. */
@@ -173,6 +185,7 @@ export class StartRecords {
   forget(resource: string): void {
     this.#storage.of(resource).remove(STARTED_KEY, RECORD_KEY, BOOT_KEY);
     this.#entries.delete(resource);
+    this.#interrupted.delete(resource);
   }
 
   #entry(resource: string): Entry {
@@ -201,7 +214,10 @@ export class StartRecords {
     }
 
     const parsed = text === undefined ? undefined : tryParseJson(text);
-    return validator.Check(parsed) ? { mayRun: true, record: parsed } : { mayRun: true };
+    if (!validator.Check(parsed)) return { mayRun: true };
+
+    this.#interrupted.set(resource, parsed.unfinished);
+    return { mayRun: true, record: parsed };
   }
 }
 

@@ -10,6 +10,7 @@ import { asRetried } from "./obstacles.ts";
 import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
 import { configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
+import { changingVerb } from "./unfinished.ts";
 
 /** Verbs that activate a resource. */
 export function isStarting(verb: AgentCall["verb"]): boolean {
@@ -32,10 +33,11 @@ export function* start(job: Job): Steps {
   }
 
   const mayHaveRun = job.mayRun;
+  const unfinished = changingVerb(call);
   const attempt = yield* invokeConfigured(job, withRecordedDefaults(job, configured), {
     onBegin: (terms, secrets) => {
       node.endings.delete(id);
-      node.records.begin(id, { ...configured, ...terms, ...keptPins(job, secrets) });
+      node.records.begin(id, { ...configured, ...terms, ...keptPins(job, secrets), ...given({ unfinished }) });
     },
   });
 

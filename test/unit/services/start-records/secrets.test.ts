@@ -58,6 +58,11 @@ class Site extends Machine {
     return exitStatusOf(this.perform(verb, intervalMs), false).rc;
   }
 
+  starts(): void {
+    this.perform("start");
+    if (this.#provider !== "lab") this.perform("monitor");
+  }
+
   /** As the executor does it, which reads a plugin's stop back. */
   stops(): boolean {
     const outcome = this.perform("stop");
@@ -82,7 +87,7 @@ for (const manner of MANNERS) {
         const { provider, reference, state, restarts, intervalMs } = situation;
         const label = JSON.stringify(situation);
         const site = new Site(provider, manner, { password: reference });
-        if (state !== "never started") site.perform("start");
+        if (state !== "never started") site.starts();
         if (state === "dead") site.services.clear();
         site.state = state;
 
@@ -150,7 +155,7 @@ for (const provider of PROVIDERS) {
   test(`${provider}: a stop that does nothing without a login fails, although the monitor needs none`, () => {
     for (const change of ["missing", "mistyped"]) {
       const site = new Site(provider, "needs no login", { password: FILE });
-      site.perform("start");
+      site.starts();
       if (change === "missing") site.secrets.clear();
       else site.secrets.set(FILE, "frist");
       site.restart();

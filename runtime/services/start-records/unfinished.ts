@@ -1,0 +1,53 @@
+// Notes in a start record that an operation has begun and is not confirmed yet. If the node's process ends meanwhile,
+// the next one reports the service as failed, because no monitor can tell that the operation will not take effect later.
+
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
+import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { exitStatusOf, isNative } from "../executor/ocf.ts";
+import type { Attempt } from "./invocation.ts";
+import { identityOf, type StartRecord, UNFINISHED_VERBS } from "./records.ts";
+
+type Verb = NonNullable<StartRecord["unfinished"]>;
+
+const NOUNS: Readonly<Record<Verb, string>> = {
+  start: "start",
+  stop: "stop",
+  promote: "promotion",
+  demote: "demotion",
+  migrateTo: "migration",
+  migrateFrom: "migration",
+};
+
+/** The exit codes with which a monitor confirms an operation. A confirmed stop ends the record. */
+const GOALS: Readonly<Record<Verb, readonly number[]>> = {
+  start: [OCF.ok, OCF.promoted],
+  stop: [],
+  promote: [OCF.promoted],
+  demote: [OCF.ok],
+  migrateTo: [],
+  migrateFrom: [OCF.ok, OCF.promoted],
+};
+
+export function changingVerb({ verb }: AgentCall): Verb | undefined {
+  return UNFINISHED_VERBS.find((candidate) => candidate === verb);
+}
+
+/** What is still unfinished after a call that has reached the agent. */
+export function unfinishedAfter(call: AgentCall, outcome: AgentOutcome, record: StartRecord): Verb | undefined {
+  const { unfinished } = record;
+  if (unfinished === undefined) return undefined;
+
+  const { rc } = exitStatusOf(outcome, false);
+  if (call.verb === "monitor") return GOALS[unfinished].includes(withoutDegradation(rc)) ? undefined : unfinished;
+
+  // A script verifies its own result. That of a plugin is read back, except at the source of a migration.
+  const isVerified = !isNative(identityOf(call.resource.id, record.type)) || unfinished === "migrateTo";
+  return call.verb === unfinished && isVerified && rc === OCF.ok ? undefined : unfinished;
+}
+
+/** The result of the first probe after the restart. */
+export function asInterrupted(verb: Verb): Attempt {
+  const code = verb === "promote" || verb === "demote" ? OCF.failedPromoted : OCF.genericError;
+  const reason = `Its ${NOUNS[verb]} had not succeeded when the node's previous process ended.`;
+  return { outcome: { outcome: "exit", code, reason } };
+}

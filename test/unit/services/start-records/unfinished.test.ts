@@ -1,0 +1,82 @@
+// Tests what the next process reports of an operation that its predecessor has not seen succeed.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { OCF } from "../../../../runtime/model/cib/ocf-codes.ts";
+import { isUnreadable } from "../../../../runtime/model/history/stop-rules.ts";
+import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls.ts";
+import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
+import { Machine } from "./machine.ts";
+
+const FAILURES = {
+  start: OCF.genericError,
+  stop: OCF.genericError,
+  promote: OCF.failedPromoted,
+  demote: OCF.failedPromoted,
+  migrateTo: OCF.genericError,
+  migrateFrom: OCF.genericError,
+} as const;
+
+function site(provider: string) {
+  const machine = new Machine();
+  const resource = { id: "db", class: "ocf", provider, type: "db" };
+  const call = (verb: AgentCall["verb"], outcome?: AgentOutcome) => {
+    machine.override = () => outcome && { outcome };
+    return machine.call({ id: 1, resource, verb, parameters: {}, meta: {}, timeoutMs: 1, intervalMs: 0 });
+  };
+  const probe = (outcome?: AgentOutcome) => exitStatusOf(call("monitor", outcome), false).rc;
+  return { machine, call, probe };
+}
+
+for (const provider of ["systole", "lab"]) {
+  for (const [verb, failure] of Object.entries(FAILURES)) {
+    test(`${provider}: an unfinished ${verb} counts as failed, in each process until a stop`, () => {
+      const { machine, call, probe } = site(provider);
+      call("start");
+      probe();
+      call(verb, { outcome: "timeout", reason: "" });
+
+      for (const _ of [1, 2]) {
+        machine.restart();
+        assert.deepEqual([probe(), machine.records.mayRun("db")], [failure, true]);
+      }
+
+      call("stop");
+      assert.deepEqual([probe(), machine.records.mayRun("db")], [OCF.notRunning, false]);
+    });
+  }
+
+  test(`${provider}: a confirmed start is probed, and so is an unfinished one after a cleanup`, () => {
+    const { machine, call, probe } = site(provider);
+    call("start");
+    if (provider === "systole") probe();
+    machine.restart();
+    assert.equal(probe(), OCF.ok);
+
+    call("promote", { outcome: "timeout", reason: "" });
+    machine.restart();
+    assert.deepEqual([probe(), probe()], [OCF.failedPromoted, OCF.ok]);
+  });
+}
+
+test("a plugin's start is unfinished until it has been read back", () => {
+  const { machine, call, probe } = site("systole");
+  call("start");
+  machine.restart();
+  assert.equal(probe(), OCF.genericError);
+});
+
+test("the probe of a recorded service tells an agent's error from its verdict", () => {
+  const { call, probe } = site("systole");
+  call("start");
+  probe();
+
+  const outcomes = [
+    { outcome: "error", code: "generic", reason: "503" },
+    { outcome: "state", state: "failed" },
+  ] as const;
+  assert.deepEqual(
+    outcomes.map((outcome) => isUnreadable(call("monitor", outcome).reason)),
+    [true, false],
+  );
+});
