@@ -61,12 +61,14 @@ import { Planner } from "./node/planner/planner.ts";
 import { timedSchedule } from "./node/planner/plans.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
 import { nodesFor } from "./node/remote/placement.ts";
+import { noteCleanStop, noteStart } from "./node/restarts.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { openStore, STORE_DIRECTORY, type Store, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
+import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
@@ -82,6 +84,7 @@ import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
 import type { Finding } from "./protocol/peer/health-check.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
+import type { NodeMachineConfig } from "./services/node-config.ts";
 import { machineObservers } from "./services/observers.ts";
 import type { TicketSnapshot } from "./services/tickets/snapshot.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
@@ -105,6 +108,7 @@ export interface RunningNode {
 interface ProcessParts {
   readonly log: ProcessLog;
   readonly secrets: KnownSecrets;
+  readonly hasPrograms: boolean;
   readonly manager: ServiceManager | undefined;
 }
 
@@ -130,7 +134,7 @@ function exitPromise() {
 
 function createMachine(
   config: NodeConfig,
-  start: NodeStart,
+  start: NodeStart & Pick<NodeMachineConfig, "restart">,
   initial: StoreInitial,
   planner: Planner,
   observers: Observers,
@@ -161,6 +165,7 @@ function createMachine(
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
+      restart: start.restart,
       tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
@@ -181,11 +186,14 @@ function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
   };
 }
 
-/** @throws SystoleError if the node cannot start; nothing is left running. */
-export async function startNode(config: NodeConfig): Promise<RunningNode> {
+/**
+ * `hasPrograms`: programs of an earlier process's unfinished operations may still run.
+ * @throws SystoleError if the node cannot start; nothing is left running.
+ */
+export async function startNode(config: NodeConfig, hasPrograms = true): Promise<RunningNode> {
   const secrets = new KnownSecrets();
   const log = openLog({ node: config.self.name, ...config.log, redact: (text) => secrets.redact(text) });
-  return await startIncarnation(config, { log, secrets, manager: takeServiceManager(process.env) });
+  return await startIncarnation(config, { log, secrets, hasPrograms, manager: takeServiceManager(process.env) });
 }
 
 async function startIncarnation(config: NodeConfig, parts: ProcessParts): Promise<RunningNode> {
@@ -393,7 +401,8 @@ async function assemble(
   const planner = openPlanner(log, closers);
   const { observers, ...shared } = openObservers(parts, closers);
   const bootMemory = restoreRecords(config, self.name, log);
-  const machine = createMachine(config, start, store.initial, planner, observers);
+  const restart = noteStart(bootMemory, start.incarnation, parts.hasPrograms);
+  const machine = createMachine(config, { ...start, restart }, store.initial, planner, observers);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -440,7 +449,10 @@ async function assemble(
     nodes,
     mainSilenceMs,
     longestLeaveMs: longestLeaveMs(config),
-    onEnd,
+    onEnd(end) {
+      if (end.code === EXIT.ok) noteCleanStop(bootMemory, start.incarnation);
+      onEnd(end);
+    },
     self: self.id,
     version: buildVersion(),
     redact,

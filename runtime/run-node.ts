@@ -25,10 +25,10 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const { startNode } = await import("./main.ts");
   const twins = caseTwinError(config);
   if (twins !== undefined && !hasRun(config.stateDirectory)) throw twins;
-  const onStarted = await prepareProcess(config.stateDirectory);
+  const { onStarted, hasPrograms } = await prepareProcess(config.stateDirectory);
   const { bindToCorosync, resumeWithCorosync } = await import("./node/corosync-unit.ts");
   const unbound = await bindToCorosync(config);
-  let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) });
+  let node = await startNode(audit === undefined ? config : { ...config, audit: resolve(audit) }, hasPrograms);
   if (twins !== undefined) node.log.write("warn", twins.message, { code: twins.code });
   if (unbound !== undefined) node.log.write("warn", unbound, { code: "corosync-unit" });
   logPriority(node.log, config, priority);

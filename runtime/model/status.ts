@@ -216,7 +216,11 @@ function* readHistories(
   const histories: ResourceOnNode[] = [];
   for (const node of nodes) {
     if (node.nodeState === undefined) continue;
-    const ofNode = { ...context, hasLeft: node.state === "offline" && node.type !== "remote" };
+    const ofNode = {
+      ...context,
+      nodeState: node.nodeState,
+      hasLeft: node.state === "offline" && node.type !== "remote",
+    };
     yield* eachInSteps(historiesOf(node.nodeState), (element) => {
       const history = configured.history(element, node.name, ofNode);
       if (history !== undefined) histories.push(history);

@@ -43,16 +43,21 @@ export function guardStart(): void {
   process.on("uncaughtExceptionMonitor", reportFailedStart);
 }
 
-/**
- * Call before the start, which already looks at the log files of running services. Returns a function to call after it.
- */
-export async function prepareProcess(stateDirectory: string): Promise<(log: ProcessLog) => void> {
+export interface PreparedProcess {
+  /** Programs of an earlier process's unfinished operations may still run. */
+  readonly hasPrograms: boolean;
+  /** Call after the start. */
+  onStarted(log: ProcessLog): void;
+}
+
+/** Call before the start, which already looks at the log files of running services. */
+export async function prepareProcess(stateDirectory: string): Promise<PreparedProcess> {
   useForklessSpawn((await import("../os/programs/posix-spawn.ts")).openPosixSpawn());
   const hasDelegation = await isDelegated();
   if (hasDelegation) useControlGroups();
   const interrupted = await killInterruptedPrograms(stateDirectory);
 
-  claimNode(stateDirectory);
+  const isTracked = claimNode(stateDirectory) !== undefined;
   adoptOrphans();
   watchMarks();
   await prepareControlGroups(async () => hasDelegation);
@@ -61,15 +66,16 @@ export async function prepareProcess(stateDirectory: string): Promise<(log: Proc
   const callHelper = openFileHelper((text) => opened?.write("warn", text, { code: "file-helper" }));
   isolateForeignFiles({ mounts: new Mounts(["/", "/usr", process.execPath, stateDirectory]), callHelper });
 
-  return (log) => {
+  const onStarted = (log: ProcessLog): void => {
     opened = log;
-    for (const pid of interrupted) {
-      const text = `Process ${pid} and its descendants were killed: an agent was running it when the previous node process ended.`;
+    for (const pid of interrupted.pids) {
+      const text = `Process ${pid} and its descendants ${interrupted.haveEnded ? "were killed" : "got SIGKILL, but not all have ended"}: an agent was running it when the previous node process ended.`;
       log.write("warn", text, { code: "program-interrupted" });
     }
     handleBugs(log);
     allowSpawner(log);
   };
+  return { hasPrograms: !isTracked || !interrupted.haveEnded, onStarted };
 }
 
 export async function closeInTime(close: () => Promise<void>): Promise<void> {
@@ -77,7 +83,7 @@ export async function closeInTime(close: () => Promise<void>): Promise<void> {
 }
 
 export function exitForBug(log: ProcessLog, error: unknown): never {
-  const text = `${stackOf(error)} The node exits now, and its peers fence it. Please report this with the log.`;
+  const text = `${stackOf(error)} The node exits now, and its peers fence it unless it restarts in time. Please report this with the log.`;
   log.writeLast("error", text, { code: "bug" });
   process.exit(EXIT.bug);
 }

@@ -28,7 +28,7 @@ export async function runRemote(config: RemoteConfig): Promise<number> {
   if (priority.cpu !== "ordinary") setInterval(renewPriority, PRIORITY_INTERVAL_MS).unref();
 
   const manager = takeServiceManager(process.env);
-  const onStarted = await prepareProcess(config.stateDirectory);
+  const { onStarted } = await prepareProcess(config.stateDirectory);
   const log = openLog({ node: config.node, ...config.log, redact: withoutMarked });
   const daemon = await startDaemon(config, log);
   onStarted(log);

@@ -15,6 +15,7 @@ import { Attributes } from "./attributes/attributes.ts";
 import { firstCallId } from "./calls.ts";
 import { COMPONENTS, type Requester } from "./component-inputs.ts";
 import { Controller } from "./controller/controller.ts";
+import { withAttributesOfRestarted } from "./controller/maintenance/restarted.ts";
 import { withLocksOf } from "./controller/status/shutdown-locks.ts";
 import { voteDelayMs } from "./even-split.ts";
 import { Executor } from "./executor/executor.ts";
@@ -74,7 +75,7 @@ export class Components {
         eras: eraRecords(() => this.roster.nodes),
         mergeNodeState,
         mergeStatus: (status, nodeStates, nowMs, recorded) =>
-          this.tickets.merge(withLocksOf(status, recorded), nodeStates, nowMs),
+          this.tickets.merge(withAttributesOfRestarted(withLocksOf(status, recorded), recorded), nodeStates, nowMs),
         voteDelayMs: (cib, view) => voteDelayMs(cib, view, detectionTimeoutMs),
         guard: (change) => this.#admit(change),
       },
@@ -115,6 +116,8 @@ export class Components {
       self,
       nodes,
       ...given({ voters: config.voters }),
+      votes: { quorumUnder: quorum, hasArbiter: () => this.arbiter.couldVote },
+      detectionTimeoutMs,
       schedule,
       plansInBackground: config.plansInBackground,
       hasIdleAgents: config.hasIdleAgents,

@@ -12,6 +12,9 @@ import { lastWritten } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { ADDRESS, LOST } from "../model/cib/remote-nodes.ts";
 import { nodeState } from "../model/cib/status-section.ts";
+import { BOOT } from "../model/fencing/boots.ts";
+import { RESTART } from "../model/fencing/restarts.ts";
+import { FENCE_WAITS } from "../model/fencing/waits.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
@@ -29,7 +32,7 @@ import {
 import { LEFT_RUNNING, OPEN_INCARNATION } from "../model/status/nodes.ts";
 import { OWN_REQUEST } from "../model/watchdog.ts";
 import { activeResources } from "./controller/status/history.ts";
-import { BOOT, type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
+import { type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
 import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
@@ -109,6 +112,8 @@ const MEMBERSHIP = [
   INCARNATION,
   BOOT,
   OPEN_INCARNATION,
+  RESTART,
+  FENCE_WAITS,
   "remote_node",
   "node_fenced",
   OWNER,

@@ -3,6 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import type { KernelConfig } from "../kernel/kernel.ts";
 import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
+import type { RestartReport } from "../model/fencing/restarts.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
@@ -36,6 +37,8 @@ export interface NodeMachineConfig {
   readonly boot?: string | undefined;
   /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
   readonly recorded?: readonly ResourceIdentity[];
+  /** Absent if the node cannot remember its processes. It is then fenced after a crash. */
+  readonly restart?: RestartReport | undefined;
   /** The tickets that the last incarnation has saved. */
   readonly tickets?: TicketSnapshot | undefined;
   /** This node's release, for the status. */

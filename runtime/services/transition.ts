@@ -50,6 +50,8 @@ export interface GraphAction {
   readonly downed?: readonly string[] | undefined;
   /** Of a fence: resource priorities decide the fence race (priority-fencing-delay). */
   readonly priorityDecides?: true;
+  /** Of a fence: its only cause is a failed stop without an explicit on-fail=fence. */
+  readonly mayWait?: true;
   /** Ids of nodes for `maintenance_nodes`, with their attributes. */
   readonly maintenance?: readonly MaintenanceChange[] | undefined;
   /** Always set for a fence; for other actions only when the plan is explained. */

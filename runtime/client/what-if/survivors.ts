@@ -1,11 +1,11 @@
 // Computes the view and the quorum of the nodes that remain after a loss, with the kernel's own vote counting.
 
-import { coordinatorOf, type NodeId, type ViewMember } from "../../kernel/membership/view.ts";
+import { coordinatorOf, type NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { engineRemedy, lacksEngineQuorum } from "../../kernel/quorum/backend-votes.ts";
 import { effectiveQuorum, holdsQuorumAlone } from "../../kernel/quorum/effective.ts";
 import type { QuorumConfig } from "../../kernel/quorum/types.ts";
-import { evaluateView, runsServices } from "../../kernel/quorum/unfenced.ts";
+import { runsServices } from "../../kernel/quorum/unfenced.ts";
 import type { QuorumVerdict } from "../../kernel/quorum/verdict.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -15,6 +15,7 @@ import { recordedRules } from "../../model/records/quorum.ts";
 import { TWO_NODE_REMEDY, UNFENCED_REMEDY } from "../../model/two-nodes.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
+import { remainingView, verdictAfterLoss } from "../../services/quorum-after-loss.ts";
 import { quorumUnder } from "../../services/validation.ts";
 import type { Finding, QuorumOutlook } from "./types.ts";
 
@@ -59,8 +60,7 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
   const { report, moment, observations } = input;
   const before = report.standing;
   const remains = (id: NodeId): boolean => id !== lost.id && alsoGone.every((gone) => gone.id !== id);
-  const members = before.view.members.filter(({ id }) => remains(id));
-  const view = { ...before.view, members: before.primary ? members.map((one) => asRunning(one, before)) : members };
+  const view = remainingView(before, remains);
   const nodes = membersOf(report).filter(({ id }) => remains(id));
   const isElected = !remains(before.coordinator) && nodes.length > 0;
   const coordinator = isElected ? coordinatorOf(view) : before.coordinator;
@@ -69,7 +69,8 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
   const asker = nodes.find(({ id }) => id === coordinator)?.name;
   const observed = observations?.find(({ node }) => node === asker);
   const reachesArbiter = observed === undefined ? report.arbiter?.reachable : observed.reachesArbiter;
-  const verdict = countVotes(report, moment, view, report.arbiter?.votes === true && reachesArbiter !== false);
+  const isGranted = report.arbiter?.votes === true && reachesArbiter !== false;
+  const verdict = verdictAfterLoss(quorumConfigOf(report, moment), before, view, isGranted);
   const isUnverified = reachesArbiter === undefined || (observed === undefined && asker !== report.node.name);
   const doubt = { code: "arbiter-unasked", text: `It is unknown whether ${asker} reaches the arbiter.` };
 
@@ -83,14 +84,6 @@ export function survivorsOf(input: QuorumInput, lost: LostNode, alsoGone: readon
     outlook: { ...(objection ?? describe(report, moment, verdict, nodes)), votes, expectedVotes },
     doubts: verdict.arbiter === "granted" && isUnverified ? [doubt] : [],
   };
-}
-
-/**
- * A view shows its members as they were before it. In the first one after a start, a quorum device would otherwise not
- * count.
- */
-function asRunning(member: ViewMember, { primaryNumber }: QuorumState): ViewMember {
-  return { ...member, primaryNumber, seniority: member.seniority || primaryNumber };
 }
 
 /** Whether the node has quorum when it starts while all others are down. */
@@ -119,19 +112,6 @@ function reportedMode({ quorum, arbiter }: JoinedReport): QuorumConfig["mode"] {
   if (quorum?.twoNode) return "fence";
   if (quorum?.autoTieBreaker) return "lowest-id";
   return arbiter === undefined ? "majority" : "arbiter";
-}
-
-function countVotes(
-  report: JoinedReport,
-  moment: Moment,
-  view: QuorumState["view"],
-  isGranted: boolean,
-): QuorumVerdict {
-  const config = quorumConfigOf(report, moment);
-  const promised = { promisedPrimary: 1, promisedMembers: report.standing.view.members, intact: true, fenced: [] };
-  const states = view.members.map(({ id, incarnation }) => ({ id, incarnation, ...promised }));
-  const vote = { register: config.arbiter ?? "", number: Number(isGranted), text: "" };
-  return evaluateView(config, view, states, vote);
 }
 
 /**

@@ -33,7 +33,7 @@ interface Primitive extends Pick<HistoryContext, "promotable" | "failureTimeoutM
   readonly wantsPromotion: boolean;
 }
 
-export type ReadingContext = Pick<HistoryContext, "epochMs" | "fencing" | "cib" | "hasLeft">;
+export type ReadingContext = Pick<HistoryContext, "epochMs" | "fencing" | "cib" | "hasLeft" | "nodeState">;
 
 interface CachedResource {
   /** The defaults and templates that it was read with. */

@@ -4,6 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF, ocfResultText } from "../cib/ocf-codes.ts";
 import { agentOf, baseId } from "../cib/resources.ts";
+import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../fencing/waits.ts";
 import { type Entry, entriesOf, isProbe, ORPHAN_ON_FAIL, STATUS } from "../history/entries.ts";
 import { type Replay, replay } from "../history/replay.ts";
 import { sparedProgress } from "../history/stop-rules.ts";
@@ -22,6 +23,8 @@ export interface ResourceOnNode {
   readonly hasFailures: boolean;
   /** Its stop has failed, and the policy for that is a fence. */
   readonly needsFence: boolean;
+  /** It is blocked, because the fence that its failure calls for has to wait. */
+  readonly awaitsFence: boolean;
 }
 
 export const PENDING: Readonly<Record<string, string>> = {
@@ -44,6 +47,8 @@ export interface HistoryContext {
   readonly cib?: Element | undefined;
   /** The node has stopped cleanly. */
   readonly hasLeft?: boolean;
+  /** Without it, no fence waits. */
+  readonly nodeState?: Element | undefined;
   /** As configured for its stop. */
   readonly onFail?: string | undefined;
 }
@@ -69,7 +74,10 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const { cib, hasLeft = false, onFail = resource.attributes[ORPHAN_ON_FAIL] } = context;
   const spared =
     cib && state.failed && sparedProgress(cib, { entry: state.failed.entry.element, resource: base, hasLeft, onFail });
-  const isBlocked = spared !== undefined || (stopFailed && (!context.fencing || onFail === "block"));
+  const needsOperator = spared !== undefined || (stopFailed && (!context.fencing || onFail === "block"));
+  const awaitsFence =
+    !needsOperator && state.failed !== undefined && waitsForFence(state.failed.entry, onFail, context);
+  const isBlocked = needsOperator || awaitsFence;
 
   const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
@@ -90,7 +98,12 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
   const agent = agentOf({ config: resource });
   const hasFailures = state.failures.length > 0;
   const needsFence = stopFailed && !isBlocked && onFail !== "ignore";
-  return { id, base, agent, node, activity, failedOperations, hasFailures, needsFence };
+  return { id, base, agent, node, activity, failedOperations, hasFailures, needsFence, awaitsFence };
+}
+
+function waitsForFence(failure: Entry, onFail: string | undefined, { nodeState }: HistoryContext): boolean {
+  const isForStop = onFail !== "ignore" && mayFenceWait(failure, onFail) && fenceObstacleIn(nodeState) !== undefined;
+  return isForStop || awaitsRestartFence(failure, nodeState);
 }
 
 function running(context: HistoryContext): Activity["role"] {

@@ -21,14 +21,15 @@ function processesOf(nodes: ReadonlySet<number>): number[] {
   });
 }
 
-/** Resolves when `find` returns no pid, or some cannot be killed. */
-export async function killUntilGone(find: () => readonly number[]): Promise<void> {
+/** Resolves with true when `find` returns no pid, and with false if some cannot be killed. */
+export async function killUntilGone(find: () => readonly number[]): Promise<boolean> {
   for (let scan = 0; scan < MAX_SCANS; scan += 1) {
     const left = find();
-    if (left.length === 0) return;
+    if (left.length === 0) return true;
     for (const pid of left) trySignal(pid, "SIGKILL");
     await wait(SCAN_INTERVAL_MS);
   }
+  return false;
 }
 
 /**

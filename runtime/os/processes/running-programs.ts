@@ -13,7 +13,7 @@ import { killUntilGone } from "./kill-all.ts";
 import { sessionsOpenedBy } from "./login-sessions.ts";
 import { endedNodesOf, nodeNumber, registryDirectory } from "./marks.ts";
 import { operationGroupName } from "./operation-groups.ts";
-import { allPids, processFacts, trySignal } from "./proc.ts";
+import { allPids, bootId, isAlive, processFacts, trySignal } from "./proc.ts";
 import { tokenInDescriptor } from "./tokens.ts";
 
 /** The program must lead its process group. */
@@ -23,12 +23,13 @@ export function registerProgram(program: { pid: number; startTicks: number; exit
   if (isWritten) void program.exited.then(() => tryOrUndefined(() => rmSync(file)));
 }
 
-/** The pids of programs and the tokens of operations that ended incarnations have left. Removes their files. */
-function takeRegistered(stateDirectory: string): { programs: number[]; tokens: string[] } {
+/** The pids of programs and the tokens of operations that ended incarnations have left. */
+function readRegistered(stateDirectory: string): { programs: number[]; tokens: string[]; files: string[] } {
   const directory = registryDirectory();
   const ended = endedNodesOf(stateDirectory);
   const programs: number[] = [];
   const tokens: string[] = [];
+  const files: string[] = [];
 
   for (const name of ended.size > 0 ? readdirSync(directory) : []) {
     const [node, subject, instance = ""] = name.split(".");
@@ -37,14 +38,21 @@ function takeRegistered(stateDirectory: string): { programs: number[]; tokens: s
     const facts = subject === "operation" ? undefined : processFacts(Number(subject));
     if (subject === "operation") tokens.push(instance);
     else if (facts?.ended === false && facts.startTicks === Number(instance)) programs.push(facts.pid);
-    rmSync(join(directory, name), { force: true });
+    files.push(join(directory, name));
   }
-  return { programs, tokens };
+  return { programs, tokens, files };
 }
 
-/** Kills all that unfinished operations have started. Resolves with the pid of the first process of each tree. */
-export async function killInterruptedPrograms(stateDirectory: string): Promise<number[]> {
-  const { programs, tokens } = takeRegistered(stateDirectory);
+export interface InterruptedPrograms {
+  /** The pid of the first process of each tree. */
+  readonly pids: readonly number[];
+  /** False if one has outlasted SIGKILL, as on a hung file system. The next process then tries again. */
+  readonly haveEnded: boolean;
+}
+
+/** Kills all that unfinished operations have started. */
+export async function killInterruptedPrograms(stateDirectory: string): Promise<InterruptedPrograms> {
+  const { programs, tokens, files } = readRegistered(stateDirectory);
   const unfinished = allGroups().filter((group) => tokens.map(operationGroupName).includes(basename(group)));
   const holders = () =>
     tokens.length === 0 ? [] : allPids().filter((pid) => tokens.includes(tokenInDescriptor(pid) ?? ""));
@@ -57,9 +65,15 @@ export async function killInterruptedPrograms(stateDirectory: string): Promise<n
   for (const pid of programs) trySignal(-pid, "SIGKILL");
   for (const { pid } of processes) trySignal(pid, "SIGKILL");
   for (const group of groups) killMembers(group);
-  await killUntilGone(() => [...groups.flatMap(membersOf), ...holders()]);
+  const living = () => processes.filter(({ pid, startTicks }) => isAlive({ pid, startTicks, bootId: bootId() ?? "" }));
+  const haveEnded = await killUntilGone(() => [
+    ...groups.flatMap(membersOf),
+    ...holders(),
+    ...living().map(({ pid }) => pid),
+  ]);
   sweepGroups();
+  if (haveEnded) for (const file of files) rmSync(file, { force: true });
 
   const pids = new Set(processes.map(({ pid }) => pid));
-  return processes.filter(({ parent }) => !pids.has(parent)).map(({ pid }) => pid);
+  return { pids: processes.filter(({ parent }) => !pids.has(parent)).map(({ pid }) => pid), haveEnded };
 }

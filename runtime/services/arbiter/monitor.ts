@@ -107,6 +107,11 @@ export class ArbiterMonitor implements Machine<ArbiterMonitorInput, ArbiterMonit
     return this.#pending?.id === callId;
   }
 
+  /** It has a vote, and is not known to be out of reach. */
+  get couldVote(): boolean {
+    return committedArbiter(this.#cib) !== undefined && this.#reachable?.yes !== false;
+  }
+
   get status(): ArbiterStatus | undefined {
     const register = committedArbiter(this.#cib);
     const isNamed = this.#config.wanted?.arbiter !== undefined;

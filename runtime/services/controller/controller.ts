@@ -17,7 +17,6 @@ import { type Properties, propertiesIn } from "../../model/cib/properties.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
 import { fenceSetup } from "../fencer/devices.ts";
 import type { FenceRecord } from "../fencer/fencer.ts";
-import { unfencingTasks } from "../fencer/storage-fencing.ts";
 import type { ClusterEvent, RequestOutcome, ServiceRequest } from "../messages.ts";
 import type { Guarded, MachineObservers } from "../observers.ts";
 import type { Operation } from "../operation.ts";
@@ -30,14 +29,17 @@ import {
   nodeNamed,
   type Respond,
 } from "./effects.ts";
-import { cutOffBefore, hasStaleBoot, hasUncommittedMark } from "./fencing/cut-off.ts";
+import { Admission } from "./fencing/admission.ts";
+import { hasStaleBoot, hasUncommittedMark } from "./fencing/cut-off.ts";
 import { type FenceRequest, Fences, lastIncarnation } from "./fencing/fences.ts";
 import { OpenIncarnations } from "./fencing/incarnations.ts";
+import { RejoinGrace } from "./fencing/rejoin-grace.ts";
 import type { ControllerInput } from "./inputs.ts";
 import type { LoopDetector } from "./loops/detector.ts";
 import { recordKeptServices } from "./maintenance/kept-services.ts";
+import { withDoubt } from "./maintenance/restarted.ts";
 import { recordKeptStates, restoreAttributes } from "./maintenance/returning.ts";
-import { reconcileMembers } from "./members.ts";
+import { markWaitingFences, reconcileMembers } from "./members.ts";
 import { formatChangedPath } from "./messages.ts";
 import type { Report } from "./planning/background-plan.ts";
 import { NewPlugins } from "./planning/new-plugins.ts";
@@ -80,10 +82,12 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
   #startedMs: number | undefined;
   readonly #incarnations: OpenIncarnations;
   readonly #fences: Fences;
+  readonly #admission: Admission;
   readonly #newPlugins = new NewPlugins();
   readonly #recovery: Guarded<RecoveryLog> | undefined;
   readonly #loops: Guarded<LoopDetector> | undefined;
   readonly #takeoverGrace = new TakeoverGrace();
+  readonly #rejoinGrace: RejoinGrace;
   #epochOffsetMs = 0;
   #nowMs = 0;
   #effects: ControllerEffect[] = [];
@@ -94,8 +98,18 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#loops = loops;
     this.#cib = cib;
     this.#configuration = configurationAt(cib, lastWritten(cib));
+    this.#rejoinGrace = new RejoinGrace(config.detectionTimeoutMs ?? 0);
     this.#incarnations = new OpenIncarnations(config.self);
     this.#fences = new Fences(config, this.#incarnations, (effect) => this.#effects.push(effect));
+    this.#admission = new Admission({
+      config,
+      incarnations: this.#incarnations,
+      fences: this.#fences,
+      quorumState: () => this.#quorumState,
+      cib: () => this.#writer?.working ?? this.#cib,
+      properties: () => this.#options,
+      epochMs: () => this.#nowMs + this.#epochOffsetMs,
+    });
     this.#planning = new Planning({
       engine: this.#engine,
       fences: this.#fences,
@@ -146,6 +160,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   deadlineMs(): number | undefined {
     if (!this.#isActing()) return undefined;
+
+    const rejoinMs = this.#rejoinGrace.deadlineMs(this.#nowMs);
+    if (rejoinMs !== undefined) return earliest(rejoinMs, this.#writer?.deadlineMs);
     return earliest(
       this.#awaitsStorageRecord ? undefined : this.#planning.deadlineMs(this.#nowMs),
       this.#writer?.deadlineMs,
@@ -251,10 +268,15 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       primary: quorumState.primary,
       runsServices: runsServices(quorumState),
       awaitsTakeover: this.#takeoverGrace.deadlineMs(this.#nowMs) !== undefined && this.#options.fencingEnabled,
-      emit: (effect) => this.#effects.push(effect),
+      emit: (effect) => this.#emit(effect),
       report: (event) => this.#report(event),
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
-      incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#incarnationOf(id)),
+      incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#admission.incarnationOf(id)),
+      restartOf: (id) => this.#admission.restartOf(id),
+      defersFence: (id) => {
+        markWaitingFences(this.#admission, context);
+        return this.#admission.obstacleTo(id) !== undefined;
+      },
       isFencingRemote: (name) => this.#fences.isFencingRemote(name),
       onAttempt: (name) => this.#engine.ownership.attempts(name, this.#nowMs),
       send: (to, order) => sendOrder(to, order, context),
@@ -271,7 +293,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #onReport(report: Report, context: ControllerContext): void {
     if (report.type === "operation-result")
-      this.#engine.result(report.result, {
+      this.#engine.result(withDoubt(report.result, context), {
         ...context,
         replan: (reason) => this.#planning.afterUnexpectedResult(reason, this.#nowMs),
       });
@@ -283,34 +305,9 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#effects.push({ type: "event", event: { epochMs: Math.round(this.#nowMs + this.#epochOffsetMs), ...event } });
   }
 
-  #incarnationOf(id: NodeId): Incarnation | undefined {
-    const member = this.#quorumState?.view.members.find((candidate) => candidate.id === id);
-    if (member === undefined || this.#unfencedIncarnation(id, member.incarnation) !== undefined) return undefined;
-    const off = this.#fences.lastOff(id);
-    return off !== undefined && off >= member.incarnation ? undefined : member.incarnation;
-  }
-
-  /**
-   * An earlier incarnation that must be fenced before this node runs resources. With fencing off, probes decide
-   * instead.
-   */
-  #unfencedIncarnation(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
-    if (!this.#options.fencingEnabled) return undefined;
-    const cib = this.#writer?.working ?? this.#cib;
-    const earlier = this.#incarnations.earlier(id, incarnation);
-    const isSpared = earlier !== undefined && id === this.#config.self && this.#isLastResort(cib);
-    return (isSpared ? undefined : earlier) ?? cutOffBefore(cib, id, incarnation);
-  }
-
-  /**
-   * No other member could take over, so probes replace this node's fence. Not with storage fencing: that fence may have
-   * cut this node off without a committed mark, which no probe shows.
-   */
-  #isLastResort(cib: Element): boolean {
-    const { self } = this.#config;
-    const members = this.#quorumState?.view.members ?? [];
-    const hasSuccessor = members.some(({ id }) => id !== self && this.#incarnationOf(id) !== undefined);
-    return !hasSuccessor && unfencingTasks(cib, nodeName(this.#config, self)).length === 0;
+  #emit(effect: ControllerEffect): void {
+    if (effect.type === "fence") this.#fences.ordered(effect, (id) => this.#lastIncarnationOf(id));
+    this.#effects.push(effect);
   }
 
   // --- inputs ---
@@ -320,6 +317,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     this.#quorumState = quorumState;
     this.#startedMs ??= this.#nowMs;
     this.#incarnations.standing(quorumState);
+    this.#rejoinGrace.setView(quorumState.view, this.#nowMs);
     this.#recovery?.run((log) => log.standing(quorumState));
     this.#engine.ownership.pauseSearches(this.#nowMs);
     this.#takeoverGrace.setQuorumState(quorumState, this.#nowMs);
@@ -441,6 +439,8 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
 
   #advance(isTick: boolean): void {
     this.#withContext((context) => {
+      if (this.#rejoinGrace.deadlineMs(this.#nowMs) !== undefined) return;
+
       // First, because a node loses its attributes when it is marked down.
       recordKeptStates(context);
       this.#syncNodeStates(context);
@@ -455,7 +455,6 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       recordKeptStates(context);
       if (this.#planning.isIdle) this.#recovery?.run((log) => log.idle(context));
     });
-    this.#fences.noteTargets(this.#effects, (id) => this.#lastIncarnationOf(id));
     const request = this.#isActing()
       ? this.#writer?.flush(this.#nowMs, this.#engine.pendingOperations.size)
       : undefined;
@@ -473,7 +472,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
         fences: this.#fences,
         incarnations: this.#incarnations,
         fencingEnabled: this.#options.fencingEnabled,
-        unfencedIncarnation: (id, incarnation) => this.#unfencedIncarnation(id, incarnation),
+        admission: this.#admission,
       },
       context,
     );

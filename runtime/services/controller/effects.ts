@@ -25,6 +25,8 @@ import type { UntimedEvent } from "../node-events.ts";
 import type { ExecutorOrder, NodeKey, OperationResult } from "../operation.ts";
 import { remoteState, remoteStates } from "../remote/node-state.ts";
 import type { Schedule, ScheduleOptions } from "../scheduler/mod.ts";
+import type { Restart } from "./fencing/admission.ts";
+import type { VoteSources } from "./fencing/needed-members.ts";
 import type { ConfiguredNode } from "./status/node-states.ts";
 import type { StatusWriter } from "./status/status-writer.ts";
 
@@ -44,6 +46,9 @@ export interface ControllerConfig {
   readonly self: NodeId;
   readonly nodes: readonly ConfiguredNode[];
   readonly voters?: WantedVoters;
+  /** Without it, no fence waits for the quorum. */
+  readonly votes?: VoteSources;
+  readonly detectionTimeoutMs?: number;
   readonly schedule: Scheduler;
   readonly plansInBackground?: ((cib: Element) => boolean) | undefined;
   readonly hasIdleAgents?: boolean | undefined;
@@ -88,6 +93,9 @@ export interface ControllerContext {
    * its owner.
    */
   incarnationOf(id: NodeKey): Incarnation | undefined;
+  restartOf(id: NodeId): Restart | undefined;
+  /** Whether the fence of a member has to wait. Brings the marks of all members up to date. */
+  defersFence(id: NodeId): boolean;
   isFencingRemote(name: string): boolean;
   /** A member is about to attach to the remote node. Returns its detection time. */
   onAttempt(name: string): number;

@@ -1,19 +1,20 @@
 // Reconciles the nodes of the CIB with the view: their admission, votes and states.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { QuorumState } from "../../kernel/messages.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
+import { OPEN_INCARNATION } from "../../model/status/nodes.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { survivingHalfEdits } from "../roster/eras.ts";
 import type { ControllerContext } from "./effects.ts";
+import type { Admission } from "./fencing/admission.ts";
 import { lastBootEdits } from "./fencing/cut-off.ts";
 import type { Fences } from "./fencing/fences.ts";
 import type { OpenIncarnations } from "./fencing/incarnations.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
-import { nodeStateEvent } from "./status/node-state-events.ts";
-import { INCARNATION, nodeStateUpdate } from "./status/node-states.ts";
+import { nodeStateEvent, restartEvent } from "./status/node-state-events.ts";
+import { type ConfiguredNode, INCARNATION, nodeStateUpdate } from "./status/node-states.ts";
 import { abandonedLockEdits } from "./status/shutdown-locks.ts";
 import { reconcileVoters } from "./voters.ts";
 
@@ -23,11 +24,11 @@ interface Membership {
   readonly fences: Fences;
   readonly incarnations: OpenIncarnations;
   readonly fencingEnabled: boolean;
-  readonly unfencedIncarnation: (id: NodeId, incarnation: Incarnation) => Incarnation | undefined;
+  readonly admission: Admission;
 }
 
 export function reconcileMembers(membership: Membership, context: ControllerContext): void {
-  const { quorumState, committed, fences, incarnations, fencingEnabled, unfencedIncarnation } = membership;
+  const { quorumState, committed, fences, incarnations, fencingEnabled, admission } = membership;
 
   const released = abandonedLockEdits(context.writer.working);
   if (released.length > 0) {
@@ -51,7 +52,7 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     const fenced = fences.lastOff(node.id);
     const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
     const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
-    const unfenced = unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
+    const unfenced = admission.unfenced(node.id, member?.incarnation ?? Number(recorded ?? 0));
     const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
 
     const { became, edits } = update;
@@ -62,19 +63,33 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
     context.writer.write(edits);
     context.replan(`${node.name} is ${became ?? "different"}`);
 
-    if (became !== undefined)
-      context.report(nodeStateEvent(node, became, quorumState.view, context.writer.working, fencingEnabled));
+    if (became !== undefined) context.report(nodeStateEvent(node, became, quorumState.view, context, fencingEnabled));
     if (became === "unclean" || became === "restarted" || update.fencedIncarnation !== undefined)
       context.onLoss(node, before);
   }
 
-  if (!context.primary) return;
-  // A coordinator that is spared only because its peers have restarted too is fenced once one of them is admitted.
-  const mayDefer = fencingEnabled && quorumState.view.members.length > 1;
-  const records = nodes.flatMap(({ id }) => {
-    const admitted = context.incarnationOf(id);
-    const isDeferred = mayDefer && incarnations.earlier(id, admitted ?? 0) !== undefined;
-    return incarnations.recordEdits(context.writer.working, id, isDeferred ? undefined : admitted);
-  });
-  context.writer.write(records);
+  markWaitingFences(admission, context);
+  if (context.primary) for (const node of nodes) recordOpenIncarnation(node, incarnations, context);
+}
+
+export function markWaitingFences(admission: Admission, context: ControllerContext): void {
+  const edits = admission.waitEdits();
+  if (edits.length === 0) return;
+
+  context.writer.write(edits);
+  context.replan("a fence has begun or ceased to wait");
+}
+
+function recordOpenIncarnation(node: ConfiguredNode, incarnations: OpenIncarnations, context: ControllerContext): void {
+  const { writer } = context;
+  const restart = context.restartOf(node.id);
+  const admitted = context.incarnationOf(node.id);
+  const isSettled = restart === undefined || restart.stage === "settled";
+  const isNew = nodeState(writer.working, `${node.id}`)?.attributes[OPEN_INCARNATION] === undefined;
+
+  const edits = incarnations.recordEdits(writer.working, node.id, isSettled ? admitted : undefined);
+  if (edits.length === 0) return;
+
+  writer.write(edits);
+  if (restart !== undefined && admitted !== undefined && isNew) context.report(restartEvent(node, restart));
 }

@@ -13,12 +13,14 @@ import { childNamed, childrenNamed, type Element, element, withChildren } from "
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
+import { BOOT, formatBootMark } from "../../model/fencing/boots.ts";
+import { formatRestart, RESTART, type RestartReport } from "../../model/fencing/restarts.ts";
 import { ENTRY } from "../../model/history/entries.ts";
 import { RELEASE } from "../../model/status/nodes.ts";
 import { compareText } from "../../model/values/text.ts";
 import type { ResourceIdentity } from "../calls.ts";
 import { callIdOf, isActive } from "../controller/status/history.ts";
-import { BOOT, INCARNATION } from "../controller/status/node-states.ts";
+import { INCARNATION } from "../controller/status/node-states.ts";
 import { identityIn, recordElement, START_RECORD } from "../start-records/reported.ts";
 import type { ExecutorConfig } from "./contract.ts";
 import { isPending, isRecurring, PENDING_CALL_ID, recordPending } from "./history.ts";
@@ -29,13 +31,14 @@ interface NodeIdentity {
   readonly name: string;
   readonly incarnation: Incarnation;
   readonly boot?: string | undefined;
+  readonly restart?: RestartReport | undefined;
   readonly version?: string | undefined;
 }
 
 export function ownNodeState(
   cib: Element,
   lrm: Element,
-  { self, name, incarnation, boot, version }: NodeIdentity,
+  { self, name, incarnation, boot, restart, version }: NodeIdentity,
 ): Element {
   const id = `${self}`;
   const recorded = nodeState(cib, id);
@@ -49,7 +52,8 @@ export function ownNodeState(
     join: "member",
     expected: "member",
     [INCARNATION]: `${incarnation}`,
-    ...(boot === undefined ? {} : { [BOOT]: `${incarnation}.${boot}` }),
+    ...(boot === undefined ? {} : { [BOOT]: formatBootMark({ incarnation, boot }) }),
+    ...(restart === undefined ? {} : { [RESTART]: formatRestart(incarnation, restart) }),
     ...(version === undefined ? {} : { [RELEASE]: version }),
   };
   return element("node_state", reported, attributes === undefined ? [lrm] : [lrm, attributes]);

@@ -7,6 +7,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
 import { given } from "../../kernel/objects.ts";
+import { compareBoots } from "../../model/fencing/boots.ts";
 import { promiseOfNode } from "../../model/watchdog.ts";
 import { transientAttribute } from "../attributes/edits.ts";
 import type { AgentCall } from "../calls.ts";
@@ -243,7 +244,7 @@ export class RemoteSession {
 
   #attached(daemon: Attached): void {
     const before = this.#daemon;
-    const isBooted = before !== undefined && hasRebooted(before, daemon);
+    const isBooted = compareBoots(before?.boot, daemon.boot) === "rebooted";
     if (isBooted && !this.#outlastsReboot) {
       this.#endWith({ type: "remote-rebooted", ...this.#session });
       return;
@@ -417,10 +418,4 @@ export class RemoteSession {
     const outcome = { outcome: "error", reason: "A fence device runs only on a member." } as const;
     this.#step({ type: "plugin-outcome", kind: "fence-device", id, outcome });
   }
-}
-
-/** Both are boots of one machine. Another machine under the same address proves nothing about the first. */
-function hasRebooted({ boot: before }: Attached, { boot: now }: Attached): boolean {
-  if (before === undefined || now === undefined) return false;
-  return before !== now && before.split(".")[0] === now.split(".")[0];
 }

@@ -7,6 +7,7 @@ import { type DurableLog, snapshotOf } from "../../../runtime/kernel/cib/log.ts"
 import type { Departure, DepartureCause, NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { ChangeOutcome } from "../../../runtime/kernel/messages.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
+import type { RestartReport } from "../../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../../runtime/model/records/ticket-record.ts";
 import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { findOutages } from "../../../runtime/services/alerts/outages.ts";
@@ -73,6 +74,8 @@ export class Cluster implements PluginWorld {
   readonly letIn = new Set<string>();
   /** The start records that a new incarnation finds. */
   recordedOn: (node: NodeId) => readonly ResourceIdentity[] = () => [];
+  /** What a new incarnation reports of its restart. By default nothing, like a node of 0.3.0. */
+  restartOn: (node: NodeId) => RestartReport | undefined = () => undefined;
   /** Called before the ordinary answer of an agent; returns another one, or "hang". */
   onAgentCall: ((node: string, call: AgentCall) => AgentOutcome | "hang" | undefined) | undefined;
   /** Called for each call of an alert sink; returns its outcome, or "hang". By default every call succeeds. */
@@ -115,6 +118,7 @@ export class Cluster implements PluginWorld {
         epochMs: EPOCH_MS + this.nowMs,
         tickets: this.#tickets.get(node.id),
         recorded: this.recordedOn(node.id),
+        restart: this.restartOn(node.id),
         boot: `n${node.id}.${this.#boots.get(node.id) ?? 0}`,
       },
       { ...snapshotOf(node.log), entries: node.log.entries },

@@ -1,4 +1,4 @@
-// Tests a node that has restarted without a clean stop while its fence device fails.
+// Tests a node that has restarted without a clean stop, and reports nothing of it like one of 0.3.0, while its fence device fails.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -42,14 +42,14 @@ function afterCrash({ count = 3, maintenance = false } = {}): Cluster {
   return cluster;
 }
 
-test("it is still fenced after it has become the coordinator, and nothing starts before", () => {
+test("it is still fenced after it has become the coordinator, and has run the service while its fence waited", () => {
   const cluster = afterCrash();
   for (const id of [2, 1]) {
     stop(cluster, id);
     join(cluster, id);
   }
   assert.equal(cluster.node(1).machine.standing?.coordinator, 3);
-  assert.deepEqual(cluster.where("web"), []);
+  assert.deepEqual(cluster.where("web"), ["n3"]);
 
   cluster.devices.set("power", "works");
   cluster.run(RETRY_MS, () => !cluster.node(3).up);

@@ -11,11 +11,12 @@ import type { CibEdit } from "../../../kernel/messages.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { configSection } from "../../../model/cib/sections.ts";
+import { statusBoot } from "../../../model/fencing/boots.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { readDevices } from "../../fencer/devices.ts";
 import { areStorageDevices } from "../../fencer/storage-fencing.ts";
-import { type ConfiguredNode, statusBoot } from "../status/node-states.ts";
+import type { ConfiguredNode } from "../status/node-states.ts";
 
 /** Cached, because they are read after every step. */
 const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();

@@ -5,14 +5,14 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
-import type { QuorumState } from "../../../kernel/messages.ts";
+import type { NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { configuredNode } from "../../../model/cib/sections.ts";
 import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
-import { outcomeText } from "../../fencer/types.ts";
+import { type FenceOrder, outcomeText } from "../../fencer/types.ts";
 import type { RequestOutcome } from "../../messages.ts";
 import { formatUnknownNode } from "../../node-events.ts";
 import { remoteState } from "../../remote/node-state.ts";
@@ -43,8 +43,8 @@ export class Fences {
   readonly #emit: (effect: ControllerEffect) => void;
   /** The last incarnation of each node that was confirmed off here. */
   readonly #off = new Map<NodeId, Incarnation>();
-  /** The target incarnation of each pending fence, by node name. */
-  readonly #targets = new Map<string, Incarnation>();
+  /** The target of each pending fence, by node name. */
+  readonly #targets = new Map<string, NodeIncarnation & { readonly isOff: boolean }>();
   /** The targets of pending fences that are no members. */
   readonly #remoteTargets = new Set<string>();
   /** Attributes to set when a node is unfenced, by node name. */
@@ -66,16 +66,23 @@ export class Fences {
     return this.#off.get(id);
   }
 
-  /** Records the target incarnation of each new fence order. */
-  noteTargets(effects: readonly ControllerEffect[], lastIncarnationOf: (id: NodeId) => Incarnation): void {
-    for (const effect of effects) {
-      if (effect.type !== "fence") continue;
-      if (effect.letInWith !== undefined) this.#unfenceAttributes.set(effect.target, effect.letInWith);
-      if (this.#targets.has(effect.target)) continue;
-      const node = nodeNamed(this.#config, effect.target);
-      if (node !== undefined) this.#targets.set(effect.target, lastIncarnationOf(node.id));
-      else if (effect.action !== "on") this.#remoteTargets.add(effect.target);
+  /** Records the target incarnation of a new fence order. */
+  ordered({ target, action, letInWith }: FenceOrder, lastIncarnationOf: (id: NodeId) => Incarnation): void {
+    const node = nodeNamed(this.#config, target);
+    if (letInWith !== undefined) this.#unfenceAttributes.set(target, letInWith);
+    if (node === undefined) {
+      if (action !== "on") this.#remoteTargets.add(target);
+      return;
     }
+
+    const { incarnation = lastIncarnationOf(node.id) } = this.#targets.get(target) ?? {};
+    this.#targets.set(target, { id: node.id, incarnation, isOff: action !== "on" });
+  }
+
+  /** Whether a fence of the member is under way. Unfencing does not count. */
+  isFencing(id: NodeId): boolean {
+    for (const target of this.#targets.values()) if (target.id === id) return target.isOff;
+    return false;
   }
 
   isFencingRemote(name: string): boolean {
@@ -84,9 +91,8 @@ export class Fences {
 
   /** Cancels fences whose target incarnation has been replaced by an admitted one, as after a reboot. */
   cancelObsolete(incarnationOf: (id: NodeId) => Incarnation | undefined): void {
-    for (const [target, incarnation] of this.#targets) {
-      const node = nodeNamed(this.#config, target);
-      const present = node === undefined ? undefined : incarnationOf(node.id);
+    for (const [target, { id, incarnation }] of this.#targets) {
+      const present = incarnationOf(id);
       if (present === undefined || present <= incarnation) continue;
       this.#targets.delete(target);
       const why = "it has restarted and was admitted again, so no fence is needed";
@@ -114,7 +120,7 @@ export class Fences {
   /** Records a finished fence, regardless of the view, and answers its requests. */
   ended(record: FenceRecord, ok: boolean, fencedIncarnation: Incarnation = 0): void {
     const node = nodeNamed(this.#config, record.target);
-    const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target) ?? 0);
+    const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target)?.incarnation ?? 0);
     this.#targets.delete(record.target);
     this.#remoteTargets.delete(record.target);
     if (ok && node !== undefined && record.action !== "on") {
@@ -232,7 +238,8 @@ export class Fences {
       respond({ outcome: "refused", code: "node-is-up", reason });
       return undefined;
     }
-    if (node !== undefined) this.#targets.set(target, lastIncarnationOf(node.id));
+    if (node !== undefined)
+      this.#targets.set(target, { id: node.id, incarnation: lastIncarnationOf(node.id), isOff: true });
     respond({ outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
     const device = `the word of ${who}`;

@@ -1,34 +1,22 @@
 // Tracks the incarnation of each node that may have left resources running.
 //
-// Services outlive a crashed Systole process. So a node that returns before its earlier incarnation left cleanly or was
-// fenced counts as lost until it is fenced, unless its machine has rebooted. The coordinator records its verdict in the
-// status, and all members follow that record. Each keeps a copy, because any may become coordinator, and a joining
+// Services outlive a crashed Systole process. So an incarnation stays open until it has left cleanly, was fenced, its
+// machine has rebooted, or the probes of a later one have accounted for it (admission.ts). The coordinator records it in
+// the status, and all members follow that record. Each keeps a copy, because any may become coordinator, and a joining
 // node's state overwrites the record. A member also draws its own conclusions, for the time until the next record.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../../kernel/membership/view.ts";
 import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../../../model/cib/status-section.ts";
+import { BOOT, type BootMark, compareBoots, formatBootMark, parseBootMark } from "../../../model/fencing/boots.ts";
+import { unsettledIncarnation } from "../../../model/fencing/waits.ts";
 import { OPEN_INCARNATION } from "../../../model/status/nodes.ts";
-import { BOOT, INCARNATION, isDown } from "../status/node-states.ts";
-
-/** The machine and the boot are empty where they are not known. */
-interface BootedIncarnation {
-  /** INCARNATION.MACHINE.BOOT, or INCARNATION alone. */
-  readonly text: string;
-  readonly incarnation: Incarnation;
-  readonly machine: string;
-  readonly boot: string;
-}
-
-function parseIncarnation(text = ""): BootedIncarnation {
-  const [incarnation, machine = "", boot = ""] = text.split(".");
-  return { text, incarnation: Number(incarnation), machine, boot };
-}
+import { INCARNATION, isDown } from "../status/node-states.ts";
 
 export class OpenIncarnations {
   readonly #self: NodeId;
-  readonly #open = new Map<NodeId, BootedIncarnation>();
+  readonly #open = new Map<NodeId, BootMark>();
   /** This incarnation and all earlier ones are accounted for, so an outdated record cannot open them again. */
   readonly #closed = new Map<NodeId, Incarnation>();
   /** The last incarnation that has left cleanly. */
@@ -67,8 +55,8 @@ export class OpenIncarnations {
       } else {
         // It may be the same incarnation, if a fence device has falsely reported it as off.
         if (this.#down.delete(id)) this.#closed.delete(id);
-        this.#follow(id, parseIncarnation(state.attributes[OPEN_INCARNATION]));
-        this.#trackBoot(id, parseIncarnation(state.attributes[BOOT]));
+        this.#follow(id, parseBootMark(state.attributes[OPEN_INCARNATION]));
+        this.#trackBoot(id, parseBootMark(state.attributes[BOOT]));
       }
     }
   }
@@ -77,14 +65,15 @@ export class OpenIncarnations {
   followOwn(cib: Element, own: Incarnation): void {
     const state = nodeState(cib, `${this.#self}`);
     const isUnclean = state?.attributes["in_ccm"] === "false" && !isDown(state);
-    const open = isUnclean ? Math.min(own, Number(state.attributes[INCARNATION] ?? own)) : own;
-    const recorded = parseIncarnation(state?.attributes[OPEN_INCARNATION]);
+    const unclean = isUnclean ? Number(state.attributes[INCARNATION] ?? own) : own;
+    const open = Math.min(own, unclean, unsettledIncarnation(state) ?? own);
+    const recorded = parseBootMark(state?.attributes[OPEN_INCARNATION]);
 
-    this.#open.set(this.#self, recorded.incarnation === open ? recorded : parseIncarnation(`${open}`));
+    this.#open.set(this.#self, recorded.incarnation === open ? recorded : { incarnation: open, boot: "" });
   }
 
   /** The record about this node may be outdated, and would get it fenced after a restart of all nodes. */
-  #follow(id: NodeId, recorded: BootedIncarnation): void {
+  #follow(id: NodeId, recorded: BootMark): void {
     const { incarnation } = recorded;
     const isCurrent = incarnation > (this.#closed.get(id) ?? 0);
     if (id === this.#self || !isCurrent) return;
@@ -96,11 +85,11 @@ export class OpenIncarnations {
   }
 
   /** A later incarnation on another boot of the same machine closes the open one. */
-  #trackBoot(id: NodeId, reported: BootedIncarnation): void {
+  #trackBoot(id: NodeId, reported: BootMark): void {
     const open = this.#open.get(id);
     if (open === undefined || reported.boot === "") return;
 
-    const hasRebooted = open.machine === reported.machine && open.boot !== reported.boot;
+    const hasRebooted = compareBoots(open.boot, reported.boot) === "rebooted";
     if (reported.incarnation === open.incarnation) this.#open.set(id, reported);
     else if (reported.incarnation > open.incarnation && hasRebooted) this.close(id, open.incarnation);
   }
@@ -119,7 +108,7 @@ export class OpenIncarnations {
 
   /** Has no effect while an earlier incarnation is open. */
   open(id: NodeId, incarnation: Incarnation): void {
-    if (incarnation < this.#openOf(id)) this.#open.set(id, parseIncarnation(`${incarnation}`));
+    if (incarnation < this.#openOf(id)) this.#open.set(id, { incarnation, boot: "" });
   }
 
   /** The open incarnation before this one, if any. */
@@ -141,9 +130,10 @@ export class OpenIncarnations {
       this.close(id, admitted - 1);
       this.open(id, admitted);
     }
-    if (this.#open.get(id)?.boot === "") this.#trackBoot(id, parseIncarnation(state.attributes[BOOT]));
+    if (this.#open.get(id)?.boot === "") this.#trackBoot(id, parseBootMark(state.attributes[BOOT]));
 
-    const record = this.#open.get(id)?.text;
+    const open = this.#open.get(id);
+    const record = open && formatBootMark(open);
     if (record === undefined || record === state.attributes[OPEN_INCARNATION]) return [];
     return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [OPEN_INCARNATION]: record } }];
   }

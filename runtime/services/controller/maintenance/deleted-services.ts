@@ -3,6 +3,7 @@
 
 import { OCF } from "../../../model/cib/ocf-codes.ts";
 import { operationKey } from "../../../model/cib/operation-key.ts";
+import { isFreshBoot, statusBoot } from "../../../model/fencing/boots.ts";
 import { keptStateOf } from "../../../model/records/kept-state.ts";
 import { DELETED_PROBE, type ResourceIdentity } from "../../calls.ts";
 import { isConnection } from "../../remote/messages.ts";
@@ -10,7 +11,6 @@ import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction, Synapse, TransitionGraph } from "../../transition.ts";
 import { type ControllerContext, type ExecutorNode, executorNodes } from "../effects.ts";
 import { lastCallId } from "../status/history.ts";
-import { statusBoot } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 import { isConfigured } from "./kept-services.ts";
 
@@ -78,9 +78,7 @@ function keptAndDeleted(node: ExecutorNode, context: ControllerContext): readonl
   const kept = keptStateOf(cib, nodeId);
   if (kept === undefined || kept.incarnation === context.incarnationOf(node.id)) return [];
 
-  const boot = statusBoot(cib, nodeId);
-  const hasRebooted = boot !== "" && kept.boot !== "" && boot !== kept.boot;
-  if (hasRebooted) return [];
+  if (isFreshBoot(kept.boot, statusBoot(cib, nodeId))) return [];
 
   // A connection has ended with the process. Its probe would make a deleted guest look like an unseen remote node.
   const services = (kept.agents ?? []).filter((agent) => !isConnection(agent));

@@ -8,6 +8,7 @@
 import { childNamed, type Element, sameElement } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
+import { statusBoot } from "../../../model/fencing/boots.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
 import { KEPT_TICKETS } from "../../../model/records/kept-tickets.ts";
@@ -16,11 +17,12 @@ import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import type { ControllerContext } from "../effects.ts";
 import { Related } from "../planning/related.ts";
 import { activeResources } from "../status/history.ts";
-import { type ConfiguredNode, INCARNATION, isDown, isLeaving, statusBoot } from "../status/node-states.ts";
+import { type ConfiguredNode, INCARNATION, isDown, isLeaving } from "../status/node-states.ts";
 import { isProbe } from "../transition/operations.ts";
 import { leftoversIn } from "./left-running.ts";
 
@@ -30,7 +32,7 @@ const RESTORED = "systole-restored";
 const SHUTDOWN_ATTRIBUTES: ReadonlySet<string> = new Set(["shutdown", "terminate", "maintenance", KEPT_TICKETS]);
 
 /** Each incarnation is unfenced ("#"), and makes its own reports and preflight checks. */
-function survives(name: string): boolean {
+export function survives(name: string): boolean {
   const isOwn =
     name.startsWith("#") || name.startsWith(REPORT_PREFIX) || name === PREFLIGHT_ATTRIBUTE || name === VETOES_ATTRIBUTE;
   return !SHUTDOWN_ATTRIBUTES.has(name) && !isOwn;
@@ -112,11 +114,23 @@ export function filterForReturningNodes(
 ): (action: GraphAction) => boolean {
   const { writer } = context;
   const holds: ((action: GraphAction) => boolean)[] = [];
+  const hold = (id: string, services: readonly string[], holdsProbes: boolean): void => {
+    const isRelated = relatedTo(services, writer.working);
+    holds.push((action) => {
+      const isThere = action.nodeId === id;
+      return isProbe(action) ? isThere && holdsProbes : isThere || isRelated(action.primitive?.id ?? "");
+    });
+  };
+
   for (const node of context.config.nodes) {
+    const id = `${node.id}`;
+    const isRestarted = ["probing", "waiting"].includes(context.restartOf(node.id)?.stage ?? "");
+    const unprobed = isRestarted ? unobservedOn(writer.working, id).map((resource) => resource.id) : [];
+    if (unprobed.length > 0) hold(id, [...unprobed, ...activeResources(writer.working, id)], false);
+
     const kept = returnedWith(writer.lastCommitted, node, context);
     if (kept === undefined) continue;
 
-    const id = `${node.id}`;
     const [committed, working] = [writer.lastCommitted, writer.working].map((cib) => nodeState(cib, id));
     const isIn =
       !isProbing(node) && committed !== undefined && working !== undefined && sameElement(committed, working);
@@ -127,11 +141,7 @@ export function filterForReturningNodes(
 
     // Otherwise an attribute that a probe removes could be restored afterwards.
     const holdsProbes = committed?.attributes[RESTORED] !== working?.attributes[RESTORED];
-    const isRelated = relatedTo(kept.services, writer.working);
-    holds.push((action) => {
-      const isThere = action.nodeId === id;
-      return isProbe(action) ? isThere && holdsProbes : isThere || isRelated(action.primitive?.id ?? "");
-    });
+    hold(id, kept.services, holdsProbes);
   }
 
   return (action) => action.kind === "cluster" || !holds.some((isHeld) => isHeld(action));

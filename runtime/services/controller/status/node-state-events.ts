@@ -1,8 +1,10 @@
 // The event for a change of a member's state.
 
-import type { Element } from "../../../kernel/cib/element.ts";
 import type { View } from "../../../kernel/membership/view.ts";
+import { RESTART_FAULTS } from "../../../model/fencing/restarts.ts";
 import type { UntimedEvent } from "../../node-events.ts";
+import type { ControllerContext } from "../effects.ts";
+import type { Restart } from "../fencing/admission.ts";
 import { formatRebootNeeded } from "../fencing/cut-off.ts";
 import { formatLeft } from "../messages.ts";
 import { activeResources, unreadableResources } from "./history.ts";
@@ -12,12 +14,13 @@ export function nodeStateEvent(
   { id, name }: ConfiguredNode,
   became: NonNullable<NodeStateUpdate["became"]>,
   view: View,
-  cib: Element,
+  context: ControllerContext,
   fencingEnabled: boolean,
 ): UntimedEvent {
+  const cib = context.writer.working;
   const cause = view.departures.find((departure) => departure.id === id)?.cause;
   const isBack = view.members.some((member) => member.id === id);
-  const loss = isBack ? "has restarted without a clean stop" : `is lost (${cause ?? "it stopped responding"})`;
+  const loss = isBack ? formatRestart(context.restartOf(id)) : `is lost (${cause ?? "it stopped responding"})`;
   const next = fencingEnabled ? "so it has to be fenced first" : "and fencing is disabled";
   const texts = {
     online: `${name} is a member of the cluster`,
@@ -27,4 +30,16 @@ export function nodeStateEvent(
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
   return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };
+}
+
+/** For a member that is admitted after a crash. */
+export function restartEvent({ name }: ConfiguredNode, restart: Restart): UntimedEvent {
+  const next = restart.stage === "waiting" ? "Its fence has to wait, so its" : "Its";
+  const text = `${name} ${formatRestart(restart)}. ${next} resources are probed`;
+  return { kind: "view", code: "node-restarted", text, severity: "warning", node: name };
+}
+
+function formatRestart(restart: Restart | undefined): string {
+  const fault = restart?.fault === undefined ? "" : `, and ${RESTART_FAULTS[restart.fault]}`;
+  return `has restarted without a clean stop${fault}`;
 }

@@ -12,6 +12,7 @@ import { lastWritten } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { configuredNode, configuredNodes, NODES } from "../../../model/cib/sections.ts";
 import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
+import { restartIn } from "../../../model/fencing/restarts.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { isLocked, SHUTDOWN_LOCK } from "../../../model/records/shutdown-lock.ts";
 import { INCARNATION } from "../../../model/status/nodes.ts";
@@ -24,14 +25,6 @@ import { activeResources, historyPath } from "./history.ts";
 import { keepLockEdits } from "./shutdown-locks.ts";
 
 export { INCARNATION };
-
-/** INCARNATION.MACHINE.BOOT. May belong to a later incarnation than the <node_state> describes. */
-export const BOOT = "systole-boot";
-
-/** MACHINE.BOOT of a node by the status; empty where it is not known. */
-export function statusBoot(cib: Element, id: string): string {
-  return nodeState(cib, id)?.attributes[BOOT]?.split(".").slice(1).join(".") ?? "";
-}
 
 export interface ConfiguredNode {
   readonly id: NodeId;
@@ -94,7 +87,9 @@ function memberUpdate(state: Element | undefined, node: ConfiguredNode, incarnat
   // Fast path: this runs after every step.
   if (sameIncarnation && isRecordedOnline(state, node, expected)) return NOTHING_CHANGES;
   const wanted = { uname: node.name, ...ONLINE, expected, [INCARNATION]: `${incarnation}` };
-  const edits = sameIncarnation ? [] : forgetEdits(state, id);
+  // A restarted member that was not admitted at once keeps the start records that it has reported.
+  const isOwnReport = sameIncarnation || restartIn(state)?.incarnation === incarnation;
+  const edits = isOwnReport ? [] : forgetEdits(state, id);
   edits.push({ edit: "set", path: nodeStatePath(id), attributes: wanted });
   const before = state?.attributes[INCARNATION];
   const restarted = before !== undefined && !sameIncarnation && state?.attributes["in_ccm"] === "true";

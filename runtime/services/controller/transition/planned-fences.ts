@@ -2,10 +2,17 @@
 
 import type { FenceRecord } from "../../fencer/fencer.ts";
 import type { GraphAction } from "../../transition.ts";
-import type { ControllerContext } from "../effects.ts";
+import { type ControllerContext, nodeNamed } from "../effects.ts";
 import { fenceActionOf, fenceOrderOf } from "../fencing/fence-order.ts";
 import { FenceRetries } from "../fencing/fence-retries.ts";
 import type { TransitionRun } from "./run.ts";
+
+/** A plan may have several fences of members that answer: for failed stops, and for restarts. */
+function isDeferred({ node: name, mayWait }: GraphAction, context: ControllerContext): boolean {
+  const node = nodeNamed(context.config, name);
+  if (node === undefined) return false;
+  return (mayWait === true || context.restartOf(node.id) !== undefined) && context.defersFence(node.id);
+}
 
 export class PlannedFences {
   /** Outlive the transition. */
@@ -44,6 +51,7 @@ export class PlannedFences {
     const wanted = fenceActionOf(action);
     // Outside a primary view, the other node of a pair may just have cut this one off, and relies on that.
     if (wanted === "on" && !context.primary) return false;
+    if (wanted !== "on" && !this.retries.isPending(target) && isDeferred(action, context)) return false;
 
     run.start(action.id);
     const waiting = { id: action.id, isOn: wanted === "on" };

@@ -1,5 +1,5 @@
-// Fences for the failed stop of a resource that has never run, once a lost quorum or ticket requires that stop: another
-// partition or site may be about to start it.
+// Fences for a resource that has never run, or whose node's fence waits, once a lost quorum or ticket requires its stop:
+// another partition or site may be about to start it.
 
 import { INFINITY } from "../../../model/values/score.ts";
 import { lacksQuorum } from "../observe/queries.ts";
@@ -18,8 +18,9 @@ export function withEscalations(observation: Observation, relations: Relations):
   for (const instance of blocked) {
     if (!ticketless.has(instance.service) && !hasLostQuorum(observation, instance)) continue;
 
-    for (const { node, failed, spared } of instance.active)
-      if (failed && spared) distrusted.set(node, { kind: "failed-operation", instance, failure: failed.failure });
+    for (const { node, failed, spared, fence } of instance.active)
+      if (failed && (spared || fence === "waits"))
+        distrusted.set(node, { kind: "failed-operation", instance, failure: failed.failure });
   }
   return distrusted;
 }

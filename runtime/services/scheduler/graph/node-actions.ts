@@ -18,6 +18,7 @@ export function nodeAction(cluster: Cluster, step: NodeStep, id: number): GraphA
     return { kind: "cluster", ...common, attributes: { CRM_meta_op_no_wait: "true" }, downed: [node.id] };
   }
 
+  const distrust = operation === "fence" ? cluster.distrusted.get(node) : undefined;
   const race = operation === "fence" ? fenceRace(cluster, node) : undefined;
   return {
     kind: implied === undefined ? "cluster" : "pseudo",
@@ -29,6 +30,7 @@ export function nodeAction(cluster: Cluster, step: NodeStep, id: number): GraphA
     }),
     ...(operation === "fence" ? { downed: [node, ...guestsOn(cluster, node)].map((downed) => downed.id) } : {}),
     ...(race?.isDecided === true ? { priorityDecides: true } : {}),
+    ...(distrust?.kind === "failed-operation" && distrust.mayWait ? { mayWait: true } : {}),
   };
 }
 

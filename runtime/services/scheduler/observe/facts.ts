@@ -2,6 +2,7 @@
 
 import { NONE } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import { awaitsRestartFence, fenceObstacleIn, mayFenceWait } from "../../../model/fencing/waits.ts";
 import { type Entry, isProbe } from "../../../model/history/entries.ts";
 import { type Recovery, type Replay, replay } from "../../../model/history/replay.ts";
 import { isUncallable, type Progress, sparedProgress } from "../../../model/history/stop-rules.ts";
@@ -45,7 +46,9 @@ export function readFact(
     managed: primitive.settings.managed,
     hasExpired: expiry.hasExpired,
     recoveryOf: (failure) =>
-      sparedAt(survey, primitive, node, failure) ? "block" : recoveryOf(definitions, primitive, node, failure),
+      sparedAt(survey, primitive, node, failure) || fenceFor(definitions, primitive, node, failure) === "waits"
+        ? "block"
+        : recoveryOf(definitions, primitive, node, failure),
   });
   const { pending } = state;
   const spared = state.failed && sparedAt(survey, primitive, node, state.failed.entry);
@@ -74,6 +77,7 @@ export function readFact(
     known: state.known,
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     spared: isMoot ? undefined : spared,
+    fence: failed && !spared ? fenceFor(definitions, primitive, node, failed.entry) : undefined,
     uncallable,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
@@ -110,6 +114,15 @@ function sparedAt(survey: Survey, primitive: Primitive, node: Node, { element: e
   const hasLeft = node.kind === "member" && node.presence === "offline" && !distrusted.has(node);
   const onFail = operationOf(definitions, primitive, "stop", 0).meta.get("on-fail");
   return sparedProgress(definitions.cib, { entry, resource: baseId(primitive.id), hasLeft, onFail });
+}
+
+function fenceFor(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Fact["fence"] {
+  if (node.kind !== "member" || node.presence !== "online") return undefined;
+  if (awaitsRestartFence(failure, node.state)) return "waits";
+
+  const onFail = operationOf(definitions, primitive, "stop", 0, node).meta.get("on-fail");
+  if (!mayFenceWait(failure, onFail) || recoveryOf(definitions, primitive, node, failure) !== "fence") return undefined;
+  return fenceObstacleIn(node.state) === undefined ? "may-wait" : "waits";
 }
 
 function recoveryOf(definitions: Definitions, primitive: Primitive, node: Node, failure: Entry): Recovery {

@@ -130,7 +130,12 @@ function attach(reader: Reader, reading: Reading): InstanceDraft | undefined {
   const { failed } = reading.replay;
   if (failed?.recovery === "standby") node.standby = "on-fail";
   if (failed?.recovery === "fence") {
-    distrust(survey, node, { kind: "failed-operation", instance, failure: failureOf(failed.entry) });
+    distrust(survey, node, {
+      kind: "failed-operation",
+      instance,
+      failure: failureOf(failed.entry),
+      mayWait: fact.fence === "may-wait",
+    });
   }
   return instance;
 }

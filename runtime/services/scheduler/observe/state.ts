@@ -48,7 +48,12 @@ export type Distrust =
         | "no-quorum";
     }
   | { readonly kind: "connection-lost" | "host-failed" | "still-active"; readonly instance: Instance }
-  | { readonly kind: "failed-operation"; readonly instance: Instance; readonly failure: Failure }
+  | {
+      readonly kind: "failed-operation";
+      readonly instance: Instance;
+      readonly failure: Failure;
+      readonly mayWait?: boolean | undefined;
+    }
   | { readonly kind: "ticket-lost"; readonly instance: Instance; readonly ticket: string; readonly constraint: string };
 
 export interface Failure {
@@ -96,6 +101,8 @@ export interface Fact {
   readonly failed?: { readonly failure: Failure; readonly recovery: Recovery } | undefined;
   /** That failure is the stop of a resource that has never run, and only blocks it. */
   readonly spared?: Progress | undefined;
+  /** That failure calls for the fence of a member that answers. While that waits, it blocks the instance. */
+  readonly fence?: "may-wait" | "waits" | undefined;
   /** It is taken to run on, but its agent cannot be called. */
   readonly uncallable?: boolean | undefined;
   /** The failures that have not expired, recovered from or not. */

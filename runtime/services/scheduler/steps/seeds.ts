@@ -199,10 +199,11 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
   });
 }
 
-/** A copy that no probe could read may be the primary. */
+/** A copy may be the primary if no probe could read it, or if it waits for a fence: its demotion may have failed too. */
 function unknownRoles({ cluster }: Situation): Finding[] {
   return flatMap(cluster.instances, (holder) => {
-    const fact = holder.service.pool?.promotable ? holder.facts.find(({ spared }) => spared === "probe") : undefined;
+    const isUnknown = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
+    const fact = holder.service.pool?.promotable ? holder.facts.find(isUnknown) : undefined;
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "failure", instance: holder, fact };

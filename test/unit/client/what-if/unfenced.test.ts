@@ -10,13 +10,13 @@ import { location, lose, lossOf, SETTLE_MS, service, settledCluster, snapshotOf 
 test("a member whose fence keeps failing is a critical problem, and blocks every failover", {
   timeout: 120_000,
 }, () => {
-  const bans = ["n1", "n2"].map((node) => location("power", node, "-INFINITY")).join("");
+  const bans = ["n1", "n2", "n4", "n5"].map((node) => location("power", node, "-INFINITY")).join("");
   const resources = service("web") + service("app");
   const constraints = bans + location("web", "n1", 100) + location("app", "n3", 100);
-  const cluster = settledCluster({ resources, constraints });
+  const cluster = settledCluster({ count: 5, resources, constraints });
   lose(cluster, 3);
   cluster.start(3);
-  cluster.view([1, 2, 3]);
+  cluster.view([1, 2, 3, 4, 5]);
   cluster.run(SETTLE_MS);
   assert.deepEqual(cluster.where("app"), []);
 

@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../../../runtime/kernel/membership/view.ts";
 import type { QuorumState } from "../../../../../runtime/kernel/messages.ts";
+import { BOOT } from "../../../../../runtime/model/fencing/boots.ts";
 import { OpenIncarnations } from "../../../../../runtime/services/controller/fencing/incarnations.ts";
-import { BOOT, INCARNATION, nodeStateUpdate } from "../../../../../runtime/services/controller/status/node-states.ts";
+import { INCARNATION, nodeStateUpdate } from "../../../../../runtime/services/controller/status/node-states.ts";
 
 function quorumState(
   incarnations: Readonly<Record<number, number>>,

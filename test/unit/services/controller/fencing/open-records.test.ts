@@ -6,8 +6,9 @@ import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../../runtime/kernel/messages.ts";
 import { nodeState } from "../../../../../runtime/model/cib/status-section.ts";
+import { BOOT } from "../../../../../runtime/model/fencing/boots.ts";
 import { OPEN_INCARNATION } from "../../../../../runtime/model/status/nodes.ts";
-import { BOOT, DOWN, INCARNATION } from "../../../../../runtime/services/controller/status/node-states.ts";
+import { DOWN, INCARNATION } from "../../../../../runtime/services/controller/status/node-states.ts";
 import { Harness } from "../harness.ts";
 
 const ALL = [1, 2, 3];

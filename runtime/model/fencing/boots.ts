@@ -1,0 +1,45 @@
+// Compares boots of machines, each written as MACHINE.BOOT (os/boot-id.ts), and reads the marks that name one.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import { nodeState } from "../cib/status-section.ts";
+
+/** In <node_state>, by the node itself. It may name a later incarnation than the <node_state> describes. */
+export const BOOT = "systole-boot";
+
+/** INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is unknown. */
+export interface BootMark {
+  /** NaN without a mark. */
+  readonly incarnation: Incarnation;
+  /** Empty if it is unknown. */
+  readonly boot: string;
+}
+
+export function parseBootMark(text = ""): BootMark {
+  const [incarnation = "", ...boot] = text.split(".");
+  return { incarnation: Number.parseInt(incarnation, 10), boot: boot.join(".") };
+}
+
+export function formatBootMark({ incarnation, boot }: BootMark): string {
+  return boot === "" ? `${incarnation}` : `${incarnation}.${boot}`;
+}
+
+/** The last boot that a node has reported. Empty if it is unknown. */
+export function statusBoot(cib: Element, id: string): string {
+  return parseBootMark(nodeState(cib, id)?.attributes[BOOT]).boot;
+}
+
+/**
+ * Only `rebooted` proves that all programs of the earlier boot have ended. After `replaced`, the node's new machine has
+ * none of them, but the earlier machine may still run.
+ */
+export function compareBoots(before = "", now = ""): "unknown" | "same" | "rebooted" | "replaced" {
+  if (before === "" || now === "") return "unknown";
+  if (before === now) return "same";
+  return before.split(".")[0] === now.split(".")[0] ? "rebooted" : "replaced";
+}
+
+/** Whether nothing of the earlier boot is left on the machine that the node has now. */
+export function isFreshBoot(before: string | undefined, now: string | undefined): boolean {
+  return ["rebooted", "replaced"].includes(compareBoots(before, now));
+}

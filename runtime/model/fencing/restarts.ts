@@ -1,0 +1,93 @@
+// What a member reports of its restart, and whether probes can then replace its fence. See docs/internals/node-states.md.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import { memoize } from "../../kernel/objects.ts";
+import { type Entry, entriesOf, historiesOf, isProbe, STATUS } from "../history/entries.ts";
+import { isUncallable, isUnreadable, PROGRESS } from "../history/stop-rules.ts";
+import { verdictOf } from "../history/verdict.ts";
+
+/** In <node_state>, by the node itself: INCARNATION.SINCE, then ".programs" or ".loop.EPOCH_SECONDS". Not from 0.3.0. */
+export const RESTART = "systole-restart";
+
+/** This many restarts without a clean stop within the period are a crash loop. */
+export const LOOP_RESTARTS = 3;
+export const LOOP_PERIOD_MS = 600_000;
+
+export interface RestartReport {
+  /** The node has the start records of this incarnation and of all later ones. */
+  readonly since: Incarnation;
+  /** It could not end all programs of their unfinished operations. */
+  readonly hasPrograms?: boolean | undefined;
+  /** When it started, if that was in a crash loop. */
+  readonly loopEpochSeconds?: number | undefined;
+}
+
+/**
+ * Why probes cannot replace the fence. `no-records`: the node runs 0.3.0, or has lost the memory of its boot. `probe`:
+ * an agent could not tell whether a recorded service runs.
+ */
+export type RestartFault = "no-records" | "programs" | "crash-loop" | "probe";
+
+export const RESTART_FAULTS: Readonly<Record<RestartFault, string>> = {
+  "no-records": "it cannot tell which of its operations were unfinished",
+  programs: "it could not end the programs of its unfinished operations",
+  "crash-loop": `it has restarted ${LOOP_RESTARTS} times within ${LOOP_PERIOD_MS / 60_000} minutes`,
+  probe: "the probe of a service that it had started gave no answer",
+};
+
+export function formatRestart(incarnation: Incarnation, report: RestartReport): string {
+  const { since, hasPrograms, loopEpochSeconds } = report;
+  if (hasPrograms) return `${incarnation}.${since}.programs`;
+  return loopEpochSeconds === undefined
+    ? `${incarnation}.${since}`
+    : `${incarnation}.${since}.loop.${loopEpochSeconds}`;
+}
+
+export function restartIn(state: Element | undefined): (RestartReport & { incarnation: Incarnation }) | undefined {
+  const [, incarnation, since, programs, loop] =
+    /^(\d+)\.(\d+)(?:\.(programs)|\.loop\.(\d+))?$/.exec(state?.attributes[RESTART] ?? "") ?? [];
+  if (incarnation === undefined) return undefined;
+
+  const loopEpochSeconds = loop === undefined ? undefined : Number(loop);
+  return {
+    incarnation: Number(incarnation),
+    since: Number(since),
+    hasPrograms: programs !== undefined,
+    loopEpochSeconds,
+  };
+}
+
+/** A fault that leaves the node unable to end an unfinished operation. `earlier`: the incarnation that did not stop. */
+function blindnessOf(state: Element | undefined, earlier: Incarnation): RestartFault | undefined {
+  const report = restartIn(state);
+  if (report === undefined || report.since > earlier) return "no-records";
+  return report.hasPrograms ? "programs" : undefined;
+}
+
+/** A crash loop lapses if the node has run for a whole period. */
+export function restartFaultOf(
+  state: Element | undefined,
+  earlier: Incarnation,
+  epochMs: number,
+): RestartFault | undefined {
+  const loopEpochSeconds = restartIn(state)?.loopEpochSeconds ?? Number.NEGATIVE_INFINITY;
+  const isLoop = epochMs < loopEpochSeconds * 1_000 + LOOP_PERIOD_MS;
+  return blindnessOf(state, earlier) ?? (hasDoubts(state, earlier) ? "probe" : isLoop ? "crash-loop" : undefined);
+}
+
+/** Whether only the fence of a restarted node can settle what this entry of its history has found. */
+export function isInDoubt(entry: Entry, state: Element | undefined, earlier: Incarnation): boolean {
+  if (!isProbe(entry) || entry.status === STATUS.pending) return false;
+
+  const { [PROGRESS]: progress, "exit-reason": reason } = entry.element.attributes;
+  if (isUncallable(reason)) return true;
+  if (progress !== "start" || verdictOf(entry, true) !== "failed") return false;
+  return entry.status !== STATUS.done || isUnreadable(reason) || blindnessOf(state, earlier) !== undefined;
+}
+
+const probesIn = memoize((history: Element) => entriesOf(history).filter(isProbe));
+
+export function hasDoubts(state: Element | undefined, earlier: Incarnation): boolean {
+  return historiesOf(state).some((history) => probesIn(history).some((entry) => isInDoubt(entry, state, earlier)));
+}

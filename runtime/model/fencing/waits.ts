@@ -1,0 +1,37 @@
+// The coordinator's mark on a member that answers, and must not be fenced now. The scheduler and the status read it.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { Entry } from "../history/entries.ts";
+import { INCARNATION, OPEN_INCARNATION } from "../status/nodes.ts";
+import { sameText } from "../values/text.ts";
+import { parseBootMark } from "./boots.ts";
+import { isInDoubt } from "./restarts.ts";
+
+/** In the <node_state> of a member with a failed stop, or with a fault in its restart. */
+export const FENCE_WAITS = "systole-fence-waits";
+
+/** `quorum`: the others would lose it. `turn`: another member is fenced first. */
+export type FenceObstacle = "quorum" | "turn";
+
+export function fenceObstacleIn(state: Element | undefined): FenceObstacle | undefined {
+  const mark = state?.attributes[FENCE_WAITS];
+  return mark === "quorum" || mark === "turn" ? mark : undefined;
+}
+
+/** Of an online member that has restarted: the earlier incarnation, until probes or a fence have accounted for it. */
+export function unsettledIncarnation(state: Element | undefined): Incarnation | undefined {
+  const { incarnation } = parseBootMark(state?.attributes[OPEN_INCARNATION]);
+  return incarnation < Number(state?.attributes[INCARNATION]) ? incarnation : undefined;
+}
+
+/** Whether the fence for a failure may wait. `onFail` is as configured, without the default. */
+export function mayFenceWait({ operation }: Entry, onFail: string | undefined): boolean {
+  return operation === "stop" && !sameText(onFail, "fence");
+}
+
+/** Whether a failed probe blocks its resource, because the fence of its restarted node waits. */
+export function awaitsRestartFence(failure: Entry, state: Element | undefined): boolean {
+  const earlier = fenceObstacleIn(state) && unsettledIncarnation(state);
+  return earlier !== undefined && isInDoubt(failure, state, earlier);
+}

@@ -1,0 +1,183 @@
+// Decides which members may run resources, and whose fence has to wait. See docs/internals/node-states.md.
+//
+// A member that has restarted is admitted and probed, unless it has a fault that only a fence cures. The fences of
+// members go one at a time, and never cost the quorum. A restarted member whose fence waits is admitted meanwhile.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Incarnation, NodeId, ViewMember } from "../../../kernel/membership/view.ts";
+import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
+import { memoize } from "../../../kernel/objects.ts";
+import type { Properties } from "../../../model/cib/properties.ts";
+import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
+import { hasDoubts, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
+import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn } from "../../../model/fencing/waits.ts";
+import { historiesOf, isLastFailure } from "../../../model/history/entries.ts";
+import { unfencingTasks } from "../../fencer/storage-fencing.ts";
+import { unobservedOn } from "../../start-records/reported.ts";
+import { type ControllerConfig, nodeName } from "../effects.ts";
+import { cutOffBefore } from "./cut-off.ts";
+import type { Fences } from "./fences.ts";
+import type { OpenIncarnations } from "./incarnations.ts";
+import { neededMembers } from "./needed-members.ts";
+
+/**
+ * What follows the restart of a member. `probing`: its start records are not all probed yet. `waiting`: its fence is
+ * due, but has to wait. `settled`: its earlier incarnation is accounted for.
+ */
+export interface Restart {
+  readonly stage: "probing" | "waiting" | "fencing" | "settled";
+  readonly earlier: Incarnation;
+  readonly fault?: RestartFault | undefined;
+}
+
+export interface AdmissionDeps {
+  readonly config: ControllerConfig;
+  readonly incarnations: OpenIncarnations;
+  readonly fences: Pick<Fences, "isFencing" | "lastOff">;
+  readonly quorumState: () => QuorumState | undefined;
+  /** With the uncommitted status. */
+  readonly cib: () => Element;
+  readonly properties: () => Properties;
+  readonly epochMs: () => number;
+}
+
+const asksToStop = memoize((state: Element) =>
+  transientSets(state).some(({ children }) =>
+    children.some(({ attributes: { name, value } }) => name === "shutdown" && value !== "0"),
+  ),
+);
+
+const isFailedStop = memoize((history: Element) =>
+  history.children.some((entry) => isLastFailure(entry) && entry.attributes["operation"] === "stop"),
+);
+const hasFailedStop = memoize((state: Element) => historiesOf(state).some(isFailedStop));
+
+export class Admission {
+  readonly #deps: AdmissionDeps;
+  #needed: { readonly inputs: readonly unknown[]; readonly ids: readonly NodeId[] } | undefined;
+
+  constructor(deps: AdmissionDeps) {
+    this.#deps = deps;
+  }
+
+  /** Undefined unless the node is a member that may run resources. */
+  incarnationOf(id: NodeId): Incarnation | undefined {
+    const member = this.#member(id);
+    if (member === undefined || this.#isOff(member)) return undefined;
+    return this.unfenced(id, member.incarnation) === undefined ? member.incarnation : undefined;
+  }
+
+  /** An incarnation that must be fenced before the node runs resources. With fencing off, probes decide instead. */
+  unfenced(id: NodeId, incarnation: Incarnation): Incarnation | undefined {
+    const { properties, incarnations, cib } = this.#deps;
+    if (!properties().fencingEnabled) return undefined;
+
+    const earlier = incarnations.earlier(id, incarnation);
+    const isAdmitted = earlier !== undefined && (this.restartOf(id)?.stage ?? "fencing") !== "fencing";
+    return (isAdmitted ? undefined : earlier) ?? cutOffBefore(cib(), id, incarnation);
+  }
+
+  /** Undefined unless the node is a member with an earlier incarnation that has neither stopped nor been fenced. */
+  restartOf(id: NodeId): Restart | undefined {
+    const { properties, incarnations, fences, cib, config } = this.#deps;
+    const member = this.#member(id);
+    const earlier = member && incarnations.earlier(id, member.incarnation);
+    if (member === undefined || earlier === undefined) return undefined;
+    if (!properties().fencingEnabled) return { stage: "settled", earlier };
+
+    const fault = this.#faultOf(member);
+    if (fences.isFencing(id)) return { stage: "fencing", earlier, fault };
+    if (fault === undefined) return { stage: unobservedOn(cib(), `${id}`).length > 0 ? "probing" : "settled", earlier };
+
+    // Only the node can tell that it has lost its key, and without its records it would register again.
+    const mayBeCutOff = fault === "no-records" && unfencingTasks(cib(), nodeName(config, id)).length > 0;
+    if (mayBeCutOff) return { stage: "fencing", earlier, fault };
+
+    // No other node could take over, so a successful stop suffices.
+    if (this.#members.length === 1) return { stage: "settled", earlier, fault };
+    return { stage: this.obstacleTo(id) === undefined ? "fencing" : "waiting", earlier, fault };
+  }
+
+  /** Undefined if a fence of the node could begin now. */
+  obstacleTo(id: NodeId): FenceObstacle | undefined {
+    const member = this.#member(id);
+    return member && this.#obstacles()(member);
+  }
+
+  /** Marks the members whose fence waits. */
+  waitEdits(): CibEdit[] {
+    const cib = this.#deps.cib();
+    const obstacleTo = this.#obstacles();
+
+    return this.#deps.config.nodes.flatMap(({ id }): CibEdit[] => {
+      const state = nodeState(cib, `${id}`);
+      const member = this.#member(id);
+      if (state === undefined) return [];
+
+      const obstacle = member && obstacleTo(member);
+      const mark = obstacle && (hasFailedStop(state) || this.restartOf(id)?.fault !== undefined) ? obstacle : undefined;
+      if (mark === fenceObstacleIn(state)) return [];
+      return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [FENCE_WAITS]: mark ?? null } }];
+    });
+  }
+
+  get #members(): readonly ViewMember[] {
+    return this.#deps.quorumState()?.view.members ?? [];
+  }
+
+  #member(id: NodeId): ViewMember | undefined {
+    return this.#members.find((member) => member.id === id);
+  }
+
+  /** A member that was confirmed off is gone, even before the failure detector notices. */
+  #isOff({ id, incarnation }: ViewMember): boolean {
+    return (this.#deps.fences.lastOff(id) ?? -1) >= incarnation;
+  }
+
+  #isStopping({ id }: ViewMember): boolean {
+    const state = nodeState(this.#deps.cib(), `${id}`);
+    return state?.attributes["in_ccm"] === "true" && asksToStop(state);
+  }
+
+  #faultOf(member: ViewMember): RestartFault | undefined {
+    const { incarnations, cib, epochMs } = this.#deps;
+    const earlier = incarnations.earlier(member.id, member.incarnation);
+    if (earlier === undefined) return undefined;
+
+    // A clean stop accounts for all that its probes have found.
+    const state = nodeState(cib(), `${member.id}`);
+    if (this.#isStopping(member) && !hasDoubts(state, earlier)) return undefined;
+    return restartFaultOf(state, earlier, epochMs());
+  }
+
+  #obstacles(): (member: ViewMember) => FenceObstacle | undefined {
+    const { quorumState, properties, fences, config } = this.#deps;
+    if (quorumState()?.quorate !== true || !properties().fencingEnabled) return () => undefined;
+
+    const alive = this.#members.filter((member) => !this.#isOff(member));
+    const needed = this.#neededAmong(alive.filter((member) => !this.#isStopping(member)).map(({ id }) => id));
+    const due = alive.filter((member) => !needed.includes(member.id) && this.#faultOf(member) !== undefined);
+    const first = alive.find(({ id }) => fences.isFencing(id)) ?? due.find(({ id }) => id !== config.self) ?? due[0];
+
+    return (member) => {
+      if (fences.isFencing(member.id) || this.#isOff(member)) return undefined;
+      if (needed.includes(member.id)) return "quorum";
+      return first === undefined || first === member ? undefined : "turn";
+    };
+  }
+
+  /** Cached, because it is read after every step. */
+  #neededAmong(staying: readonly NodeId[]): readonly NodeId[] {
+    const { config, cib, properties } = this.#deps;
+    const quorumState = this.#deps.quorumState();
+    if (config.votes === undefined || quorumState === undefined) return [];
+    // The services then need no quorum, only a node.
+    if (properties().noQuorumPolicy === "ignore") return staying.length === 1 ? staying : [];
+
+    const hasArbiter = config.votes.hasArbiter();
+    const inputs = [quorumState, properties(), hasArbiter, staying.join()];
+    if (this.#needed === undefined || this.#needed.inputs.some((input, at) => input !== inputs[at]))
+      this.#needed = { inputs, ids: neededMembers(config.votes.quorumUnder(cib()), quorumState, staying, hasArbiter) };
+    return this.#needed.ids;
+  }
+}

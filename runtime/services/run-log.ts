@@ -1,0 +1,29 @@
+// What a node remembers of its processes during one boot, and the report of its restart that follows from it.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import type { Incarnation } from "../kernel/membership/view.ts";
+import { LOOP_PERIOD_MS, LOOP_RESTARTS, type RestartReport } from "../model/fencing/restarts.ts";
+
+export const runLogSchema = Type.Object({
+  /** The first incarnation that has kept this log. */
+  since: Type.Integer(),
+  /** The uptimes of the recent restarts. Absent after a clean stop. */
+  restartsMs: Type.Optional(Type.Array(Type.Number())),
+});
+export type RunLog = Static<typeof runLogSchema>;
+
+export function logAfterStart(log: RunLog | undefined, incarnation: Incarnation, uptimeMs: number): RunLog {
+  const recentMs = log?.restartsMs?.filter((atMs) => uptimeMs - atMs < LOOP_PERIOD_MS);
+  const restartsMs = recentMs === undefined ? [] : [...recentMs, uptimeMs].slice(-LOOP_RESTARTS);
+  return { since: Math.min(log?.since ?? incarnation, incarnation), restartsMs };
+}
+
+export function logAfterCleanStop({ since }: RunLog): RunLog {
+  return { since };
+}
+
+export function restartReportOf({ since, restartsMs }: RunLog, hasPrograms: boolean, epochMs: number): RestartReport {
+  const isLoop = restartsMs?.length === LOOP_RESTARTS;
+  return { since, hasPrograms, loopEpochSeconds: isLoop ? Math.floor(epochMs / 1_000) : undefined };
+}

@@ -1,0 +1,124 @@
+// Tests that the fences for failed stops go one at a time, and never cost the quorum.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
+import {
+  clone,
+  location,
+  type Setup,
+  service,
+  setPair,
+  settledCluster,
+  snapshotOf,
+} from "../client/what-if/fixtures.ts";
+import type { Cluster } from "./cluster.ts";
+
+const SETTLE_MS = 60_000;
+const RESOURCES = [{ name: "resources" }];
+
+const fenced = ({ actions }: Cluster) => actions.filter(({ action }) => action === "power-off").map(({ node }) => node);
+const metaOf = (kind: string, id: string) => [
+  ...RESOURCES,
+  { name: kind, id },
+  { name: "meta_attributes", id: `${id}-meta` },
+];
+
+function settle(cluster: Cluster): void {
+  for (let round = 0; round < 4; round += 1) {
+    cluster.run(SETTLE_MS);
+    const members = cluster.nodes.filter(({ up }) => up).map(({ id }) => id);
+    if (members.length !== cluster.node(members[0] ?? 1).view?.members.length) cluster.view(members);
+  }
+}
+
+function failStops(cluster: Cluster, resource: string): void {
+  cluster.onAgentCall = (_, call) =>
+    call.verb === "stop" && call.resource.id === resource
+      ? { outcome: "error", code: "generic", reason: "stuck" }
+      : undefined;
+}
+
+/** The stop of web has failed on n2, while n3 is stopped. */
+function depleted(operations = "", setup: Partial<Setup> = {}): Cluster {
+  const resources = service("web", { priority: "0" }, operations) + service("other");
+  const constraints = location("web", "n2", 100) + location("other", "n2", 100);
+  const cluster = settledCluster({ resources, constraints, ...setup });
+  cluster.input(3, { type: "shutdown" });
+  cluster.run(SETTLE_MS, () => !cluster.node(3).up);
+  cluster.view([1, 2], "left");
+  cluster.run(SETTLE_MS);
+
+  failStops(cluster, "web");
+  setPair(cluster, metaOf("primitive", "web"), "target-role", "Stopped");
+  settle(cluster);
+  return cluster;
+}
+
+for (const [count, victims] of [
+  [2, 1],
+  [3, 1],
+  [5, 2],
+] as const) {
+  test(`a stop that fails on all of ${count} nodes gets ${victims} fenced, one at a time`, () => {
+    const cluster = settledCluster({ count, resources: clone("cache", { priority: "0" }) + service("web") });
+    failStops(cluster, "cache");
+    setPair(cluster, metaOf("clone", "cache-clone"), "target-role", "Stopped");
+    settle(cluster);
+
+    const fences = cluster.events.filter(({ code }) => code === "fence-begins" || code === "fenced");
+    const targets = fences.map(({ node }) => node);
+    assert.equal(new Set(fenced(cluster)).size, victims);
+    assert.ok(targets.every((node, at) => at === 0 || node === targets[at - 1] || fences[at - 1]?.code === "fenced"));
+    assert.deepEqual([cluster.where("web").length, cluster.doubles], [1, []]);
+  });
+}
+
+test("while the fence waits, only that resource is blocked, and the status says why", () => {
+  const cluster = depleted();
+  const status = statusOfReport(snapshotOf(cluster).report);
+  assert.deepEqual([fenced(cluster), cluster.where("other")], [[], ["n2"]]);
+  assert.equal(status.nodes.find(({ name }) => name === "n2")?.state, "online");
+  assert.deepEqual(
+    problemsOf(status)
+      .filter(({ code }) => code === "fence-waits")
+      .map(({ node, level }) => [node, level]),
+    [["n2", 2]],
+  );
+
+  cluster.start(3);
+  cluster.view([1, 2, 3]);
+  settle(cluster);
+  assert.deepEqual([fenced(cluster), cluster.where("other").length], [["n2"], 1]);
+});
+
+test("an explicit on-fail=fence does not wait, nor does a cluster that ignores the quorum", () => {
+  const operations = '<operations><op id="web-stop" name="stop" interval="0" on-fail="fence"/></operations>';
+  assert.deepEqual(fenced(depleted(operations)), ["n2"]);
+  assert.deepEqual(fenced(depleted("", { properties: { "no-quorum-policy": "ignore" } })), ["n2"]);
+});
+
+test("a lost quorum ends the wait", () => {
+  const cluster = depleted();
+  const sinceMs = cluster.nowMs;
+  cluster.kill(1);
+  cluster.view([2]);
+  cluster.run(SETTLE_MS);
+  assert.ok(cluster.whenEvent({ code: "fence-begins", node: "n2" }, sinceMs));
+});
+
+test("a lost ticket ends the wait", () => {
+  const ticket = '<rsc_ticket id="needs" rsc="web" ticket="site" loss-policy="stop"/>';
+  const grant = (cluster: Cluster, granted: string) => {
+    const path = [{ name: "status" }, { name: "tickets" }, { name: "ticket_state", id: "site" }];
+    const edits = [{ edit: "set" as const, path, attributes: { granted } }];
+    cluster.input(1, { type: "change", request: { id: `grant-${granted}`, who: "test", why: "", edits } });
+  };
+  const cluster = depleted("", { constraints: ticket + location("web", "n2", 100), after: (it) => grant(it, "true") });
+  assert.deepEqual([fenced(cluster), cluster.where("web")], [[], ["n2"]]);
+
+  grant(cluster, "false");
+  settle(cluster);
+  assert.deepEqual(fenced(cluster), ["n2"]);
+});
