@@ -3,9 +3,11 @@
 
 import type { NodeId } from "../../runtime/kernel/membership/view.ts";
 import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
+import type { RestartReport } from "../../runtime/model/fencing/restarts.ts";
 import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
 import type { ResourceIdentity } from "../../runtime/services/calls.ts";
+import { logAfterCleanStop, logAfterStart, type RunLog, restartReportOf } from "../../runtime/services/run-log.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
@@ -57,6 +59,9 @@ export class Computer implements NodeFacts {
   boots = 0;
   /** The start records that the present process has found. */
   recorded: readonly ResourceIdentity[] = [];
+  /** What the present process reports of its restart. */
+  restart: RestartReport | undefined;
+  #runLog: RunLog | undefined;
   tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
@@ -132,6 +137,7 @@ export class Computer implements NodeFacts {
       this.#plan += 1;
     } else {
       this.boots += 1;
+      this.#runLog = undefined;
       this.tickets = { records: this.tickets.records.map(afterReboot), atMs: 0 };
       this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
@@ -237,6 +243,7 @@ export class Computer implements NodeFacts {
       this.#incarnation += 1;
       this.settings.read();
       this.recorded = this.agents.open(this.boot);
+      this.#noteStart();
       const process = this.#world.createProcess(this, this.#incarnation, initial);
       this.#process = process;
       this.#world.observe({ seen: "started", node: this, incarnation: process.incarnation });
@@ -245,11 +252,28 @@ export class Computer implements NodeFacts {
     });
   }
 
+  /** A node of the last release neither keeps a log of its processes nor ends their programs. */
+  #noteStart(): void {
+    const { nowMs, dials } = this.#world;
+    this.restart = undefined;
+    if (this.settings.isLastRelease || dials.lacksStartRecords) return;
+
+    this.#runLog = logAfterStart(this.#runLog, this.#incarnation, nowMs);
+    this.restart = restartReportOf(this.#runLog, !this.agents.endPrograms(), this.clock.epochMs(nowMs));
+    if (this.restart.hasPrograms || this.restart.loopEpochSeconds !== undefined)
+      this.#world.observe({
+        seen: "fence-cause",
+        node: this,
+        why: "probes cannot replace the fence after this restart",
+      });
+  }
+
   /** Systole's process has exited. The supervisor restarts it after a delay. */
   processEnds(clean: boolean, why: string): void {
     const process = this.#process;
     if (process === undefined) return;
     this.#end(process, false, clean, why);
+    if (clean && this.#runLog !== undefined) this.#runLog = logAfterCleanStop(this.#runLog);
     this.startAfter(this.random.exponential(this.#world.dials.restartMs));
   }
 

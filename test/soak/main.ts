@@ -158,6 +158,10 @@ const CAMPAIGNS: Readonly<Record<string, Campaign>> = {
     options: "[--families NAME,...] [--clusters N] [--seed FIRST] [--upgrade] [--show NAME,...]",
     run: async (options) => (await import("./plans/plans.ts")).plans(options),
   },
+  crashes: {
+    options: "[--workers N] [--only PATTERN] [--every N] [--seed N] [--replay CASE]",
+    run: async (options) => (await import("../sim/procedures/crashes/crashes.ts")).crashes(options),
+  },
   drills: {
     options: "[--only PATTERN] [--every N] [--seed N] [--trace]",
     run: async (options) => (await import("../sim/remote/drills/drills.ts")).drills(options),
@@ -175,7 +179,7 @@ if (campaign === undefined) {
   const list = Object.entries(CAMPAIGNS).map(([each, { options }]) => `  ${each.padEnd(12)} ${options}`.trimEnd());
   process.stderr.write(`usage: npm run soak -- NAME [OPTIONS]\n${list.join("\n")}\n`);
   process.exitCode = 64;
-} else if (!["drills", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
+} else if (!["crashes", "drills", "plans", "procedures"].includes(name) && !existsSync(PROGRAM)) {
   process.stderr.write("There is no dist/systole.mjs to run. Build it first: npm run build\n");
   process.exitCode = 1;
 } else {

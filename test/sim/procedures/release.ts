@@ -16,6 +16,8 @@ const ENTRY = `
   import { createValidator, quorumUnder } from "./runtime/services/validation.ts";
 
   export { restoredSnapshot } from "./runtime/model/restore.ts";
+  export { Dispatcher } from "./runtime/services/start-records/dispatcher.ts";
+  export { StartRecords } from "./runtime/services/start-records/records.ts";
   export { DaemonProcess } from "./runtime/sim/daemon-process.ts";
   export { Process } from "./runtime/sim/process.ts";
   export const codec = createMessageCodec();

@@ -11,6 +11,8 @@ import type { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import type { MessageCodec } from "../../../runtime/protocol/codec-message.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import type { NodeMachineConfig } from "../../../runtime/services/node-config.ts";
+import type { Dispatcher } from "../../../runtime/services/start-records/dispatcher.ts";
+import type { StartRecords } from "../../../runtime/services/start-records/records.ts";
 import type { VoteSettings } from "../../../runtime/services/validation.ts";
 import type { DaemonProcess } from "../../../runtime/sim/daemon-process.ts";
 import type { Process } from "../../../runtime/sim/process.ts";
@@ -37,6 +39,8 @@ export const PATIENCE_MS = 70_000;
 export interface Release {
   readonly Process: typeof Process;
   readonly DaemonProcess: typeof DaemonProcess;
+  readonly Dispatcher: typeof Dispatcher;
+  readonly StartRecords: typeof StartRecords;
   readonly codec: MessageCodec;
   readonly restoredSnapshot: typeof restoredSnapshot;
   createNode(config: NodeMachineConfig, settings: VoteSettings, initial: KernelInitial): NodeMachine;

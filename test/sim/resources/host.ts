@@ -41,6 +41,8 @@ interface Memory {
   readonly secrets: Set<string>;
   /** The resources with a stop since their last start. */
   readonly stopping: Set<string>;
+  /** The resources that an earlier process has recorded, until a monitor of this one has answered. */
+  readonly unprobed: Set<string>;
 }
 
 export interface HostParts {
@@ -50,7 +52,7 @@ export interface HostParts {
   readonly agents: Agents;
   /** `others`: the unfinished calls for the same resource. */
   onCall(call: AgentCall, others: readonly AgentCall[]): void;
-  /** An agent has failed to stop a service, or to show that it is stopped. */
+  /** An agent has failed to stop a service, to show that it is stopped, or to tell its state after a restart. */
   onFailedStop(why: string): void;
 }
 
@@ -64,6 +66,14 @@ export class SimulatedHost implements AgentHost {
   readonly missingSecrets = new Set<string>();
   /** The services for which no agent is installed here. */
   readonly missingAgents = new Set<string>();
+  /** That of the release on this machine. */
+  code = { Dispatcher, StartRecords };
+  /** If set, every agent runs on after Systole's end, and takes effect this much later. */
+  lateEffectMs: number | undefined;
+  /** No signal ends an agent that runs on, until the next boot. */
+  hasHungPrograms = false;
+  /** Monitors never return, until the next boot. */
+  hasHungMonitors = false;
 
   constructor(parts: HostParts) {
     this.#parts = parts;
@@ -81,22 +91,41 @@ export class SimulatedHost implements AgentHost {
   }
 
   #newMemory(boot: string): Memory {
-    const records = new StartRecords(this.#storage, boot);
-    const dispatcher = new Dispatcher(records, () => undefined);
-    return { records, dispatcher, secrets: new Set(), stopping: new Set() };
+    const records = new this.code.StartRecords(this.#storage, boot);
+    const dispatcher = new this.code.Dispatcher(records, () => undefined);
+    const unprobed = new Set(records.resources().map(({ id }) => id));
+    return { records, dispatcher, secrets: new Set(), stopping: new Set(), unprobed };
   }
 
   killed(): void {
     for (const running of [...this.#calls.values(), ...this.#abandoned]) running.phase = "ended";
     this.#calls.clear();
     this.#abandoned.clear();
+    this.hasHungPrograms = false;
+    this.hasHungMonitors = false;
     this.#parts.services.killAll();
+  }
+
+  /**
+   * Kills the agents that run on, and returns whether that has worked. Some have already handed their work to systemd
+   * or to the service, where only a stop ends it.
+   */
+  endPrograms(): boolean {
+    if (this.hasHungPrograms) return false;
+
+    for (const running of this.#abandoned) if (this.#parts.random.chance(0.5)) this.#cancel(running);
+    return true;
+  }
+
+  #cancel(running: RunningCall): void {
+    running.phase = "ended";
+    this.#abandoned.delete(running);
   }
 
   /** The outcomes of the calls are lost. Services keep their state. Some agents end with Systole, and others run on. */
   processEnded(): void {
     for (const running of this.#calls.values()) {
-      running.phase = this.#parts.random.chance(0.5) ? "abandoned" : "ended";
+      running.phase = this.#parts.random.chance(0.5) || this.lateEffectMs !== undefined ? "abandoned" : "ended";
       if (running.phase === "abandoned") this.#abandoned.add(running);
     }
     this.#calls.clear();
@@ -125,8 +154,7 @@ export class SimulatedHost implements AgentHost {
   #interruptAfter(running: RunningCall, delayMs: number, outcome: AgentOutcome & { readonly reason: string }): void {
     this.#parts.queue.after(delayMs + KILL_GRACE_MS, () => {
       if (running.phase === "running") this.#end(running, running.dispatch.interrupted(outcome));
-      running.phase = "ended";
-      this.#abandoned.delete(running);
+      this.#cancel(running);
     });
   }
 
@@ -144,6 +172,8 @@ export class SimulatedHost implements AgentHost {
     const { id, resource } = running.call;
     const { records, secrets } = this.#memory;
     if (!records.mayRun(resource.id)) secrets.delete(resource.id);
+
+    if (outcome.outcome === "state" || outcome.outcome === "exit") this.#memory.unprobed.delete(resource.id);
 
     running.phase = "ended";
     this.#calls.delete(id);
@@ -165,14 +195,20 @@ export class SimulatedHost implements AgentHost {
 
     invocation.begin({ permissions: {} });
     const run = agents.run(call, !Object.values(secrets).includes(OMITTED));
-    this.#noteFault(call, run.isFaulty && `its ${call.verb} fails or is slow`);
+    const isHung = this.hasHungMonitors && call.verb === "monitor";
+    this.#noteFault(call, (run.isFaulty || isHung) && `its ${call.verb} fails or is slow`);
     const mayMissIt = run.isBlind || invocation.mayBeBlind === true;
     this.#noteFault(call, mayMissIt && "its agent cannot see it without the secret");
 
+    if (call.verb === "stop")
+      for (const other of this.#abandoned) if (baseName(other.call.resource.id) === baseName(id)) this.#cancel(other);
+
+    const act = () => running.phase !== "ended" && run.act();
     queue.after(run.actsAfterMs, () => {
-      if (running.phase !== "ended") run.act();
+      if (running.phase === "abandoned" && this.lateEffectMs !== undefined) queue.after(this.lateEffectMs, act);
+      else act();
     });
-    if (!Number.isFinite(run.durationMs)) return;
+    if (!Number.isFinite(run.durationMs) || isHung) return;
 
     const ofPlugin = isNative(call.resource) && { isHarmless: run.isHarmless, ...changedIn(invocation) };
     queue.after(run.durationMs, () => this.#resume(running, { outcome: run.outcome(), ...ofPlugin }));
@@ -194,7 +230,8 @@ export class SimulatedHost implements AgentHost {
 
   /** A monitor after a stop is its read-back. */
   #noteFault({ verb, resource: { id } }: AgentCall, fault: string | false): void {
-    const { stopping } = this.#memory;
+    const { stopping, unprobed } = this.#memory;
+    if (fault !== false && unprobed.has(id)) this.#parts.onFailedStop(`${id} is probed after a restart, and ${fault}`);
     if (verb === "stop") stopping.add(id);
     else if (verb === "start") stopping.delete(id);
 

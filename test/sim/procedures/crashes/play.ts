@@ -1,0 +1,290 @@
+// Plays one crash on a new cluster, and judges what follows.
+
+import assert from "node:assert/strict";
+import { onlineEdits, standbyEdits } from "../../../../runtime/model/edits/cluster.ts";
+import { neverRun } from "../../../../runtime/model/records/never-run.ts";
+import { Random } from "../../../../runtime/sim/random.ts";
+import type { Computer } from "../../computer.ts";
+import { CLONE, singleResources } from "../../configuration.ts";
+import { type Dials, drawDials, NO_OPERATIONS, reduced, withoutFaults } from "../../dials.ts";
+import { allLayers } from "../../layers/all.ts";
+import { canWrite, type NodeFacts, type Observation } from "../../observations.ts";
+import { isPrimary, newestCib } from "../../operations/script.ts";
+import { MixedWorld } from "../../remote/drills/mixed-world.ts";
+import { PROMOTABLE } from "../../resources/definitions.ts";
+import { everySecond } from "../../run.ts";
+import { Trace } from "../../trace.ts";
+import type { World } from "../../world.ts";
+import { type Release, Violation } from "../site.ts";
+import { type Crash, formatCrash } from "./cases.ts";
+import { FenceRules } from "./rules.ts";
+
+/** Well below the detection timeout. */
+const RESTART_MS = 30;
+/** Later than the probes of the next process, and sooner than the operation's timeout. */
+const LATE_EFFECT_MS = 6_000;
+/** Of a late restart, a partition, and an outage of the fence device. */
+const FAULT_MS = 8_000;
+/** Longer than any recovery, with the backoff of fences and the timeouts of agents. */
+const RECOVERY_MS = 150_000;
+/** Long enough for a late effect, and for a fence that follows a probe's timeout. */
+const CALM_MS = 25_000;
+
+function dialsOf({ cluster, fencing }: Crash, random: Random): Dials {
+  const quorum = cluster !== "pair" ? "majority" : fencing === "watchdog" ? "arbiter" : "twoNode";
+  const drawn = drawDials(random, cluster === "pair" ? 2 : 3, { backend: "datagrams", quorum, fencing });
+  const { alerts: _alerts, ...dials } = withoutFaults(reduced(drawn));
+  return {
+    ...dials,
+    calm: false,
+    changeIntervalMs: 1e9,
+    operationWeights: NO_OPERATIONS,
+    stonithAction: "off",
+    noQuorumPolicy: "stop",
+    startupProbes: random.chance(0.75),
+    bootMs: 100,
+    restartMs: 2_000,
+    omitted: [CLONE],
+    disk: { ...dials.disk, realStore: false },
+    agents: { ...dials.agents, durationMs: 40 },
+    devices: { ...dials.devices, durationMs: 100, bannedNodes: 0 },
+    ...(dials.arbiter && { arbiter: { ...dials.arbiter, waitForAll: false } }),
+  };
+}
+
+/** The node that takes a step of the action. */
+function actorOf(seen: Observation): NodeFacts | undefined {
+  const isOfAgent = (seen.seen === "agent-call" || seen.seen === "agent-answer") && seen.call.intervalMs === 0;
+  return isOfAgent || seen.seen === "resource" || seen.seen === "device-call" ? seen.node : undefined;
+}
+
+export class CrashPlay {
+  readonly #crash: Crash;
+  readonly #world: World;
+  readonly #random: Random;
+  readonly #rules: FenceRules;
+  readonly #release: Release;
+  /** Set when a service that ran has stopped. */
+  #stopped: string | undefined;
+  #standby: Computer | undefined;
+
+  constructor(crash: Crash, release: Release, print?: (line: string) => void) {
+    // Cases that differ only in the crash share their history up to it.
+    this.#random = new Random(formatCrash({ ...crash, victims: "all", fault: "none", step: 0 }));
+    this.#crash = crash;
+    this.#release = release;
+    this.#world = new MixedWorld(this.#random, dialsOf(crash, this.#random.fork("dials")), new Trace(print), release);
+    this.#rules = new FenceRules(this.#world, crash);
+    this.#world.watchWith([this.#rules]);
+  }
+
+  /** Returns false if the case does not occur. @throws Violation */
+  play(): boolean {
+    const active = this.#found();
+    const actor = this.#untilStep(active);
+    const victims = actor && this.#victims(actor);
+    if (victims === undefined) return false;
+
+    this.#world.note("op", `crash of ${victims.map(({ name }) => name).join(", ")}, with ${this.#crash.fault}`);
+    const wasHealthy = this.#crash.action === "idle" && this.#crash.fault === "none";
+    this.#stopped = undefined;
+    this.#crashWithFault(victims);
+    this.#wait(CALM_MS);
+
+    const isUndisturbed = wasHealthy && ["power", "storage"].includes(this.#crash.fencing);
+    const isOfLastRelease = this.#crash.release.startsWith("old-");
+    if (isUndisturbed && !isOfLastRelease && this.#stopped !== undefined)
+      throw new Violation("service-disturbed", this.#stopped);
+
+    if (!this.#wait(RECOVERY_MS, () => this.#idle().length === 0 || !this.#mustRecover()))
+      throw new Violation("service-stays-down", `nothing runs ${this.#idle().join(", ")}`);
+
+    this.#repair(active);
+    return true;
+  }
+
+  /** @throws Violation */
+  #wait(durationMs: number, isDone = (): boolean => false): boolean {
+    const world = this.#world;
+    const untilMs = world.nowMs + durationMs;
+    while (world.nowMs < untilMs && world.violations.length === 0 && !isDone())
+      world.queue.runUntil(Math.min(untilMs, world.nowMs + 500), () => world.violations.length > 0);
+
+    const [violation] = world.violations;
+    if (violation !== undefined) throw new Violation(violation.checker, violation.text);
+    return world.nowMs < untilMs || isDone();
+  }
+
+  #converge(when: string): void {
+    let missing: string | undefined;
+    const isComplete = () => {
+      missing = allLayers.whatIsMissing(this.#world);
+      return missing === undefined;
+    };
+    if (!this.#wait(RECOVERY_MS, isComplete)) throw new Violation("stuck", `${when}: ${missing}`);
+  }
+
+  /** Returns the node that has the primary. */
+  #found(): Computer {
+    const { members, operators } = this.#world;
+    const { release, cluster } = this.#crash;
+    const old = { current: [], old: members, "old-first": members.slice(0, 1), "old-rest": members.slice(1) }[release];
+    for (const node of old) {
+      node.settings.isLastRelease = true;
+      node.agents.code = this.#release;
+    }
+
+    for (const node of members) {
+      node.agents.lateEffectMs = LATE_EFFECT_MS;
+      node.switchPower("on", "at the beginning");
+    }
+    everySecond(this.#world);
+    operators.configure(() => undefined);
+    this.#wait(RECOVERY_MS, () => this.#idle().length === 0);
+    this.#converge("at the beginning");
+
+    const active = members.find((node) => node.state(PROMOTABLE) === "promoted") ?? assert.fail("there is no primary");
+    const absent = cluster === "depleted" ? members.findLast((node) => node !== active) : undefined;
+    if (absent !== undefined) {
+      absent.staysStopped = true;
+      absent.life?.input({ type: "shutdown" });
+      this.#wait(RECOVERY_MS, () => absent.life === undefined && this.#idle().length === 0);
+    }
+
+    // A failed stop of a resource that has never run fences nobody.
+    this.#wait(RECOVERY_MS, () => members.some(({ life }) => life?.cib && neverRun(life.cib).size === 0));
+    this.#wait(FAULT_MS);
+    return active;
+  }
+
+  /** Begins the action, and returns the node that has taken the case's step. */
+  #untilStep(active: Computer): Computer | undefined {
+    const world = this.#world;
+    const { action, step } = this.#crash;
+    const actors: Computer[] = action === "idle" ? [active] : [];
+    world.watchWith([
+      {
+        name: "steps",
+        sees: ["agent-call", "agent-answer", "resource", "device-call"],
+        see: (seen) => {
+          actors.push(...world.members.filter((node) => node === actorOf(seen) && node.life !== undefined));
+          if (seen.seen === "resource" && seen.state !== "promoted")
+            this.#stopped ??= `${seen.resource} is ${seen.state} on ${seen.node.name}`;
+          return undefined;
+        },
+      },
+    ]);
+
+    active.programs.failing = action === "failed-stop";
+    if (action === "loss") active.life?.stop("all");
+    else if (action !== "idle") this.#standby = active;
+    if (this.#standby !== undefined) this.#submit(standbyEdits, active);
+    if (actors[step] === undefined) world.queue.runUntil(world.nowMs + CALM_MS, () => actors[step] !== undefined);
+    return actors[step];
+  }
+
+  #submit(plan: typeof standbyEdits, { name }: Computer): void {
+    const cib = newestCib(this.#world.members);
+    const planned = cib && plan(cib, name);
+    if (planned !== undefined && "edits" in planned) this.#world.operators.submit("standby", planned.edits);
+  }
+
+  #victims(actor: Computer): Computer[] | undefined {
+    const running = this.#world.members.filter(({ life }) => life?.runningSinceMs !== undefined);
+    const coordinator = running.find(({ id, life }) => life?.standing?.coordinator === id);
+    const other = this.#random.fork("victims").shuffled(running.filter((node) => node !== actor));
+    const chosen = { actor: [actor], coordinator: [coordinator], two: [actor, other[0]], all: running }[
+      this.#crash.victims
+    ];
+
+    const victims = running.filter((node) => chosen.includes(node));
+    const isRepeated = this.#crash.victims === "coordinator" && coordinator === actor;
+    return victims.length === chosen.length && !isRepeated ? victims : undefined;
+  }
+
+  #crashWithFault(victims: readonly Computer[]): void {
+    const world = this.#world;
+    const { fault } = this.#crash;
+    const [first] = victims;
+    const bystander = world.members.findLast((node) => !victims.includes(node) && node.life !== undefined) ?? first;
+    assert.ok(first !== undefined && bystander !== undefined);
+    const restart = (node: Computer, delayMs: number) => {
+      if (node.life === undefined) return;
+      node.processEnds(false, "killed");
+      node.startAfter(delayMs);
+    };
+
+    first.agents.hasHungPrograms = fault === "programs";
+    first.agents.hasHungMonitors = fault === "mute";
+    for (const node of victims) restart(node, fault === "late" || fault === "device" ? FAULT_MS / 2 : RESTART_MS);
+
+    if (fault === "power") bystander.switchPower("off", "as a fault");
+    if (fault === "partition") {
+      const others = world.members.filter((node) => node !== bystander).map(({ id }) => id);
+      world.queue.after(FAULT_MS, world.network.partition([[bystander.id], others]));
+    }
+    if (fault === "device") {
+      world.devices.failing = true;
+      world.queue.after(FAULT_MS, () => {
+        world.devices.failing = false;
+      });
+    }
+    for (let again = 0; fault === "loop" && again < 2; again += 1) {
+      this.#wait(this.#random.between(0, 1_500));
+      restart(first, RESTART_MS);
+    }
+  }
+
+  /** The services that run nowhere. */
+  #idle(): string[] {
+    const world = this.#world;
+    const has = (service: string, state: string) =>
+      world.members.some((node) => canWrite(world, node) && node.state(service) === state);
+    const single = singleResources(world.dials).filter((service) => !has(service, "running"));
+    return has(PROMOTABLE, "promoted") ? single : [...single, PROMOTABLE];
+  }
+
+  /** Not without quorum, without a sound node, or while a fence that is due would cost the quorum. */
+  #mustRecover(): boolean {
+    const { members } = this.#world;
+    const { cluster } = this.#crash;
+    const running = members.filter((node) => node.life?.runningSinceMs !== undefined);
+    const faulty = running.filter((node) => this.#isFaulty(node));
+    const needed = cluster === "pair" ? 1 : 2;
+
+    const hasTarget = running.some((node) => !faulty.includes(node) && node !== this.#standby);
+    // The last survivor of a pair resumes alone only in the cases of docs/quorum.md.
+    const hasQuorum = cluster === "pair" && running.length === 1 ? running.some(isPrimary) : true;
+    return running.length - faulty.length >= needed && hasTarget && hasQuorum;
+  }
+
+  /** A crash loop alone blocks nothing. */
+  #isFaulty(node: Computer): boolean {
+    const { hasHungMonitors, hasHungPrograms } = node.agents;
+    const isBlind = node.settings.isLastRelease && this.#rules.excused.has(node);
+    return hasHungMonitors || hasHungPrograms || isBlind || (node.programs.failing && node.active().length > 0);
+  }
+
+  /** The operator boots each machine that is off, cut off or faulty, as the manual says. */
+  #repair(active: Computer): void {
+    const world = this.#world;
+    for (const node of world.members) {
+      const isSound = canWrite(world, node) && node.life?.runningSinceMs !== undefined && !this.#isFaulty(node);
+      if (!isSound) node.reboot("by an operator");
+    }
+
+    active.programs.failing = false;
+
+    const isWhole = () => world.members.every(isPrimary);
+    for (let round = 0; round < 4; round += 1) {
+      this.#wait(CALM_MS, isWhole);
+      this.#wait(FAULT_MS);
+      const down = world.members.filter((node) => node.life === undefined || !canWrite(world, node));
+      if (down.length === 0 && isWhole()) break;
+      for (const node of down) node.reboot("by an operator");
+    }
+
+    this.#submit(onlineEdits, active);
+    this.#converge("after the repair");
+  }
+}
