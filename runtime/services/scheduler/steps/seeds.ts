@@ -11,7 +11,7 @@ import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import { outlivesFences, type Situation } from "./situation.ts";
 import type { Claim, Finding, Premise } from "./step.ts";
-import { needsUnfencing } from "./unfencing.ts";
+import { restartsFor } from "./unfencing.ts";
 import { possiblyOn, unprobedOn } from "./unprobed.ts";
 
 type Note = (claim: Claim, premise: Premise) => void;
@@ -113,9 +113,8 @@ function changes(goal: Goal, note: Note, { unfencings }: Situation): void {
     if (restarts && !isHeld(goal, "start")) note("stop", { kind: "changed", instance, fact });
   }
 
-  // Unfencing may revoke the access under which it runs.
   const unfencing = node === undefined ? undefined : unfencings.get(node);
-  if (unfencing !== undefined && needsUnfencing(instance)) note("stop", unfencing.why);
+  if (unfencing !== undefined && restartsFor(unfencing, instance)) note("stop", unfencing.why);
 }
 
 function frozen(goal: Goal, note: Note, situation: Situation): void {

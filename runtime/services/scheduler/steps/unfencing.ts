@@ -16,6 +16,15 @@ export function needsUnfencing({ primitive }: Instance): boolean {
   return primitive.isFenceDevice || primitive.settings.requires === "unfencing";
 }
 
+/** A node that registers again keeps its access, so its services run on. Only the devices are checked anew. */
+export function restartsFor(unfencing: NodeStep, instance: Instance): boolean {
+  return isFirstUse(unfencing) ? needsUnfencing(instance) : instance.primitive.isFenceDevice;
+}
+
+function isFirstUse({ why }: NodeStep): boolean {
+  return why.kind === "unfencing" && why.occasion !== "device-changed";
+}
+
 export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Map<Node, NodeStep> {
   const steps = new Map<Node, NodeStep>();
   if (!cluster.definitions.usesUnfencing) return steps;
@@ -36,7 +45,7 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
 
 /** Services that are active on a node before its first unfencing. */
 export function unfencingProblems({ instances }: Cluster, nodeSteps: readonly NodeStep[]): Problem[] {
-  const firstUses = nodeSteps.filter(({ why }) => why.kind === "unfencing" && why.occasion !== "device-changed");
+  const firstUses = nodeSteps.filter(isFirstUse);
   const isUser = ({ primitive, frozen }: Instance) => primitive.settings.requires === "unfencing" && !frozen;
 
   return firstUses.flatMap(({ node }) => {
