@@ -48,6 +48,7 @@ import {
   watchPeers,
 } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
+import { FencingMemoryFile } from "./node/fencing/memory-file.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { restoreRecords } from "./node/lost-records.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
@@ -62,7 +63,7 @@ import { timedSchedule } from "./node/planner/plans.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
 import { nodesFor } from "./node/remote/placement.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
-import { openStore, STORE_DIRECTORY, type Store, type StoreInitial } from "./node/store/store.ts";
+import { openStore, STORE_DIRECTORY, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
@@ -82,6 +83,7 @@ import type { ClusterView } from "./plugin-host/contracts.ts";
 import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
 import type { Finding } from "./protocol/peer/health-check.ts";
 import { createNode, type NodeMachine } from "./services/node.ts";
+import type { NodeMachineConfig } from "./services/node-config.ts";
 import { machineObservers } from "./services/observers.ts";
 import type { TicketSnapshot } from "./services/tickets/snapshot.ts";
 import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
@@ -134,6 +136,7 @@ function createMachine(
   initial: StoreInitial,
   planner: Planner,
   observers: Observers,
+  memory: Pick<NodeMachineConfig, "startRecords" | "fencingMemory">,
 ): NodeMachine {
   const cib = initial.cib ?? emptyCib();
   return createNode(
@@ -161,6 +164,7 @@ function createMachine(
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
+      ...memory,
       tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
@@ -337,11 +341,14 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   };
 }
 
-async function openNodeStore({ stateDirectory }: NodeConfig, log: Log, closers: Closers): Promise<Store> {
-  const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
+/** What earlier processes have left. */
+async function openState(config: NodeConfig, log: Log, closers: Closers) {
+  const store = await openStore(join(config.stateDirectory, STORE_DIRECTORY));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
-  return store;
+
+  const bootMemory = restoreRecords(config, config.self.name, log);
+  return { store, bootMemory, fencingMemory: new FencingMemoryFile(config.stateDirectory, bootMemory) };
 }
 
 function openPlanner(log: Log, closers: Closers): Planner {
@@ -389,11 +396,11 @@ async function assemble(
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
-  const store = await openNodeStore(config, log, closers);
+  const { store, bootMemory, fencingMemory } = await openState(config, log, closers);
   const planner = openPlanner(log, closers);
   const { observers, ...shared } = openObservers(parts, closers);
-  const bootMemory = restoreRecords(config, self.name, log);
-  const machine = createMachine(config, start, store.initial, planner, observers);
+  const memory = { startRecords: () => plugins.startRecords(), fencingMemory: fencingMemory.saved };
+  const machine: NodeMachine = createMachine(config, start, store.initial, planner, observers, memory);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -433,6 +440,7 @@ async function assemble(
     network,
     store,
     ticketFile: start.ticketFile,
+    fencingMemory,
     plugins,
     log,
     observers,

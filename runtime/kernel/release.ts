@@ -59,4 +59,6 @@ export const FEATURES = {
 
   /** `asksScripts` in a health check. */
   strayChecks: 8,
+  /** A node reads its own cut-off mark and ends, and checks its key before it registers again. */
+  ownCutOff: 8,
 } as const;

@@ -6,6 +6,7 @@ import type { NodeMachine } from "../services/node.ts";
 import type { LinkEffect } from "../services/remote/contract.ts";
 import type { NodeSettings } from "./config/node-settings.ts";
 import type { NodeEventsDeps } from "./events/node-events.ts";
+import type { FencingMemoryFile } from "./fencing/memory-file.ts";
 import type { NetworkLink } from "./network/worker-link.ts";
 import type { Planner } from "./planner/planner.ts";
 import type { RpcServiceDeps } from "./rpc/services.ts";
@@ -19,6 +20,7 @@ export interface NodeHostDeps
   readonly network: NetworkLink;
   readonly store: Store;
   readonly ticketFile: Pick<TicketFile, "save" | "flush">;
+  readonly fencingMemory: Pick<FencingMemoryFile, "save">;
   readonly plugins: PluginHost;
   readonly planner: Planner;
   readonly version: string;

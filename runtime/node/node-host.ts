@@ -279,6 +279,9 @@ export class NodeHost {
       case "save-tickets":
         this.#deps.ticketFile.save(effect.snapshot);
         break;
+      case "save-fencing-memory":
+        this.#saveFencingMemory(effect);
+        break;
       case "slot-write":
         void sendReset(effect, this.#recorder.nameOf(this.#deps.self)).then((problem) =>
           this.#driver.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
@@ -316,13 +319,10 @@ export class NodeHost {
         this.#recorder.add(effect.event);
         break;
       case "panic":
-        this.#deps.log.write("error", effect.text, { code: "panic" });
-        rebootNow();
+        this.#panic(effect.text);
         break;
       case "leave":
-        this.#leaving = true;
-        this.#outbox.flush();
-        network.post({ type: "leave" });
+        this.#leave();
         break;
       case "exit":
         this.#exit(effect);
@@ -353,6 +353,24 @@ export class NodeHost {
 
   #keepPluginsReady(): void {
     if (this.#demand.changed(this.cib, this.standing)) this.#unfencing.check();
+  }
+
+  #panic(text: string): void {
+    this.#deps.log.write("error", text, { code: "panic" });
+    rebootNow();
+  }
+
+  #leave(): void {
+    this.#leaving = true;
+    this.#outbox.flush();
+    this.#deps.network.post({ type: "leave" });
+  }
+
+  /** Nothing may start on a registration that the next process would not know. An ending goes on in any case. */
+  #saveFencingMemory({ memory }: Extract<NodeEffect, { type: "save-fencing-memory" }>): void {
+    const text = this.#deps.fencingMemory.save(memory);
+    const isNeeded = memory.registrations.length > 0 && (memory.ending ?? memory.cutOff) === undefined;
+    if (text !== undefined && isNeeded) this.#end({ code: EXIT.io, text, withServices: false });
   }
 
   #persist({ id, records }: Extract<NodeEffect, { type: "persist" }>): void {

@@ -362,6 +362,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     expectResources: () => residency.expectResources(),
     isIdle: (resource) => residency.isIdle(resource),
     startedResources: () => agents.calls.records.resources(),
+    startRecords: () => agents.calls.records.all(),
     startedParameters: () => new Map(agents.calls.records.all().map(([id, { parameters }]) => [id, parameters])),
     neededSecrets: () => agents.calls.neededSecrets(),
     followMovedSecrets: (configuredValue) => agents.calls.followMovedSecrets(configuredValue),

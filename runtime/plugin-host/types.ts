@@ -23,6 +23,7 @@ import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
+import type { StartRecord } from "../services/start-records/records.ts";
 import type { BootMemory } from "./calls/boot-memory.ts";
 import type { TracedCalls } from "./calls/recorder.ts";
 import type { Audit } from "./capabilities/audit.ts";
@@ -281,6 +282,7 @@ export interface PluginHost {
   isIdle(resource: AgentCall["resource"]): boolean;
   /** The resources that have a start record. */
   startedResources(): readonly AgentCall["resource"][];
+  startRecords(): readonly (readonly [string, StartRecord])[];
   /** The parameters of the start records, by instance, with their references unresolved. */
   startedParameters(): ReadonlyMap<string, AgentCall["parameters"]>;
   /** The revisions of secrets that a start record pins, or a running call may pin. */

@@ -1,110 +1,179 @@
-// Reaction of a node that learns that it was fenced but is still running (Pacemaker's fence-reaction).
+// The ending of a node that is still running after it was cut off from its storage, or was read as off by mistake
+// (Pacemaker's fence-reaction).
 //
-// The others may already have started its services. So it stops them all in parallel, kills what does not stop in time,
-// and exits with an error. With fence-reaction=panic it reboots the machine first, if it can.
+// It learns of that from the coordinator, from its mark in the configuration, from the device, or from its own memory.
+// The others may already have started its services. So it stops them all, kills what is left, and exits with a code
+// that its unit does not restart. With fence-reaction=panic it reboots the machine first, if it can.
 
-import { childNamed, type Element, element, withChildren } from "../kernel/cib/element.ts";
+import { childNamed, type Element } from "../kernel/cib/element.ts";
+import { EXIT } from "../kernel/error-codes.ts";
+import { type Moment, momentAt } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
-import type { Scheduler } from "./controller/effects.ts";
-import { operationOf } from "./controller/transition/operations.ts";
-import { areStorageDevices } from "./fencer/storage-fencing.ts";
+import type { DeviceOutcome } from "./calls.ts";
+import { isCutOffOnBoot } from "./controller/fencing/cut-off.ts";
+import { type FencingMemory, NO_MEMORY } from "./fencer/memory.ts";
+import { formatOwnCutOff, inheritedMemory, Registrations } from "./fencer/registrations.ts";
+import { areStorageDevices, unfencingTasks } from "./fencer/storage-fencing.ts";
+import { ForcedStops } from "./forced-stops.ts";
 import type { NodeEffect } from "./messages.ts";
-import type { Operation } from "./operation.ts";
+import type { NodeMachineConfig } from "./node-config.ts";
+import type { OperationResult } from "./operation.ts";
 import type { Router } from "./router.ts";
-import type { ScheduleOptions } from "./scheduler/mod.ts";
 import type { NodeExit } from "./shutdown.ts";
 
-export const FORCED_STOP_MS = 10_000;
+/** A node that starts after its cut-off has this long, plus the detection timeout, to hear of a confirmation. */
+export const CONFIRMATION_WAIT_MS = 10_000;
 
-/** Properties that make the scheduler stop everything. */
-const STOP_EVERYTHING = {
-  "stop-all-resources": "true",
-  "stonith-enabled": "false",
-  "no-quorum-policy": "ignore",
-  "maintenance-mode": "false",
-} as const;
-
-export interface FenceReactionConfig {
+export interface FenceReactionDeps {
   readonly name: string;
-  readonly runId: string;
-  readonly schedule: Scheduler;
-  readonly options: () => ScheduleOptions;
+  readonly epochMs: () => number;
   readonly emit: (effect: NodeEffect) => void;
+  /** Answers the fencer that has requested a device call. */
+  readonly respond: (id: number, outcome: DeviceOutcome) => void;
 }
 
-export class FenceReaction {
-  readonly #config: FenceReactionConfig;
-  readonly #router: Pick<Router, "kernel" | "executor" | "post" | "ownState">;
-  #untilMs: number | undefined;
-  #why = "";
-  #isCutOff = false;
+type ReactionRouter = Pick<Router, "kernel" | "executor" | "fencer" | "post">;
 
-  constructor(config: FenceReactionConfig, router: Pick<Router, "kernel" | "executor" | "post" | "ownState">) {
+export class FenceReaction {
+  readonly registrations: Registrations;
+  readonly #config: NodeMachineConfig;
+  readonly #router: ReactionRouter;
+  readonly #deps: FenceReactionDeps;
+  /** Undefined as long as nothing has been saved on this boot. */
+  #memory: FencingMemory | undefined;
+  #stops: ForcedStops | undefined;
+  #waitsUntilMs: number | undefined;
+  #followedConfiguration: Element | undefined;
+
+  constructor(config: NodeMachineConfig, router: ReactionRouter, deps: FenceReactionDeps) {
     this.#config = config;
     this.#router = router;
+    this.#deps = deps;
+    this.#memory = config.fencingMemory;
+    this.registrations = new Registrations({
+      ...deps,
+      memory: () => this.#memory ?? NO_MEMORY,
+      save: (memory) => this.#save(memory),
+      history: () => router.fencer.history,
+      call: (call) => deps.emit({ type: "plugin-call", kind: "fence-device", call }),
+      onCutOff: (why) => this.#begin(why, true),
+    });
   }
 
   /** From then on, the node obeys no coordinator. */
   get isEnding(): boolean {
-    return this.#untilMs !== undefined;
+    return this.#memory?.ending !== undefined;
   }
 
   deadlineMs(): number | undefined {
-    return this.#untilMs;
+    return this.isEnding ? this.#stops?.deadlineMs() : this.#waitsUntilMs;
   }
 
-  /** `device` reported this node as off. */
-  begin(device: string, nowMs: number): void {
-    if (this.isEnding) return;
-    const { name } = this.#config;
-    this.#untilMs = nowMs + FORCED_STOP_MS;
-    const { cib } = this.#router.kernel;
-    const { nowEpochSeconds, timeZoneOffsetMinutes: zoneMinutes = 0 } = this.#config.options();
-    const moment = { nowEpochSeconds, zoneMinutes };
-    this.#isCutOff = areStorageDevices(cib, device);
-    this.#why = this.#isCutOff
-      ? `${device} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`
-      : `${device} reported ${name} as off, and the other nodes rely on that, but ${name} is still running. Check which machine ${device} switches for ${name}`;
-    if (propertiesOf(cib, moment).fenceReaction === "panic") {
-      this.#config.emit({ type: "panic", text: `${this.#why}. The machine reboots now (fence-reaction=panic)` });
-    }
+  /** Call in the first step. */
+  start(nowMs: number): void {
+    const { recorded = [], detectionTimeoutMs } = this.#config;
+    if (this.#memory?.cutOff !== undefined) this.#waitsUntilMs = nowMs + CONFIRMATION_WAIT_MS + detectionTimeoutMs;
+    if (this.#memory !== undefined || recorded.length === 0 || !this.#properties.fencingEnabled) return;
+
+    const inherited = inheritedMemory(this.#router.kernel.cib, this.#deps.name, this.#moment);
+    if (inherited.registrations.length > 0) this.#save(inherited);
+  }
+
+  /** The coordinator says that `device` has reported this node as off. */
+  onSurvived(device: string): void {
+    const { name } = this.#deps;
+    const falseOff = `${device} reported ${name} as off, and the other nodes rely on that, but ${name} is still running. Check which machine ${device} switches for ${name}`;
+    const isCutOff = areStorageDevices(this.#router.kernel.cib, device);
+    this.#begin(isCutOff ? formatOwnCutOff(device, name) : falseOff, isCutOff);
+  }
+
+  onResult(result: OperationResult): void {
+    this.#stops?.onResult(result);
+  }
+
+  /** Call after each step. Returns true if it has given the executor something to do. */
+  advance(nowMs: number): boolean {
+    if (!this.isEnding) this.#follow(nowMs);
+    const why = this.#memory?.ending;
+    if (why === undefined) return false;
+    if (this.#stops !== undefined) return this.#stops.advance(nowMs);
+
+    if (this.#properties.fenceReaction === "panic")
+      this.#deps.emit({ type: "panic", text: `${why}. The machine reboots now (fence-reaction=panic)` });
     this.#router.post({ part: "executor", input: { type: "activation", allowed: false } });
-    for (const operation of this.#stops(cib))
-      this.#router.post({ part: "executor", input: { type: "operation", operation } });
+    this.#stops = new ForcedStops(this.#config, this.#deps.name, this.#router, nowMs, this.#deps.epochMs());
+    return true;
   }
 
-  /** Exits once nothing runs, or on timeout; in that case without a clean leave. */
+  /** The exit, once the stops are over. */
   decide(nowMs: number): NodeExit | undefined {
-    if (this.#untilMs === undefined) return undefined;
-    const { active } = this.#router.executor;
-    if (active.length === 0 && this.#isCutOff) {
-      // Also kill what earlier incarnations left. No clean leave: the others must record a fence, which requires a
-      // reboot.
-      const text = `${this.#why}. Everything that this node has started is killed now.`;
-      return { code: 1, text, leavesCleanly: false, withServices: true };
+    const { ending, ...memory } = this.#memory ?? NO_MEMORY;
+    if (this.#stops?.isOver(nowMs) !== true) return undefined;
+
+    const { remaining } = this.#stops;
+    const outcome =
+      remaining.length === 0
+        ? "All services here were stopped."
+        : `${remaining.join(", ")} did not stop: everything that this node has started is killed now.`;
+    // A clean leave spares the others the detection timeout. But only a fence makes them mark a cut-off.
+    const isKnown = memory.cutOff === undefined || this.#isMarked;
+    const leavesCleanly = isKnown && remaining.length === 0 && this.#router.executor.isQuiet;
+
+    this.#save(memory);
+    return { code: EXIT.config, text: `${ending}. ${outcome}`, leavesCleanly, withServices: true };
+  }
+
+  #begin(why: string, isCutOff: boolean): void {
+    const memory = this.#memory ?? NO_MEMORY;
+    if (isCutOff) this.#save({ ...memory, cutOff: why, ending: why });
+    else if (!this.isEnding) this.#save({ ...memory, ending: why });
+  }
+
+  #follow(nowMs: number): void {
+    const { name } = this.#deps;
+    const { cib, standing } = this.#router.kernel;
+    const isWaitOver = nowMs >= (this.#waitsUntilMs ?? Number.POSITIVE_INFINITY);
+    if (isWaitOver) {
+      this.#waitsUntilMs = undefined;
+      this.registrations.followConfirmation();
     }
-    if (active.length === 0)
-      return { code: 1, text: `${this.#why}. All services here were stopped.`, leavesCleanly: true };
-    if (nowMs < this.#untilMs) return undefined;
-    const text = `${this.#why}. ${active.join(", ")} did not stop within ${FORCED_STOP_MS / 1000} s: everything that this node has started is killed now.`;
-    return { code: 1, text, leavesCleanly: false, withServices: true };
+    // Outside a primary view, the configuration may be outdated.
+    const isCurrent = standing?.established === true && standing.primary;
+    if (isCurrent) this.#followDevices(cib);
+
+    const isCutOff = (isCurrent && this.#isMarked) || (isWaitOver && this.#memory?.cutOff !== undefined);
+    if (!isCutOff || !this.#properties.fencingEnabled) return;
+
+    const [first, second] = unfencingTasks(cib, name, this.#moment);
+    const device = first !== undefined && second === undefined ? first.device.id : "Storage fencing";
+    this.#begin(this.#memory?.cutOff ?? formatOwnCutOff(device, name), true);
   }
 
-  /** The scheduler provides the stop operations; their order no longer matters. */
-  #stops(cib: Element): readonly Operation[] {
-    const { schedule, options, name, runId } = this.#config;
-    const { graph } = schedule(withOnly(cib, this.#router.ownState), options());
-    return graph.synapses
-      .filter(({ action }) => action.kind === "resource" && action.operation === "stop" && action.node === name)
-      .flatMap(({ action }) => operationOf(action, 0, runId) ?? []);
-  }
-}
+  #followDevices(cib: Element): void {
+    const configuration = childNamed(cib, "configuration");
+    if (configuration === this.#followedConfiguration) return;
+    this.#followedConfiguration = configuration;
 
-/** A CIB with only this node's state, in which everything must stop. */
-function withOnly(cib: Element, state: Element): Element {
-  const pairs = Object.entries(STOP_EVERYTHING).map(([name, value]) => element("nvpair", { id: name, name, value }));
-  const options = element("crm_config", {}, [element("cluster_property_set", { id: "stop-everything" }, pairs)]);
-  const configuration = childNamed(cib, "configuration") ?? element("configuration");
-  const others = configuration.children.filter((child) => child.name !== "crm_config");
-  return withChildren(cib, [withChildren(configuration, [options, ...others]), element("status", {}, [state])]);
+    if (this.#memory !== undefined) this.registrations.forgetDeleted(cib);
+    // Otherwise the next process would take its services for those of an earlier release, which has registered.
+    else if (unfencingTasks(cib, this.#deps.name, this.#moment).length > 0) this.#save(NO_MEMORY);
+  }
+
+  #save(memory: FencingMemory): void {
+    this.#memory = memory;
+    this.#deps.emit({ type: "save-fencing-memory", memory });
+  }
+
+  get #isMarked(): boolean {
+    const { self, incarnation, boot = "" } = this.#config;
+    return isCutOffOnBoot(this.#router.kernel.cib, self, incarnation, boot);
+  }
+
+  get #moment(): Moment {
+    return momentAt(this.#deps.epochMs(), this.#config.timeZoneOffsetMinutes);
+  }
+
+  get #properties() {
+    return propertiesOf(this.#router.kernel.cib, this.#moment);
+  }
 }

@@ -7,6 +7,7 @@ import type { ChainPosition, Incarnation, NodeId, View } from "../kernel/members
 import type { ChangeOutcome, ChangeRequest, KernelMessage, QuorumState, StoreRecord } from "../kernel/messages.ts";
 import type { SbdSlotOrder, WatchdogOrder, WatchdogReport } from "../kernel/watchdog/types.ts";
 import type { PluginAbort, PluginCall, PluginOutcome, RequestVerb, ResourceIdentity } from "./calls.ts";
+import type { SaveFencingMemory } from "./fencer/memory.ts";
 import type { DevicesInUse } from "./fencer/types.ts";
 import type { Diagnosis, OperationResult, Recheck } from "./operation.ts";
 import type { LinkEffect, LinkInput } from "./remote/contract.ts";
@@ -190,6 +191,7 @@ export type NodeEffect =
   | RosterHostEffect
   | LinkEffect
   | SaveTickets
+  | SaveFencingMemory
   | { readonly type: "change-answer"; readonly requestId: string; readonly outcome: ChangeOutcome }
   | { readonly type: "request-answer"; readonly requestId: string; readonly outcome: RequestOutcome }
   /** For API clients and the live view. */

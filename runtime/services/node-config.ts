@@ -6,7 +6,9 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ZoneOffset } from "../model/values/iso8601.ts";
 import type { ResourceIdentity } from "./calls.ts";
 import type { Scheduler, WantedVoters } from "./controller/effects.ts";
+import type { FencingMemory } from "./fencer/memory.ts";
 import type { MachineObservers } from "./observers.ts";
+import type { StartRecord } from "./start-records/records.ts";
 import type { TicketSnapshot } from "./tickets/snapshot.ts";
 
 export interface NodeMachineConfig {
@@ -36,6 +38,10 @@ export interface NodeMachineConfig {
   readonly boot?: string | undefined;
   /** The resources that earlier incarnations have started in this boot, and not seen stopped. */
   readonly recorded?: readonly ResourceIdentity[];
+  /** The present start records, by resource. Only a fenced node reads them, to stop its services. */
+  readonly startRecords?: () => readonly (readonly [string, StartRecord])[];
+  /** What earlier incarnations have saved in this boot. */
+  readonly fencingMemory?: FencingMemory | undefined;
   /** The tickets that the last incarnation has saved. */
   readonly tickets?: TicketSnapshot | undefined;
   /** This node's release, for the status. */

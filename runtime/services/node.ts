@@ -16,7 +16,7 @@ import { nodeName } from "../model/values/wording.ts";
 import { parametersOn } from "./agent-requests.ts";
 import type { ArbiterStatus } from "./arbiter/monitor.ts";
 import { agentWrite } from "./attributes/attributes.ts";
-import type { PluginOutcome } from "./calls.ts";
+import type { DeviceOutcome, PluginOutcome } from "./calls.ts";
 import { formatRebootNeeded } from "./controller/fencing/cut-off.ts";
 import { ExitProbes } from "./controller/maintenance/exit-probes.ts";
 import type { TransitionStatus } from "./controller/transition/moves.ts";
@@ -74,8 +74,7 @@ class ClusterNode implements NodeMachine {
       respond: (to, requestId, outcome) => this.#requests.respond(to, requestId, outcome),
       report: (event) => this.#report(event),
       quorumChanged: (standing) => this.#quorumChanged(standing),
-      deviceOutcome: (id, outcome) =>
-        this.#deviceOutcome({ type: "plugin-outcome", kind: "fence-device", id, outcome }),
+      deviceOutcome: (id, outcome) => this.#survivor.registrations.outcome(id, outcome, this.#nowMs),
       selfTerminate: (code, text, leavesCleanly) => {
         if (leavesCleanly) {
           const exit = this.#shutdown.dismiss(code, text);
@@ -105,7 +104,12 @@ class ClusterNode implements NodeMachine {
     });
     this.#shutdown = new Shutdown(config, this.#name, this.#router, options);
     const { runId, schedule } = config;
-    this.#survivor = new FenceReaction({ name: this.#name, runId, schedule, options, emit }, this.#router);
+    this.#survivor = new FenceReaction(config, this.#router, {
+      name: this.#name,
+      epochMs: () => this.#epochMs,
+      emit: (effect) => this.#isStopped || this.#effects.push(effect),
+      respond: (id, outcome) => this.#deviceOutcome(id, outcome),
+    });
     this.#exitProbes = new ExitProbes({
       nodeId: `${config.self}`,
       runId,
@@ -214,13 +218,15 @@ class ClusterNode implements NodeMachine {
     this.#effects = [];
     if (this.#epochOffsetMs === undefined) {
       this.#setClock(this.#config.epochMs);
+      this.#survivor.start(nowMs);
       this.#router.settle(nowMs);
     }
     this.#handle(input);
     if (this.#shutdown.isDue) this.#shutDown();
     else if (this.#shutdown.isForgotten && this.#router.attributes.pending("shutdown") === undefined)
       this.#requestShutdown();
-    this.#router.settle(nowMs);
+    do this.#router.settle(nowMs);
+    while (!this.#isStopped && this.#survivor.advance(nowMs));
     this.#considerLeaving();
     return this.#effects;
   }
@@ -361,7 +367,7 @@ class ClusterNode implements NodeMachine {
         this.#router.post({ part: "executor", input });
         break;
       case "fence-device":
-        this.#deviceOutcome(input);
+        this.#survivor.registrations.outcome(input.id, input.outcome, this.#nowMs);
         break;
       case "alert":
         this.#router.post({ part: "alerts", input });
@@ -372,9 +378,10 @@ class ClusterNode implements NodeMachine {
     }
   }
 
-  #deviceOutcome(input: PluginOutcome<"fence-device">): void {
-    if (this.#remoteCalls.ended(input.id, input.outcome)) return;
-    if (this.#router.executor.owns(input.id)) this.#router.post({ part: "executor", input });
+  #deviceOutcome(id: number, outcome: DeviceOutcome): void {
+    if (this.#remoteCalls.ended(id, outcome)) return;
+    const input = { type: "plugin-outcome", kind: "fence-device", id, outcome } as const;
+    if (this.#router.executor.owns(id)) this.#router.post({ part: "executor", input });
     else this.#router.post({ part: "fencer", input: { ...input, by: this.#config.self } });
   }
 
@@ -453,11 +460,17 @@ class ClusterNode implements NodeMachine {
     if (this.#isStopped) return;
     if (effect.type === "change-answer" && this.#records.onResponse(effect.requestId, effect.outcome)) return;
     if (effect.type === "cib" || effect.type === "standing") this.#records.clusterChanged();
+    if (effect.type === "operation-result") this.#survivor.onResult(effect.result);
+
     const requested = watchdogCallOf(effect);
-    if (requested === undefined) this.#effects.push(effect);
-    else this.#router.post({ part: "watchdogs", input: requested });
-    if (effect.type === "plugin-abort" && effect.kind === "fence-device")
-      this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
+    if (requested !== undefined) this.#router.post({ part: "watchdogs", input: requested });
+    else if (effect.type === "plugin-call" && effect.kind === "fence-device")
+      this.#survivor.registrations.request(effect.call, this.#nowMs);
+    else this.#effects.push(effect);
+
+    if (effect.type !== "plugin-abort" || effect.kind !== "fence-device") return;
+    this.#survivor.registrations.abort(effect.id);
+    this.#router.post({ part: "watchdogs", input: { type: "abort", id: effect.id } });
   }
 
   #report(event: Omit<ClusterEvent, "epochMs"> & EventCoding): void {

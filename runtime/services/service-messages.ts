@@ -59,7 +59,7 @@ export class ServiceMessages {
         break;
       case "fence-survived":
         if (fromCoordinator && message.incarnation === this.#config.incarnation)
-          this.#deps.survivor.begin(message.device, this.#router.nowMs);
+          this.#deps.survivor.onSurvived(message.device);
         break;
       case "node-files":
         this.#router.post({ part: "roster", input: { ...message, from } });

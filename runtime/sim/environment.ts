@@ -15,6 +15,7 @@ import type {
   DeviceOutcome,
   PluginCalls,
 } from "../services/calls.ts";
+import type { FencingMemory } from "../services/fencer/memory.ts";
 import type { NodeEffect, NodeInput, RequestOutcome } from "../services/messages.ts";
 import type { RosterOrder } from "../services/roster/contract.ts";
 import type { TicketSnapshot } from "../services/tickets/snapshot.ts";
@@ -76,6 +77,8 @@ export interface SimMachine extends NodeFacts {
   readonly settings?: SettingsHost;
   /** Absent: its tickets do not survive the process. */
   saveTickets?(snapshot: TicketSnapshot): void;
+  /** Absent: its memory of fencing does not survive the process. */
+  saveFencingMemory?(memory: FencingMemory): void;
   switchPower(power: "on" | "off", why: string): void;
   /** `clean`: it left the cluster first. */
   processEnds(clean: boolean, why: string): void;

@@ -263,6 +263,7 @@ export class Process implements ProcessFacts {
       case "watchdog":
       case "slot-write":
       case "panic":
+      case "save-fencing-memory":
         this.#actOnMachine(effect);
         return;
       case "plugin-call":
@@ -347,7 +348,9 @@ export class Process implements ProcessFacts {
     this.#links.perform(effect);
   }
 
-  #actOnMachine(effect: Extract<NodeEffect, { type: "watchdog" | "slot-write" | "panic" }>): void {
+  #actOnMachine(
+    effect: Extract<NodeEffect, { type: "watchdog" | "slot-write" | "panic" | "save-fencing-memory" }>,
+  ): void {
     const { name } = this.#computer;
     switch (effect.type) {
       case "watchdog":
@@ -359,6 +362,9 @@ export class Process implements ProcessFacts {
         this.#environment.slots?.write(name, effect, (problem) =>
           this.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
         );
+        return;
+      case "save-fencing-memory":
+        this.#computer.saveFencingMemory?.(effect.memory);
         return;
       case "panic":
         this.#environment.note(name, effect.text);

@@ -1,16 +1,19 @@
 // Tests storage fencing and unfencing without power control. The agent is the script `fence_keys` beside this file.
 
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { runsOn } from "../../runtime/cli/demo/operator.ts";
+import { EXIT } from "../../runtime/kernel/error-codes.ts";
+import { recordedResources } from "../../runtime/plugin-host/mod.ts";
 import { Cluster, configuration, processesOf } from "../lab/cluster.ts";
 
 const AGENT = fileURLToPath(new URL("fence_keys", import.meta.url));
 
-test("a hung node is cut off, exits when it resumes, and runs nothing before a reboot", async (t) => {
+/** Three nodes, of which `home` runs `app`. */
+async function running(t: TestContext) {
   const cluster = await Cluster.create(t, { config: { fenceFolders: ["../sbin"], detectionTimeoutMs: 2_000 } });
   const [one] = cluster.nodes;
   assert.ok(one);
@@ -38,6 +41,11 @@ test("a hung node is cut off, exits when it resumes, and runs nothing before a r
   const others = cluster.nodes.filter((node) => node !== home);
   const [other] = others;
   assert.ok(other);
+  return { cluster, keys, switched, home, others, other };
+}
+
+test("a hung node is cut off, exits when it resumes, and runs nothing before a reboot", async (t) => {
+  const { cluster, keys, switched, home, others, other } = await running(t);
 
   cluster.signal(home, "SIGSTOP");
   await cluster.together(...others);
@@ -45,13 +53,13 @@ test("a hung node is cut off, exits when it resumes, and runs nothing before a r
   assert.ok(!keys().includes(home.name));
   assert.equal((await processesOf(cluster, home, "sleep")).length, 1, "cut off, its service runs on");
   cluster.signal(home, "SIGCONT");
-  assert.equal(await cluster.ended(home), 1);
+  assert.equal(await cluster.ended(home), EXIT.config);
   assert.match(cluster.log(home), new RegExp(`disk has cut ${home.name} off from its storage. Reboot ${home.name}`));
   assert.deepEqual(await processesOf(cluster, home, "sleep"), []);
 
   await cluster.together(...others);
   cluster.start(home);
-  assert.equal(await cluster.ended(home), 1, "the machine has not rebooted");
+  assert.equal(await cluster.ended(home), EXIT.config, "the machine has not rebooted");
   assert.ok(!keys().includes(home.name));
 
   // A test cannot reboot this machine, so the operator confirms it instead.
@@ -64,4 +72,39 @@ test("a hung node is cut off, exits when it resumes, and runs nothing before a r
   const unfencing = `${home.name} on ${home.name}`;
   await cluster.until(`${home.name} is let in again`, () => (switched().at(-1) === unfencing ? true : undefined));
   assert.ok(keys().includes(home.name));
+});
+
+test("a node that crashed and was cut off stops its service by its start record, and is not fenced again", async (t) => {
+  const { cluster, switched, home, others, other } = await running(t);
+  cluster.signal(home, "SIGKILL");
+  await cluster.together(...others);
+  await cluster.runs(other, "app", (on) => on !== home.name);
+  const commands = switched();
+
+  cluster.start(home);
+  assert.equal(await cluster.ended(home), EXIT.config);
+  const records = recordedResources(join(home.directory, "state"));
+  assert.deepEqual(records, [], "only an observed stop ends a record, and no kill");
+
+  await cluster.together(...others);
+  await cluster.runs(other, "app");
+  assert.deepEqual(switched(), commands);
+});
+
+test("a node whose key was removed without a mark does not register again, and is marked", async (t) => {
+  const { cluster, keys, home, others, other } = await running(t);
+  // If all processes are down at once, no node is fenced for its restart.
+  for (const node of cluster.nodes) cluster.signal(node, "SIGKILL");
+  await Promise.all(cluster.nodes.map((node) => cluster.ended(node)));
+  rmSync(join(cluster.directory, "keys", home.name));
+
+  for (const node of cluster.nodes) cluster.start(node);
+  assert.equal(await cluster.ended(home), EXIT.config);
+  assert.ok(!keys().includes(home.name));
+  assert.deepEqual(await processesOf(cluster, home, "sleep"), []);
+
+  await cluster.together(...others);
+  await cluster.runs(other, "app", (on) => on !== home.name);
+  const { out } = await cluster.systole(other, "cib", "query");
+  assert.match(out, /name="systole-cut-off"/);
 });

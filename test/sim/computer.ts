@@ -6,6 +6,7 @@ import type { LogSnapshot } from "../../runtime/kernel/messages.ts";
 import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
 import type { ResourceIdentity } from "../../runtime/services/calls.ts";
+import type { FencingMemory } from "../../runtime/services/fencer/memory.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
@@ -57,6 +58,7 @@ export class Computer implements NodeFacts {
   boots = 0;
   /** The start records that the present process has found. */
   recorded: readonly ResourceIdentity[] = [];
+  fencingMemory: FencingMemory | undefined;
   tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
@@ -132,6 +134,7 @@ export class Computer implements NodeFacts {
       this.#plan += 1;
     } else {
       this.boots += 1;
+      this.fencingMemory = undefined;
       this.tickets = { records: this.tickets.records.map(afterReboot), atMs: 0 };
       this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
@@ -175,6 +178,10 @@ export class Computer implements NodeFacts {
   reboot(why: string): void {
     this.switchPower("off", why);
     this.switchPower("on", "again");
+  }
+
+  saveFencingMemory(memory: FencingMemory): void {
+    this.fencingMemory = memory;
   }
 
   saveTickets(snapshot: TicketSnapshot): void {

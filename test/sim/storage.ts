@@ -3,9 +3,10 @@
 // Keys outlive reboots.
 
 import type { DeviceCall, DeviceOutcome } from "../../runtime/services/calls.ts";
+import type { FencingMemory } from "../../runtime/services/fencer/memory.ts";
 import type { NodeFacts } from "./observations.ts";
 
-type Client = NodeFacts & { readonly boots: number };
+type Client = NodeFacts & { readonly boots: number; readonly fencingMemory?: FencingMemory | undefined };
 
 export class Storage {
   readonly #changed: (node: Client, hasAccess: boolean) => void;
@@ -21,9 +22,10 @@ export class Storage {
     return this.#registered.has(node);
   }
 
-  /** It was cut off since it has booted: the manual tells operators to reboot it. */
+  /** It was cut off since it has booted, or says so: the manual tells operators to reboot it. */
   needsReboot(node: Client): boolean {
-    return node.power === "on" && !this.hasAccess(node) && this.#cutInBoot.get(node) === node.boots;
+    const isCutOff = !this.hasAccess(node) && this.#cutInBoot.get(node) === node.boots;
+    return node.power === "on" && (isCutOff || node.fencingMemory?.cutOff !== undefined);
   }
 
   read(by: Client, target: Client): DeviceOutcome {

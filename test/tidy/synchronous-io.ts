@@ -26,6 +26,7 @@ const SYNCHRONOUS: Readonly<Record<string, readonly string[]>> = {
   "the caller's path; the callers are listed here": ["os/atomic-file.ts", "os/bounded-read.ts"],
   "the state directory": [
     "node/events/event-history.ts",
+    "node/fencing/memory-file.ts",
     "node/store/backup.ts",
     "os/state-directory.ts",
     "plugin-host/calls/boot-memory.ts",

@@ -33,10 +33,18 @@ export class BootMemory {
 
   /** A random text that lasts for this boot. Undefined if it cannot be kept. */
   key(): string | undefined {
-    const file = join(this.#directory, "key");
-    const read = () => tryOrUndefined(() => (this.#isSafe() ? readFileSync(file, "utf8") : undefined));
-    if (read() === undefined) this.#write(file, randomUUID());
-    return read();
+    if (this.read("key") === undefined) this.write("key", randomUUID());
+    return this.read("key");
+  }
+
+  read(name: string): string | undefined {
+    return tryOrUndefined(() => (this.#isSafe() ? readFileSync(join(this.#directory, name), "utf8") : undefined));
+  }
+
+  /** Returns false if the text cannot be kept. */
+  write(name: string, text: string): boolean {
+    this.#write(join(this.#directory, name), text);
+    return this.read(name) === text;
   }
 
   /** Follows a change of a state file. Never throws. */

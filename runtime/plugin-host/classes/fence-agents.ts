@@ -80,7 +80,9 @@ export class FenceAgents {
 
     const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
-    if (verb === "setPower" && call.want === "on" && result.code === 0) this.#unfenced.add(device.id);
+    // A later process of the node only reads that its key is still there.
+    const showsKey = verb === "power" ? target === this.#ownPlug(device) : call.want === "on";
+    if (showsKey && result.code === 0) this.#unfenced.add(device.id);
     if (verb !== "power")
       return result.code === 0 || (verb === "check" && isOff(result)) ? { outcome: "done" } : failed();
 

@@ -8,7 +8,7 @@ import { nodeState } from "../../model/cib/status-section.ts";
 import { admissionEdits, admittedNodes } from "../roster/admission.ts";
 import { survivingHalfEdits } from "../roster/eras.ts";
 import type { ControllerContext } from "./effects.ts";
-import { lastBootEdits } from "./fencing/cut-off.ts";
+import { endsByItself, lastBootEdits } from "./fencing/cut-off.ts";
 import type { Fences } from "./fencing/fences.ts";
 import type { OpenIncarnations } from "./fencing/incarnations.ts";
 import { restartServicesIfDue } from "./maintenance/cluster-restart.ts";
@@ -48,10 +48,11 @@ export function reconcileMembers(membership: Membership, context: ControllerCont
 
   const nodes = admittedNodes(context.writer.working, context.config.nodes);
   for (const node of nodes) {
-    const fenced = fences.lastOff(node.id);
     const member = quorumState.view.members.find((candidate) => candidate.id === node.id);
     const recorded = nodeState(context.writer.working, `${node.id}`)?.attributes[INCARNATION];
     const unfenced = unfencedIncarnation(node.id, member?.incarnation ?? Number(recorded ?? 0));
+    const isEnding = context.primary && unfenced !== undefined && endsByItself(context.writer.working, member);
+    const fenced = isEnding ? member?.incarnation : fences.lastOff(node.id);
     const update = nodeStateUpdate(context.writer.working, node, quorumState, fenced, unfenced);
 
     const { became, edits } = update;

@@ -40,6 +40,8 @@ export function machineConfig(world: World, computer: Computer, incarnation: Inc
     detectionTimeoutMs: world.dials.detectionTimeoutMs,
     boot: computer.boot,
     recorded: world.dials.lacksStartRecords ? [] : computer.recorded,
+    startRecords: () => computer.agents.startRecords(),
+    fencingMemory: computer.fencingMemory,
     tickets: computer.tickets,
     runId: `00000000-0000-4000-8000-${life}`,
     epochMs: computer.clock.epochMs(world.nowMs),

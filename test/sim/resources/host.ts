@@ -12,7 +12,12 @@ import {
   type SecretQuery,
   type SecretReading,
 } from "../../../runtime/services/start-records/invocation.ts";
-import { type RecordStorage, StartRecords, secretKey } from "../../../runtime/services/start-records/records.ts";
+import {
+  type RecordStorage,
+  type StartRecord,
+  StartRecords,
+  secretKey,
+} from "../../../runtime/services/start-records/records.ts";
 import { type AgentHost, baseName } from "../../../runtime/sim/environment.ts";
 import type { EventQueue } from "../../../runtime/sim/queue.ts";
 import type { Random } from "../../../runtime/sim/random.ts";
@@ -78,6 +83,10 @@ export class SimulatedHost implements AgentHost {
 
   recorded(): ResourceIdentity[] {
     return this.#memory.records.resources();
+  }
+
+  startRecords(): [string, StartRecord][] {
+    return this.#memory.records.all();
   }
 
   #newMemory(boot: string): Memory {

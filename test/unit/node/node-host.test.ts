@@ -142,6 +142,7 @@ function makeHost(t: TestContext, script: Partial<Record<NodeInput["type"], read
     findEvents: async () => [],
     observers: new Observers({ timers: realTimers, log: { write: () => {} }, redact: String, onChange: () => {} }),
     ticketFile: { save: () => {}, flush: () => Promise.resolve(undefined) },
+    fencingMemory: { save: () => undefined },
     planner: new Planner(assert.fail),
     version: "1",
     nodeReport: async () => [],

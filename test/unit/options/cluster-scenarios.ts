@@ -213,8 +213,8 @@ const FENCING: Scenarios = {
       cluster.pass();
       return `${reaction}, exit ${cluster.node(2).exit?.code}`;
     },
-    unset: "stops, exit 1",
-    values: { stop: "stops, exit 1", panic: "reboots, exit 1" },
+    unset: "stops, exit 78",
+    values: { stop: "stops, exit 78", panic: "reboots, exit 78" },
   },
   "no-quorum-policy": {
     run: (properties) => {

@@ -19,13 +19,21 @@ import type {
   PluginOutcome,
   ResourceIdentity,
 } from "../../../runtime/services/calls.ts";
+import type { FencingMemory } from "../../../runtime/services/fencer/memory.ts";
 import type { ClusterEvent, NodeEffect, NodeInput, RequestOutcome } from "../../../runtime/services/messages.ts";
 import { createNode, type NodeMachine } from "../../../runtime/services/node.ts";
 import { machineObservers } from "../../../runtime/services/observers.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import type { TicketSnapshot } from "../../../runtime/services/tickets/snapshot.ts";
 import { type EventPattern, hasFields } from "../../events.ts";
-import { type FakeNode, membersConfig, unstartedNode, withConfiguration, write } from "./scripted-node.ts";
+import {
+  type FakeNode,
+  membersConfig,
+  startRecordsOf,
+  unstartedNode,
+  withConfiguration,
+  write,
+} from "./scripted-node.ts";
 import {
   type Action,
   abortCall,
@@ -84,6 +92,8 @@ export class Cluster implements PluginWorld {
   #order = 0;
   #viewNumber = 0;
   readonly #boots = new Map<NodeId, number>();
+  /** What each node has saved of its fencing on this boot. */
+  readonly fencingMemories = new Map<NodeId, FencingMemory>();
   readonly #tickets = new Map<NodeId, TicketSnapshot>();
   #departures: Departure[] = [];
 
@@ -115,6 +125,8 @@ export class Cluster implements PluginWorld {
         epochMs: EPOCH_MS + this.nowMs,
         tickets: this.#tickets.get(node.id),
         recorded: this.recordedOn(node.id),
+        startRecords: () => startRecordsOf(this.node(node.id)),
+        fencingMemory: this.fencingMemories.get(node.id),
         boot: `n${node.id}.${this.#boots.get(node.id) ?? 0}`,
       },
       { ...snapshotOf(node.log), entries: node.log.entries },
@@ -152,6 +164,7 @@ export class Cluster implements PluginWorld {
   /** The computer is on again: another boot. */
   boot(id: NodeId): void {
     this.#boots.set(id, (this.#boots.get(id) ?? 0) + 1);
+    this.fencingMemories.delete(id);
     this.#tickets.set(id, { records: this.#tickets.get(id)?.records.map(afterReboot) ?? [], atMs: 0 });
     this.start(id);
   }
@@ -275,6 +288,9 @@ export class Cluster implements PluginWorld {
         break;
       case "save-tickets":
         this.#tickets.set(node.id, effect.snapshot);
+        break;
+      case "save-fencing-memory":
+        this.fencingMemories.set(node.id, effect.memory);
         break;
       case "find-outages":
         back(0, { type: "outages", cib: effect.cib, outages: runToCompletion(findOutages(effect)) });

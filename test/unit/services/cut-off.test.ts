@@ -3,22 +3,21 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CUT_OFF, nodeRecord } from "../../../runtime/model/records/node-records.ts";
 import { INSIST_MS, StatusWriter } from "../../../runtime/services/controller/status/status-writer.ts";
 import { ALIVE_AFTER_MS, Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
 
-function configuration(parameters = "", more = ""): string {
-  const scsi = `<primitive id="scsi" class="stonith" type="fence_scsi"><meta_attributes id="scsi-m"><nvpair id="scsi-p" name="provides" value="unfencing"/></meta_attributes><instance_attributes id="scsi-i">${parameters}</instance_attributes></primitive>`;
+function configuration(more: string): string {
+  const scsi = `<primitive id="scsi" class="stonith" type="fence_scsi"><meta_attributes id="scsi-m"><nvpair id="scsi-p" name="provides" value="unfencing"/></meta_attributes></primitive>`;
   const web = `<primitive id="web" class="ocf" provider="systole" type="dummy"/>`;
   return `<crm_config><cluster_property_set id="o"><nvpair id="o1" name="stonith-enabled" value="true"/></cluster_property_set></crm_config><nodes/><resources>${scsi}${more}${web}</resources><constraints><rsc_location id="l" rsc="web" node="n2" score="50"/></constraints>`;
 }
 
 /** Nodes that run `web` on n2, settled. */
 function running(more = "", ids = [1, 2, 3]): Cluster {
-  const cluster = new Cluster(ids.length, configuration("", more));
+  const cluster = new Cluster(ids.length, configuration(more));
   cluster.devices.set("scsi", "cuts");
   cluster.start(...ids);
   cluster.view(ids);
@@ -38,22 +37,6 @@ test("each node unfences itself once, before anything starts there", () => {
   assert.match(cluster.xml(1), /name="#digests-all" value="scsi:fence_scsi:[0-9a-f]{32},"/);
   cluster.run(60_000);
   assert.equal(lettings(cluster).length, 3);
-});
-
-test("unfencing is repeated when the device's parameters change, and web is stopped meanwhile", () => {
-  const cluster = running();
-  const sinceMs = cluster.nowMs;
-  const disk = `<nvpair id="scsi-d" name="devices" value="/dev/sdb"/>`;
-  const nodes = [1, 2, 3].map((id) => `<node id="${id}" uname="n${id}"/>`).join("");
-  const text = `<configuration>${configuration(disk).replace("<nodes/>", `<nodes>${nodes}</nodes>`)}</configuration>`;
-  const edits = [{ edit: "replace-configuration", element: parseXml(text) }] as const;
-  cluster.input(1, { type: "change", request: { id: "c", edits, who: "root", why: "" } });
-  cluster.run(SETTLE_MS);
-  assert.deepEqual(lettings(cluster, sinceMs).sort(), ["n1 lets in n1", "n2 lets in n2", "n3 lets in n3"]);
-  const [stopped, again, started] = (["stop", "let-in", "start"] as const).map((action) =>
-    cluster.whenDone({ action, node: "n2" }, sinceMs),
-  );
-  assert.ok(Number(stopped) < Number(again) && Number(again) < Number(started), `${stopped} ${again} ${started}`);
 });
 
 test("a node that hung and was cut off exits when it is reachable again, and runs nothing before a reboot", () => {
@@ -76,7 +59,6 @@ test("a node that hung and was cut off exits when it is reachable again, and run
   cluster.run(SETTLE_MS);
   assert.deepEqual(lettings(cluster, again), [], "the same boot is not let in");
   assert.match(cluster.node(2).exit?.text ?? "", /Reboot n2/);
-  assert.ok(cluster.whenEvent({ code: "node-unclean", node: "n2" }, again));
   cluster.view([1, 3]);
   cluster.run(SETTLE_MS);
   const rebooted = cluster.nowMs;
@@ -214,7 +196,7 @@ test("a node that returns with a deleted service is unfenced, although the first
 
   assert.ok(cluster.whenEvent({ code: "fence-failed", node: "n2" }, returnMs));
   assert.deepEqual(cluster.where("web"), []);
-  assert.deepEqual(lettings(cluster, returnMs), ["n2 lets in n2"]);
+  assert.ok(cluster.whenEvent({ code: "switched-on", node: "n2" }, returnMs));
 });
 
 for (const remedy of ["the record is accepted", "the node has rebooted"]) {

@@ -3,8 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { EXIT } from "../../../runtime/kernel/error-codes.ts";
 import { SECRET_REQUEST } from "../../../runtime/model/records/cluster-secrets.ts";
-import { FORCED_STOP_MS } from "../../../runtime/services/fence-reaction.ts";
+import { FORCED_STOP_MS } from "../../../runtime/services/forced-stops.ts";
 import { ALIVE_AFTER_MS, Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 3_000;
@@ -94,7 +95,7 @@ test("when a hung node that counted as off resumes, an error names device and no
   assert.match(survived?.text ?? "", /bar reported n2 as off, but n2 was still sending heartbeats/);
   cluster.run(200);
   assert.equal(cluster.where("web").length, 1, "it runs once again");
-  assert.equal(cluster.node(2).exit?.code, 1);
+  assert.equal(cluster.node(2).exit?.code, EXIT.config);
   assert.ok((cluster.whenDone({ action: "exit", node: "n2" }, wokeMs) ?? Number.NaN) - wokeMs < 2_000);
 });
 
@@ -109,7 +110,7 @@ test("a service that does not stop in time on a node that counts as off is kille
   cluster.run(FORCED_STOP_MS / 2);
   assert.equal(cluster.where("web").length, 2, "its stop hangs");
   cluster.run(FORCED_STOP_MS);
-  assert.match(cluster.node(2).exit?.text ?? "", /web did not stop within 10 s: .* is killed now/);
+  assert.match(cluster.node(2).exit?.text ?? "", /web did not stop: .* is killed now/);
   assert.equal(cluster.where("web").length, 1);
 });
 

@@ -11,6 +11,7 @@ import type { NodeId, View } from "../../../runtime/kernel/membership/view.ts";
 import type { StoreRecord } from "../../../runtime/kernel/messages.ts";
 import { isUnfenced } from "../../../runtime/model/cib/unfenced-mode.ts";
 import type { NodeMachine } from "../../../runtime/services/node.ts";
+import type { StartRecord } from "../../../runtime/services/start-records/records.ts";
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -50,6 +51,11 @@ export function unstartedNode(id: NodeId, document: Element): Omit<FakeNode, "ma
     services: new Map(),
     exit: undefined,
   };
+}
+
+export function startRecordsOf({ services }: FakeNode): [string, StartRecord][] {
+  const record: StartRecord = { type: "dummy", parameters: {}, permissions: {}, by: "start" };
+  return [...services].map(([id, state]) => [id, state === "promoted" ? { ...record, state } : record]);
 }
 
 /** The part of a machine's configuration that all nodes share. */

@@ -1,13 +1,14 @@
 // Tracks nodes that were cut off from their storage and have not rebooted since.
 //
 // Storage fencing leaves the machine running, perhaps with unwritten data that would overwrite newer data after
-// unfencing. So such a node runs no services until it has rebooted, and counts as unfenced if it returns earlier. The
-// mark is in the configuration, to survive a cluster restart: INCARNATION.MACHINE.BOOT, or INCARNATION alone if the
-// boot is unknown.
+// unfencing. So such a node runs no services until it has rebooted, and ends if it returns earlier. The mark is in
+// the configuration, to survive a cluster restart: INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is
+// unknown.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
-import type { Incarnation, NodeId, View } from "../../../kernel/membership/view.ts";
+import type { Incarnation, NodeId, View, ViewMember } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
+import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
 import { configSection } from "../../../model/cib/sections.ts";
@@ -55,6 +56,17 @@ export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation)
   if (mark === undefined || hasRebooted(cib, `${id}`, mark)) return undefined;
   const cutOff = Number.parseInt(mark, 10);
   return cutOff <= incarnation ? cutOff : undefined;
+}
+
+/** True if the mark names this boot: MACHINE.BOOT, or "" if unknown. */
+export function isCutOffOnBoot(cib: Element, id: NodeId, incarnation: Incarnation, boot: string): boolean {
+  return cutOffBefore(cib, id, incarnation) !== undefined && bootIn(marksIn(cib).get(`${id}`)) === boot;
+}
+
+/** Such a member stays down without a further fence: it reads its mark (fence-reaction.ts). */
+export function endsByItself(cib: Element, member: ViewMember | undefined): boolean {
+  if (member === undefined || member.featureLevel < FEATURES.ownCutOff) return false;
+  return isCutOffOnBoot(cib, member.id, member.incarnation, statusBoot(cib, `${member.id}`));
 }
 
 /** Updates the mark after a fence: storage fencing sets it; power fencing or an operator's confirmation removes it. */

@@ -24,6 +24,7 @@ import {
   SUCCESSORS,
 } from "../../../model/history/entries.ts";
 import { remoteState } from "../../remote/node-state.ts";
+import type { ScheduleOptions } from "../../scheduler/mod.ts";
 import { operationOf, readCluster } from "../../scheduler/read.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
 import { activeResources, historyPath, isActive } from "../status/history.ts";
@@ -129,14 +130,25 @@ function orphansOn(cib: Element, state: Element): Element[] {
 /** By stored document. */
 const found = new WeakMap<Element, LastDefinitions>();
 
-function lastDefinitions(ids: readonly string[], log: LogSnapshot, context: ControllerContext): LastDefinitions {
+interface ReadContext {
+  readonly config: Pick<ScheduleOptions, "md5Hex" | "timeZoneOffsetMinutes">;
+  readonly epochMs: number;
+}
+
+/** Those of the last configurations that had these deleted primitives. */
+export function lastPrerequisites(ids: readonly string[], log: LogSnapshot, context: ReadContext): Prerequisites[] {
+  const last = lastDefinitions(ids, log, context);
+  return [...new Set(ids.flatMap((id) => last.get(id)?.prerequisites ?? []))];
+}
+
+function lastDefinitions(ids: readonly string[], log: LogSnapshot, context: ReadContext): LastDefinitions {
   const known: LastDefinitions = found.get(log.cib) ?? new Map();
   found.set(log.cib, known);
 
   const wanted = new Set(ids.filter((id) => !known.has(id)));
   for (const id of wanted) known.set(id, undefined);
 
-  const { md5Hex, timeZoneOffsetMinutes } = context.config;
+  const { md5Hex, timeZoneOffsetMinutes = 0 } = context.config;
   const options = { nowEpochSeconds: Math.floor(context.epochMs / 1000), md5Hex, timeZoneOffsetMinutes };
   let document: Element | undefined = log.cib;
   for (const change of log.history.toReversed()) {

@@ -23,7 +23,9 @@ export function nodeStateEvent(
     online: `${name} is a member of the cluster`,
     restarted: `${name} has restarted; its resources are checked again`,
     unclean: formatRebootNeeded(cib, id, name) ?? `${name} ${loss}. Its resources may still run there, ${next}`,
-    down: formatLeft(name, activeResources(cib, `${id}`), unreadableResources(cib, `${id}`)),
+    down:
+      (isBack ? formatRebootNeeded(cib, id, name) : undefined) ??
+      formatLeft(name, activeResources(cib, `${id}`), unreadableResources(cib, `${id}`)),
   };
   const severity = became === "unclean" ? "error" : became === "restarted" ? "warning" : "info";
   return { kind: "view", code: `node-${became}`, text: texts[became], severity, node: name };

@@ -1,0 +1,216 @@
+// This node's registrations with storage devices. A node that has lost its key never registers again on that boot.
+//
+// The coordinator may not know of a cut-off: it may have been lost before its mark was committed, or have had no
+// quorum. So the node asks the device before each unfencing but the first, with the parameters of its registration.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import type { DeviceCall, DeviceOutcome } from "../calls.ts";
+import { sameParameters } from "../operation.ts";
+import { PROVIDES, targetName, UNFENCING } from "./devices.ts";
+import { type FencingMemory, NO_MEMORY, type StorageKey } from "./memory.ts";
+import { areStorageDevices, unfencingTasks } from "./storage-fencing.ts";
+import type { FenceRecord } from "./types.ts";
+
+export interface RegistrationsDeps {
+  readonly name: string;
+  readonly memory: () => FencingMemory;
+  readonly save: (memory: FencingMemory) => void;
+  readonly history: () => readonly FenceRecord[];
+  readonly epochMs: () => number;
+  /** Calls the device. Its outcome comes back to `outcome`. */
+  readonly call: (call: DeviceCall) => void;
+  /** Answers the fencer that has requested a call. */
+  readonly respond: (id: number, outcome: DeviceOutcome) => void;
+  readonly onCutOff: (why: string) => void;
+}
+
+/** An unfencing that waits for readings. They use its id one after the other, so that an abort reaches them. */
+interface Check {
+  readonly call: DeviceCall;
+  readonly untilMs: number;
+  /** The key that is being read, and those to read if it is not registered. */
+  keys: readonly StorageKey[];
+  failure: string | undefined;
+  isAborted: boolean;
+}
+
+export class Registrations {
+  readonly #deps: RegistrationsDeps;
+  readonly #checks = new Map<number, Check>();
+  /** The read-backs of unfencings, by call id. */
+  readonly #readBacks = new Map<number, StorageKey>();
+  /** The key of the last unfencing, by device id. */
+  readonly #requested = new Map<string, StorageKey>();
+
+  constructor(deps: RegistrationsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Performs a call that a fencer has requested, unless it would undo a cut-off. */
+  request(call: DeviceCall, nowMs: number): void {
+    const key = keyOf(call);
+    if (call.want === "on" && call.device.parameters[PROVIDES] === UNFENCING) {
+      this.#requested.set(call.device.id, key);
+      this.#unfence(call, nowMs);
+      return;
+    }
+
+    if (call.verb === "power" && isSameKey(key, this.#requested.get(call.device.id))) this.#readBacks.set(call.id, key);
+    this.#deps.call(call);
+  }
+
+  abort(id: number): void {
+    const check = this.#checks.get(id);
+    if (check !== undefined) check.isAborted = true;
+  }
+
+  outcome(id: number, outcome: DeviceOutcome, nowMs: number): void {
+    const check = this.#checks.get(id);
+    if (check !== undefined) {
+      this.#checks.delete(id);
+      this.#onReading(check, outcome, nowMs);
+      return;
+    }
+
+    const key = this.#readBacks.get(id);
+    this.#readBacks.delete(id);
+    if (key !== undefined && reads(outcome, "on")) this.#remember(key);
+    this.#deps.respond(id, outcome);
+  }
+
+  /** An operator's confirmation stands for a reboot, if it is the node's last fence. Returns true if there was one. */
+  followConfirmation(): boolean {
+    const { memory, save } = this.#deps;
+    const last = this.#lastFence;
+    if (last?.cause?.code !== "confirmed" || last.epochMs <= memory().registeredEpochMs) return false;
+
+    save({ ...NO_MEMORY, registeredEpochMs: last.epochMs });
+    return true;
+  }
+
+  /** The operator may clear the keys of a deleted device, and then create it again. */
+  forgetDeleted(cib: Element): void {
+    const memory = this.#deps.memory();
+    const registrations = memory.registrations.filter(({ key }) => areStorageDevices(cib, key.device.id));
+    if (registrations.length < memory.registrations.length) this.#deps.save({ ...memory, registrations });
+  }
+
+  get #lastFence(): FenceRecord | undefined {
+    const { name, history } = this.#deps;
+    return history().findLast(({ target, action, state }) => target === name && action !== "on" && state === "done");
+  }
+
+  #unfence(call: DeviceCall, nowMs: number): void {
+    if (this.#deps.memory().ending === undefined) this.followConfirmation();
+    const { registrations, cutOff, ending } = this.#deps.memory();
+    const known = registrations.find(({ key }) => key.device.id === call.device.id);
+
+    if (ending !== undefined) this.#refuse(call, ending);
+    else if (cutOff !== undefined) this.#cutOff(call, cutOff);
+    else if (known === undefined) this.#deps.call(call);
+    else {
+      const keys = known.next === undefined ? [known.key] : [known.key, known.next];
+      this.#read({ call, untilMs: nowMs + call.timeoutMs, keys, failure: undefined, isAborted: false }, nowMs);
+    }
+  }
+
+  #read(check: Check, nowMs: number): void {
+    const { call, keys, untilMs } = check;
+    this.#checks.set(call.id, check);
+    this.#deps.call({ id: call.id, device: call.device, ...keys[0], verb: "power", timeoutMs: untilMs - nowMs });
+  }
+
+  #onReading(check: Check, outcome: DeviceOutcome, nowMs: number): void {
+    const { call, untilMs } = check;
+    const [key, ...others] = check.keys;
+    if (key === undefined || check.isAborted || nowMs >= untilMs) {
+      this.#deps.respond(call.id, { outcome: "timeout", reason: "the status of its key was not read in time" });
+      return;
+    }
+    if (reads(outcome, "on")) {
+      this.#register({ ...call, timeoutMs: untilMs - nowMs }, key);
+      return;
+    }
+
+    check.keys = others;
+    if (!reads(outcome, "off") && check.failure === undefined) {
+      check.failure = "reason" in outcome ? outcome.reason : "its status is unknown";
+      // The former parameters may name a disk that is gone. A key that is registered with the new ones was not removed.
+      if (![key, ...others].some((known) => isSameKey(known, keyOf(call)))) check.keys = [...others, keyOf(call)];
+    }
+
+    if (check.keys.length > 0) this.#read(check, nowMs);
+    else this.#onMissingKey(check, nowMs);
+  }
+
+  #onMissingKey({ call, failure, untilMs }: Check, nowMs: number): void {
+    const { name, memory, respond } = this.#deps;
+    // The record of a confirmation may have arrived during the reading.
+    if (memory().ending === undefined && this.followConfirmation())
+      this.#deps.call({ ...call, timeoutMs: untilMs - nowMs });
+    else if (failure === undefined) this.#cutOff(call, formatOwnCutOff(call.device.id, name));
+    else {
+      const reason = `${name} cannot read whether it still has its key, so it does not register (${failure}). Repair the device, or reboot ${name}`;
+      respond(call.id, { outcome: "error", reason });
+    }
+  }
+
+  /** A key that is in place is not registered again: that could undo a cut-off just after the reading. */
+  #register(call: DeviceCall, present: StorageKey): void {
+    const next = keyOf(call);
+    const { ending } = this.#deps.memory();
+    if (ending !== undefined) this.#refuse(call, ending);
+    else if (isSameKey(present, next)) this.#deps.respond(call.id, { outcome: "done" });
+    else {
+      this.#remember(present, next);
+      this.#deps.call(call);
+    }
+  }
+
+  #remember(key: StorageKey, next?: StorageKey): void {
+    const memory = this.#deps.memory();
+    const others = memory.registrations.filter((known) => known.key.device.id !== key.device.id);
+    // The clock of the node that has recorded an earlier confirmation may be ahead.
+    const registeredEpochMs = Math.max(this.#deps.epochMs(), this.#lastFence?.epochMs ?? 0, memory.registeredEpochMs);
+    this.#deps.save({ ...memory, registrations: [...others, next ? { key, next } : { key }], registeredEpochMs });
+  }
+
+  #cutOff(call: DeviceCall, why: string): void {
+    this.#deps.onCutOff(why);
+    this.#refuse(call, why);
+  }
+
+  #refuse({ id }: DeviceCall, reason: string): void {
+    this.#deps.respond(id, { outcome: "error", reason, isPermanent: true });
+  }
+}
+
+/** Releases up to 0.3.0 keep no memory. Where one of them has started services, it has registered before. */
+export function inheritedMemory(cib: Element, name: string, moment: Moment): FencingMemory {
+  const registrations = unfencingTasks(cib, name, moment).map(({ device }) => {
+    const { id, type, parameters } = device;
+    return { key: { device: { id, type, parameters }, target: targetName(device, name) } };
+  });
+  return { ...NO_MEMORY, registrations };
+}
+
+export function formatOwnCutOff(devices: string, name: string): string {
+  return `${devices} has cut ${name} off from its storage. Reboot ${name}: it runs no services before that`;
+}
+
+function keyOf({ device, target = "" }: DeviceCall): StorageKey {
+  return { device, target };
+}
+
+/** The lists of nodes concern this node only through its `target`. */
+function isSameKey(key: StorageKey, other: StorageKey | undefined): boolean {
+  if (other === undefined || key.target !== other.target || key.device.type !== other.device.type) return false;
+
+  const withoutLists = ({ device }: StorageKey) => ({ ...device.parameters, pcmk_host_list: "", pcmk_host_map: "" });
+  return sameParameters(withoutLists(key), withoutLists(other));
+}
+
+function reads(outcome: DeviceOutcome, power: "on" | "off"): boolean {
+  return outcome.outcome === "power" && outcome.power === power;
+}

@@ -1,0 +1,59 @@
+// Tests the check of a node's key while the parameters of its device change.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DeviceCall, DeviceOutcome } from "../../../../runtime/services/calls.ts";
+import { type FencingMemory, NO_MEMORY } from "../../../../runtime/services/fencer/memory.ts";
+import { Registrations } from "../../../../runtime/services/fencer/registrations.ts";
+
+const ID = 7;
+const device = { id: "scsi", type: "fence_scsi", parameters: { provides: "unfencing" } };
+const ON: DeviceOutcome = { outcome: "power", power: "on" };
+const OFF: DeviceOutcome = { outcome: "power", power: "off" };
+const FAILURE: DeviceOutcome = { outcome: "error", reason: "no such disk" };
+
+/** A process that finds `memory`, and is asked to register the key a2. */
+function unfencing(memory: FencingMemory = { ...NO_MEMORY, registrations: [{ key: { device, target: "a1" } }] }) {
+  const seen = { memory, steps: [] as string[] };
+  const registrations = new Registrations({
+    name: "n1",
+    memory: () => seen.memory,
+    save: (saved) => {
+      seen.memory = saved;
+    },
+    history: () => [],
+    epochMs: () => 1,
+    call: ({ want = "status", target }: DeviceCall) => seen.steps.push(`${want} ${target}`),
+    respond: (_, { outcome }) => seen.steps.push(outcome),
+    onCutOff: () => seen.steps.push("cut off"),
+  });
+  registrations.request({ id: ID, device, verb: "setPower", want: "on", target: "a2", timeoutMs: 1_000 }, 0);
+
+  const answer = (...outcomes: DeviceOutcome[]) => {
+    for (const outcome of outcomes) registrations.outcome(ID, outcome, 1);
+    return seen;
+  };
+  return { registrations, answer };
+}
+
+test("a new key is registered only if the former one is still there", () => {
+  assert.deepEqual(unfencing().answer(ON).steps, ["status a1", "on a2"]);
+  assert.deepEqual(unfencing().answer(OFF).steps, ["status a1", "cut off", "error"]);
+});
+
+test("a crash between a change of the key and its read-back is no cut-off", () => {
+  const { memory } = unfencing().answer(ON);
+  assert.deepEqual(unfencing(memory).answer(OFF, ON).steps, ["status a1", "status a2", "done"]);
+  assert.deepEqual(unfencing(memory).answer(OFF, OFF).steps, ["status a1", "status a2", "cut off", "error"]);
+});
+
+test("if the former parameters cannot be read, only a key that is in place with the new ones counts", () => {
+  assert.deepEqual(unfencing().answer(FAILURE, ON).steps, ["status a1", "status a2", "done"]);
+  assert.deepEqual(unfencing().answer(FAILURE, OFF).steps, ["status a1", "status a2", "error"]);
+});
+
+test("an unfencing that is aborted during the reading registers nothing", () => {
+  const { registrations, answer } = unfencing();
+  registrations.abort(ID);
+  assert.deepEqual(answer(ON).steps, ["status a1", "timeout"]);
+});
