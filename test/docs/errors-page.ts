@@ -16,7 +16,8 @@ const CATEGORIES: Readonly<Record<ErrorCategory, string>> = {
   io: "A disk error.",
   inUse: "Another process holds a port, a directory or a service.",
   permission: "Permission was denied.",
-  config: "The node's configuration is invalid.",
+  config:
+    "The node's configuration is invalid, or the node [was fenced but still ran](fencing.md#a-fenced-node-that-still-runs).",
 };
 
 const INTRODUCTION = `# Error codes
