@@ -48,6 +48,7 @@ import {
   watchPeers,
 } from "./node/essential-listeners.ts";
 import { EventLog } from "./node/events/event-log.ts";
+import { FencingMemoryFile } from "./node/fencing/memory-file.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { restoreRecords } from "./node/lost-records.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
@@ -63,7 +64,7 @@ import type { RemoteKeys } from "./node/remote/keys.ts";
 import { nodesFor } from "./node/remote/placement.ts";
 import { noteCleanStop, noteStart } from "./node/restarts.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
-import { openStore, STORE_DIRECTORY, type Store, type StoreInitial } from "./node/store/store.ts";
+import { openStore, STORE_DIRECTORY, type StoreInitial } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { machineBootId } from "./os/boot-id.ts";
@@ -134,10 +135,11 @@ function exitPromise() {
 
 function createMachine(
   config: NodeConfig,
-  start: NodeStart & Pick<NodeMachineConfig, "restart">,
+  start: NodeStart,
   initial: StoreInitial,
   planner: Planner,
   observers: Observers,
+  memory: Pick<NodeMachineConfig, "startRecords" | "fencingMemory" | "restart">,
 ): NodeMachine {
   const cib = initial.cib ?? emptyCib();
   return createNode(
@@ -165,7 +167,7 @@ function createMachine(
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
-      restart: start.restart,
+      ...memory,
       tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,
@@ -345,11 +347,14 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   };
 }
 
-async function openNodeStore({ stateDirectory }: NodeConfig, log: Log, closers: Closers): Promise<Store> {
-  const store = await openStore(join(stateDirectory, STORE_DIRECTORY));
+/** What earlier processes have left. */
+async function openState(config: NodeConfig, log: Log, closers: Closers) {
+  const store = await openStore(join(config.stateDirectory, STORE_DIRECTORY));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
-  return store;
+
+  const bootMemory = restoreRecords(config, config.self.name, log);
+  return { store, bootMemory, fencingMemory: new FencingMemoryFile(config.stateDirectory, bootMemory) };
 }
 
 function openPlanner(log: Log, closers: Closers): Planner {
@@ -397,12 +402,12 @@ async function assemble(
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
-  const store = await openNodeStore(config, log, closers);
+  const { store, bootMemory, fencingMemory } = await openState(config, log, closers);
   const planner = openPlanner(log, closers);
   const { observers, ...shared } = openObservers(parts, closers);
-  const bootMemory = restoreRecords(config, self.name, log);
   const restart = noteStart(bootMemory, start.incarnation, parts.hasPrograms);
-  const machine = createMachine(config, { ...start, restart }, store.initial, planner, observers);
+  const memory = { startRecords: () => plugins.startRecords(), fencingMemory: fencingMemory.saved, restart };
+  const machine: NodeMachine = createMachine(config, start, store.initial, planner, observers, memory);
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -442,6 +447,7 @@ async function assemble(
     network,
     store,
     ticketFile: start.ticketFile,
+    fencingMemory,
     plugins,
     log,
     observers,

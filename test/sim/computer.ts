@@ -8,6 +8,7 @@ import { afterReboot } from "../../runtime/model/records/ticket-record.ts";
 import { restoredSnapshot } from "../../runtime/model/restore.ts";
 import type { ResourceIdentity } from "../../runtime/services/calls.ts";
 import { logAfterCleanStop, logAfterStart, type RunLog, restartReportOf } from "../../runtime/services/run-log.ts";
+import type { FencingMemory } from "../../runtime/services/fencer/memory.ts";
 import type { TicketSnapshot } from "../../runtime/services/tickets/snapshot.ts";
 import { Clock } from "../../runtime/sim/clock.ts";
 import { type Disk, RecordDisk } from "../../runtime/sim/disk.ts";
@@ -62,6 +63,7 @@ export class Computer implements NodeFacts {
   /** What the present process reports of its restart. */
   restart: RestartReport | undefined;
   #runLog: RunLog | undefined;
+  fencingMemory: FencingMemory | undefined;
   tickets: TicketSnapshot = { records: [], atMs: 0 };
   /** An operator has stopped Systole. It stays stopped until the operator starts it or the machine boots. */
   staysStopped = false;
@@ -138,6 +140,7 @@ export class Computer implements NodeFacts {
     } else {
       this.boots += 1;
       this.#runLog = undefined;
+      this.fencingMemory = undefined;
       this.tickets = { records: this.tickets.records.map(afterReboot), atMs: 0 };
       this.staysStopped = false;
       this.clock.boot(this.#world.queue.nowMs, this.random.between(0, 1000));
@@ -181,6 +184,10 @@ export class Computer implements NodeFacts {
   reboot(why: string): void {
     this.switchPower("off", why);
     this.switchPower("on", "again");
+  }
+
+  saveFencingMemory(memory: FencingMemory): void {
+    this.fencingMemory = memory;
   }
 
   saveTickets(snapshot: TicketSnapshot): void {

@@ -41,6 +41,8 @@ export function machineConfig(world: World, computer: Computer, incarnation: Inc
     boot: computer.boot,
     recorded: world.dials.lacksStartRecords ? [] : computer.recorded,
     restart: computer.restart,
+    startRecords: () => computer.agents.startRecords(),
+    fencingMemory: computer.fencingMemory,
     tickets: computer.tickets,
     runId: `00000000-0000-4000-8000-${life}`,
     epochMs: computer.clock.epochMs(world.nowMs),
