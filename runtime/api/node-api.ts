@@ -16,6 +16,7 @@ import { twoNodesProblems } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
 import type { Problem } from "../model/validate/problem.ts";
 import { nodeName } from "../model/values/wording.ts";
+import { watchdogTimeoutProblems } from "../model/watchdog-timeout.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
 import type { Redactor } from "../node/diagnostics/redactor.ts";
 import { eventFilter } from "../node/events/event-history.ts";
@@ -98,6 +99,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
         ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])).map(
           ({ command: _, ...problem }) => problem,
         ),
+        ...watchdogTimeoutProblems(withChildren(deps.host.cib, [configuration]), momentNow(), config),
       ],
     }),
     survey: async ({ calls }) => (await import("../node/rpc/surveys.ts")).collectSurveys(host, config, calls),

@@ -294,6 +294,7 @@ export const WARNING_CODES = [
   "unknown-setting",
   "unknown-tagged",
   "unused-capacity",
+  "watchdog-timeout",
   "watchdog-unusable",
   "deprecated-parameter",
 ] as const;

@@ -7,12 +7,14 @@ import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { type Problem, problemText } from "../../model/validate.ts";
+import { watchdogUse } from "../../model/watchdog.ts";
+import { SHORT_TIMEOUT } from "../../model/watchdog-timeout.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { isBlocking } from "../../protocol/control/change-check.ts";
 import type { Connection } from "../connection.ts";
 import { ignoring } from "../errors.ts";
 import { problemsAtLevelOne } from "../older-nodes.ts";
-import type { Check } from "./change.ts";
+import type { Check, CibPair } from "./types.ts";
 
 /** The node has to start the plugins that are not running yet. */
 const CHECK_TIMEOUT_MS = 60_000;
@@ -103,6 +105,17 @@ export function checkClones(connection: Connection): Check {
     if (error !== undefined) throw refusal(error.code, `${error.text} Nothing was changed.`);
     return added.map(({ text }) => text);
   };
+}
+
+/** For changes of properties. Only the node knows the detection timeout that the watchdog's must allow for. */
+export async function timeoutWarnings(connection: Connection, { before, after }: CibPair): Promise<string[]> {
+  const [old, wanted] = [before, after].map((cib) => watchdogUse(cib));
+  const configuration = childNamed(after, "configuration");
+  const isSame = old?.totalMs === wanted?.totalMs && old?.isDerived === wanted?.isDerived;
+  if (configuration === undefined || wanted === undefined || isSame) return [];
+
+  const problems = await problemsOf(connection, configuration);
+  return problems.filter(({ code }) => code === SHORT_TIMEOUT).map(({ text }) => text);
 }
 
 export async function problemsOf(

@@ -10,6 +10,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import type { EditResult } from "../../model/edits/plan.ts";
 import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
+import { watchdogUse } from "../../model/watchdog.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { commandWarnings, type Format, fileWarnings } from "../findings/warnings.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
@@ -21,7 +22,17 @@ import { estimateDowntime } from "./downtime.ts";
 import { aclRefusal, aclWarnings, denialWarnings } from "./permission.ts";
 import { checkRemoteNodes } from "./remote-nodes.ts";
 import { checkRemovals } from "./removals.ts";
-import type { Applied, ApplyOptions, Approval, Draft, Preview, PreviewOptions, ReviewedPreview } from "./types.ts";
+import type {
+  Applied,
+  ApplyOptions,
+  Approval,
+  Check,
+  CibPair,
+  Draft,
+  Preview,
+  PreviewOptions,
+  ReviewedPreview,
+} from "./types.ts";
 import { recheckTargets, unreadyTargets } from "./unready-targets.ts";
 import { checkVetoes, previewVeto } from "./veto.ts";
 
@@ -33,9 +44,6 @@ const STALE_ATTEMPTS = 20;
  */
 const SERIAL_ATTEMPTS = 3;
 const MAX_BACKOFF_MS = 500;
-
-/** Validates a change before it is sent. Returns warnings, and throws on errors. */
-export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
 
 export interface ChangeSpec {
   readonly edit: (cib: Element) => EditResult | Promise<EditResult>;
@@ -102,7 +110,7 @@ export class Change {
         "circle",
         `This change would create a cycle of order constraints: ${cycle.text} Nothing was changed.`,
       );
-    const checked = (await check?.(cib, edited.cib)) ?? [];
+    const checked = await (check?.(cib, edited.cib) ?? this.#checkProperties({ before: cib, after: edited.cib }));
     const removals = [...checkRemovals(cib, edited.cib, forceRemoval), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
@@ -120,6 +128,12 @@ export class Change {
       ...aclWarnings(cib, after),
     ];
     return { ...draft, after, warnings: [...warnings, ...added] };
+  }
+
+  /** For a change without a check of its own. The module is slow to load, and only watchdog fencing needs it. */
+  async #checkProperties(change: CibPair): Promise<readonly string[]> {
+    if (watchdogUse(change.after) === undefined) return [];
+    return await (await import("./agent-check.ts")).timeoutWarnings(this.#session, change);
   }
 
   /** What would change, and what the cluster would do then. Changes nothing. */

@@ -12,6 +12,9 @@ export interface CibPair {
   readonly after: Element;
 }
 
+/** Validates a change before it is sent. Returns warnings, and throws on errors. */
+export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
+
 /** The estimated time from the stop of a service until it is back, with all that it waits for. */
 export interface Interruption {
   readonly resource: string;

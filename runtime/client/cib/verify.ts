@@ -11,6 +11,7 @@ import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../.
 import { votersText } from "../../services/controller/voters.ts";
 import { configurationFindings, type Finding } from "../findings/list.ts";
 import { type Exists, missingPrograms } from "../findings/programs.ts";
+import { localTimeoutProblems } from "../findings/watchdog-timeout.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
@@ -29,6 +30,7 @@ export async function verifyCib(cib: Element): Promise<Finding[]> {
     ...capacityProblems(cib),
     ...(await unusable(cib)),
     ...environmentProblems(cib),
+    ...(await localTimeoutProblems(cib)),
     ...uncarriedProblems(cib),
   ];
 }

@@ -39,7 +39,7 @@ export function isInAlertDirectory(path: string): boolean {
 
 const DEFAULT_WATCHDOG = "/dev/watchdog";
 
-const DEFAULT_DETECTION_MS = 1_000;
+export const DEFAULT_DETECTION_MS = 1_000;
 
 /** All but one of these heartbeats may be lost. */
 const HEARTBEATS_IN_DETECTION = 5;

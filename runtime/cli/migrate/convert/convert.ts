@@ -48,7 +48,8 @@ export async function convertSurvey(
   );
 
   const imported = await convertNodeFile(draft, survey, choices, local);
-  const device = convertWatchdog(draft, survey.sbd, choices, imported?.detectionTimeoutMs ?? 0);
+  const timing = { detectionTimeoutMs: imported?.detectionTimeoutMs ?? 0, watchdog: imported?.watchdog };
+  const device = convertWatchdog(draft, survey.sbd, choices, timing);
   if (device !== undefined) checkDevices(draft, imported?.watchdog?.device ?? device, local.hasFile);
 
   for (const id of choices.stateless ?? []) draft.edit(metaEdits(draft.cib, id, [[STATELESS, "true"]]));

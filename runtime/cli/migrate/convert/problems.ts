@@ -10,6 +10,7 @@ import { configSection } from "../../../model/cib/sections.ts";
 import { recordedResult } from "../../../model/history/entries.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
+import { SHORT_TIMEOUT } from "../../../model/watchdog-timeout.ts";
 import { isInAlertDirectory } from "../../../node/config/config.ts";
 import { needsPacemaker } from "../../../plugin-host/describing.ts";
 import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
@@ -19,7 +20,7 @@ import type { Draft } from "./draft.ts";
 type Problem = Survey["problems"][number];
 
 /** The conversion deals with these. */
-const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device"]);
+const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device", SHORT_TIMEOUT]);
 const MISSING: ReadonlySet<string> = new Set(["plugin-missing", "program-missing"]);
 
 /** False for a resource that Pacemaker keeps off this node, or has found not to be installed on it. */

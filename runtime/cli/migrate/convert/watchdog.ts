@@ -1,7 +1,6 @@
 // Converts fencing by the daemon sbd, with or without a disk, to Systole's device `watchdog`.
 
 import { childrenNamed, type Element, element, withAttributes, withChildren } from "../../../kernel/cib/element.ts";
-import { leastTotalMs } from "../../../kernel/watchdog/types.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { type Properties, propertyNames } from "../../../model/cib/properties.ts";
 import { type ConfiguredResource, fenceDevicesOf, isDisabled, readParameters } from "../../../model/cib/resources.ts";
@@ -9,6 +8,7 @@ import { RESOURCES } from "../../../model/cib/sections.ts";
 import { freshId, idMaker, plan } from "../../../model/edits/plan.ts";
 import { isNegative } from "../../../model/values/duration.ts";
 import { IMPLICIT_WATCHDOG, PACEMAKER_WATCHDOG, WATCHDOG, watchdogUse } from "../../../model/watchdog.ts";
+import { SHORT_TIMEOUT, shortfallOf, type WatchdogTiming } from "../../../model/watchdog-timeout.ts";
 import { diskList } from "../source/sbd.ts";
 import { blocking, type Choices, difference, note, type SbdSettings } from "../types.ts";
 import type { Draft } from "./draft.ts";
@@ -96,14 +96,15 @@ function addDevice(draft: Draft): void {
   draft.report(note("watchdog-device", `The new fence device ${id} stands for the watchdogs of all nodes.`));
 }
 
-function convertTimeout(draft: Draft, fromMs: number, detectionTimeoutMs: number): void {
-  const totalMs = leastTotalMs(fromMs, detectionTimeoutMs);
-  const seconds = Math.ceil(totalMs / 1_000);
-  if (totalMs !== draft.properties.watchdogTimeoutMs) draft.setProperty(WATCHDOG_TIMEOUT, `${seconds}s`);
+function convertTimeout(draft: Draft, fromMs: number, timing: WatchdogTiming): void {
+  const shortfall = shortfallOf(fromMs, timing);
+  const seconds = shortfall?.neededSeconds ?? Math.ceil(fromMs / 1_000);
+  if (shortfall !== undefined || fromMs !== draft.properties.watchdogTimeoutMs)
+    draft.setProperty(WATCHDOG_TIMEOUT, `${seconds}s`);
 
   const text = `A lost node counts as reset by its watchdog after ${seconds} s.`;
-  const why = `${WATCHDOG_TIMEOUT} is raised from ${fromMs / 1_000} s, which is too short for a detection timeout of ${detectionTimeoutMs} ms. A shorter --detection-timeout allows less.`;
-  draft.report(totalMs > fromMs ? difference("watchdog-timeout", `${text} ${why}`) : note("watchdog-timeout", text));
+  const why = `${shortfall?.cause}, so it is raised. A shorter --detection-timeout allows less.`;
+  draft.report(shortfall === undefined ? note(SHORT_TIMEOUT, text) : difference(SHORT_TIMEOUT, `${text} ${why}`));
 }
 
 /** Returns this node's watchdog device if the converted cluster fences by watchdog. */
@@ -111,7 +112,7 @@ export function convertWatchdog(
   draft: Draft,
   sbd: SbdSettings,
   choices: Choices,
-  detectionTimeoutMs: number,
+  timing: WatchdogTiming,
 ): string | undefined {
   const disklessMs = disklessTimeoutMs(draft.properties, sbd);
   // Pacemaker sets it while sbd runs, and nothing here would keep it true.
@@ -131,7 +132,7 @@ export function convertWatchdog(
     if (sbd.isRunning) draft.report(difference("sbd-unused", `${text} --watchdog DEVICE enables watchdog fencing.`));
     return undefined;
   }
-  convertTimeout(draft, disklessMs || use.totalMs, detectionTimeoutMs);
+  convertTimeout(draft, disklessMs || use.totalMs, timing);
 
   const device = choices.watchdog ?? sbd.watchdogDevice;
   draft.report(note("watchdog", `Systole feeds ${device} itself. The daemon sbd must stay disabled.`));
