@@ -8,6 +8,7 @@ import type { Incarnation, NodeId } from "../kernel/membership/view.ts";
 import type { ChangeOutcome, KernelEffect, KernelInput, QuorumState } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { runsServices } from "../kernel/quorum/unfenced.ts";
+import { UNFENCEABLE_ATTRIBUTE } from "../model/records/unfenceable.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { hasServices } from "../model/watchdog.ts";
 import type { AlertsEffect } from "./alerts/alerts.ts";
@@ -224,7 +225,8 @@ export class Router extends Components {
   #openGate(standing: QuorumState): void {
     const mayStart = runsServices(standing) && !this.tickets.isOverstated;
     const allowed = this.watchdogs.gate(standing.established ? mayStart : undefined);
-    for (const part of EXECUTING) this.post({ part, input: { type: "activation", allowed } });
+    const obstacle = standing.established && mayStart ? this.watchdogs.obstacle : undefined;
+    for (const part of EXECUTING) this.post({ part, input: { type: "activation", allowed, ...given({ obstacle }) } });
   }
 
   #onChangeResponse(requestId: string, outcome: ChangeOutcome): void {
@@ -412,6 +414,11 @@ export class Router extends Components {
       case "gate":
         if (this.kernel.standing !== undefined) this.#openGate(this.kernel.standing);
         break;
+      case "mark": {
+        const update = { name: UNFENCEABLE_ATTRIBUTE, value: effect.loss ?? null, dampeningMs: 0 };
+        this.post({ part: "attributes", input: { type: "own", ...update, ...given({ remote: effect.remote }) } });
+        break;
+      }
       case "reset":
         this.#deps.send(effect.node, { type: "reset", incarnation: effect.incarnation });
         break;

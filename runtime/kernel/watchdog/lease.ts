@@ -44,6 +44,8 @@ export class WatchdogLease {
   #uncontestedMs = Number.NEGATIVE_INFINITY;
   /** Start of the last read that found the slot clear. */
   #slotMs = Number.NEGATIVE_INFINITY;
+  /** Since when the terms have named their disk. */
+  #diskSinceMs = 0;
   #resetRequested = false;
   #requestMs = 0;
   #feedMs = 0;
@@ -62,7 +64,10 @@ export class WatchdogLease {
 
     if (this.#terms === undefined) this.#feedMs = nowMs;
     if (!sameView(terms.view, this.#terms?.view)) this.#requestMs = nowMs;
-    if (terms.disk !== this.#terms?.disk) this.#slotMs = Number.NEGATIVE_INFINITY;
+    if (terms.disk !== this.#terms?.disk || terms.firstNumber !== this.#terms?.firstNumber) {
+      this.#slotMs = Number.NEGATIVE_INFINITY;
+      this.#diskSinceMs = nowMs;
+    }
     this.#terms = terms;
     this.#timeoutMs = timeoutMs;
     this.#resetRequested ||= terms.resetRequested;
@@ -121,10 +126,11 @@ export class WatchdogLease {
       held,
       resetRequested: this.#resetRequested,
       readsSlot: Number.isFinite(this.#slotMs),
+      hasLostDisk: this.#hasLostDisk(terms, nowMs),
     };
     const changed =
       reported?.number !== status.number || reported.held !== held || reported.resetRequested !== status.resetRequested;
-    if (changed || reported.readsSlot !== status.readsSlot) {
+    if (changed || reported.readsSlot !== status.readsSlot || reported.hasLostDisk !== status.hasLostDisk) {
       this.#reported = status;
       effects.push({ type: "watchdog", ...this.#reported });
     }
@@ -147,6 +153,10 @@ export class WatchdogLease {
     );
     if (!lacksQuorum(terms, silent)) return false;
     return silent.length < terms.otherPartition.votes.length || this.#isUncontested(terms, nowMs);
+  }
+
+  #hasLostDisk({ disk, totalMs }: WatchdogTerms, nowMs: number): boolean {
+    return disk !== undefined && nowMs >= Math.max(this.#slotMs, this.#diskSinceMs) + leaseMs(totalMs, this.#timeoutMs);
   }
 
   #isUncontested(terms: WatchdogTerms, nowMs: number): boolean {

@@ -15,6 +15,8 @@ export interface OtherPartition {
 export interface WatchdogTerms {
   /** Echoed in the status. */
   readonly number: number;
+  /** The number of the first terms since the device was last disarmed. The slot was not read meanwhile. */
+  readonly firstNumber: number;
   /** The others count this node as off after this time. */
   readonly totalMs: number;
   /** The primary view of this node. Without one, nothing renews the lease. */
@@ -44,6 +46,8 @@ export interface LeaseStatus {
   readonly resetRequested: boolean;
   /** This node polls its SBD slot, and obeys what is written from now on. */
   readonly readsSlot: boolean;
+  /** The terms name a disk, and no read of the slot has succeeded for the length of a lease. */
+  readonly hasLostDisk?: boolean;
 }
 
 /** Arms the watchdog; without terms, disarms it. */
@@ -59,7 +63,9 @@ export interface SbdSlotOrder {
   readonly callId: number;
   readonly disk: string;
   readonly node: string;
-  /** The target incarnation, if known; a later one ignores the message. */
+  /** After this time the write has failed, and must not begin. */
+  readonly timeoutMs: number;
+  /** The target incarnation, if known. A later one clears the message if it finds it at its start. */
   readonly incarnation?: Incarnation;
 }
 

@@ -29,6 +29,15 @@ export interface ExecutorConfig {
 /** Operations of a stonith resource check its device. */
 type ExecutedKind = "resource-agent" | "fence-device";
 
+/** The permission to start and promote resources. */
+export interface Activation {
+  readonly type: "activation";
+  /** True in a primary view, false in any other, and undefined during view formation or without a watchdog lease. */
+  readonly allowed: boolean | undefined;
+  /** Why there is no lease. An operation that waits for it until its timeout fails with this reason. */
+  readonly obstacle?: string;
+}
+
 export type ExecutorInput =
   | Tick
   | { readonly type: "operation"; readonly operation: Operation }
@@ -41,8 +50,7 @@ export type ExecutorInput =
   | Recheck
   | Diagnosis
   | PluginOutcome<ExecutedKind>
-  /** True in a primary view, false in any other, and undefined during view formation. */
-  | { readonly type: "activation"; readonly allowed: boolean | undefined }
+  | Activation
   /** A view is established: resend all unacknowledged results. */
   | { readonly type: "report-again" }
   | { readonly type: "wall-clock"; readonly epochMs: number };

@@ -38,6 +38,7 @@ import {
   activeAfter,
   checkOutcome,
   ENDED_BEFORE,
+  heldTooLong,
   NOT_PRIMARY,
   nothingToDo,
   promotedAfter,
@@ -64,6 +65,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** The resources that may be running, but have no history. */
   readonly #unobserved: Map<string, ResourceIdentity>;
   #allowed: boolean | undefined = true;
+  #obstacle: string | undefined;
   #resultCount: number;
   #epochOffsetMs = 0;
   #effects: ExecutorEffect[] = [];
@@ -137,6 +139,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
       case "activation":
         this.#allowed = input.allowed;
+        this.#obstacle = input.obstacle;
         this.#decideHeld(nowMs);
         break;
       case "report-again":
@@ -451,8 +454,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { running } = managed;
     assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
     if (running.held !== undefined) {
-      // It timed out during view formation without starting, so it has not failed.
-      this.#end(managed, NOT_PRIMARY, nowMs);
+      this.#end(managed, heldTooLong(this.#obstacle), nowMs);
       return;
     }
     const exit = earlyExit ?? running.run.expire(nowMs);

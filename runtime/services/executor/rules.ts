@@ -15,6 +15,14 @@ export const NOT_PRIMARY: ExitStatus = {
   reason: "not started: this node is no longer in a primary view",
 };
 
+/**
+ * An activation has timed out before it could begin. During view formation it has not failed. Without a watchdog lease
+ * it has, or it would be planned on this node again and again.
+ */
+export function heldTooLong(obstacle: string | undefined): ExitStatus {
+  return obstacle === undefined ? NOT_PRIMARY : { rc: OCF.genericError, status: "error", reason: obstacle };
+}
+
 /** A recurring operation was cancelled before its first result. */
 export const ENDED_BEFORE: ExitStatus = {
   rc: OCF.genericError,

@@ -7,7 +7,7 @@ import { OCF } from "../../model/cib/ocf-codes.ts";
 import { recordedAddress, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { KEY_FAILURE } from "../../model/records/remote-access.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
-import type { ExecutorInput } from "../executor/contract.ts";
+import type { Activation, ExecutorInput } from "../executor/contract.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -44,7 +44,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
   readonly #attached = new Set<LinkId>();
   readonly #absent: AbsentNodes;
   #cib: Element;
-  #allowed: boolean | undefined;
+  #activation: Activation = { type: "activation", allowed: undefined };
   #lastLinkId = 0;
   #epochOffsetMs = 0;
   #nowMs = 0;
@@ -102,7 +102,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         this.#request(input);
         break;
       case "activation":
-        this.#allowed = input.allowed;
+        this.#activation = input;
         this.#forward(input);
         break;
       case "wall-clock":
@@ -248,7 +248,7 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
     const session = this.#open(endpoint, epoch, Number(meta[DETECTION_META]) || DEFAULT_DETECTION_MS);
     this.#sessions.set(remote, session);
     this.#starts.set(remote, { callId: id, untilMs: this.#nowMs + Math.max(timeoutMs - START_RESERVE_MS, 1) });
-    this.#run(remote, () => session.forward({ type: "activation", allowed: this.#allowed }));
+    this.#run(remote, () => session.forward(this.#activation));
     return undefined;
   }
 

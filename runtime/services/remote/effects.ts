@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Tick } from "../../kernel/machine.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
-import type { ExecutorConfig } from "../executor/contract.ts";
+import type { Activation, ExecutorConfig } from "../executor/contract.ts";
 import type { ConfiguredRequest } from "../executor/requests.ts";
 import type { RequestOutcome } from "../messages.ts";
 import type { Operation, OperationResult, Recheck } from "../operation.ts";
@@ -27,7 +27,7 @@ export type ConnectionsInput =
   | PluginCall<"resource-agent">
   | PluginAbort<"resource-agent">
   | { readonly type: "agent-request"; readonly remote: string; readonly request: ConfiguredRequest }
-  | { readonly type: "activation"; readonly allowed: boolean | undefined }
+  | Activation
   | { readonly type: "report-again" }
   | { readonly type: "cib"; readonly cib: Element }
   | { readonly type: "wall-clock"; readonly epochMs: number };

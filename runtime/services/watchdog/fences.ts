@@ -78,11 +78,11 @@ export class WatchdogFences {
     // A reset node starts by itself.
     if (call.want === "on") return respond({ outcome: "done" });
     if (own.isResetRequested) return respond({ outcome: "error", reason: "this node is about to be reset itself" });
-    return this.#wait(call.id, node, promise, nowMs);
+    return this.#wait(call, node, promise, nowMs);
   }
 
   #wait(
-    callId: number,
+    { id: callId, timeoutMs }: DeviceCall,
     { id: node, name }: { readonly id: NodeId; readonly name: string },
     { totalMs, disk }: WatchdogPromise,
     nowMs: number,
@@ -91,8 +91,10 @@ export class WatchdogFences {
     const writtenMs = disk === undefined ? nowMs : undefined;
     const wait: Wait = { callId, node, incarnation: lastSeen, totalMs, writtenMs, untilMs: undefined };
     this.#waits.set(callId, wait);
-    const order: WatchdogFenceEffect[] =
-      disk === undefined ? [] : [{ type: "slot-write", callId, disk, node: name, ...given({ incarnation: lastSeen }) }];
+
+    // The other half of the time is for the wait that follows the write.
+    const write = { callId, node: name, timeoutMs: timeoutMs / 2, ...given({ incarnation: lastSeen }) };
+    const order: WatchdogFenceEffect[] = disk === undefined ? [] : [{ type: "slot-write", disk, ...write }];
     return [...order, ...this.#restartWait(wait, nowMs)];
   }
 

@@ -3,6 +3,9 @@
 // The promise is a CIB attribute, made once the watchdog is armed and withdrawn before it is disarmed. While it stands,
 // resources start only under a valid lease (kernel/watchdog). A node that loses its lease stops its resources, and is
 // reset if that fails.
+//
+// A node that loses the shared disk keeps its promise: the lease of the others still ends in time. But it starts nothing
+// before it has read its slot once, because it clears an old reset request then.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -24,6 +27,7 @@ import {
 } from "../../kernel/watchdog/types.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import { isModeChanging } from "../../model/records/quorum.ts";
+import type { FencingLoss } from "../../model/records/unfenceable.ts";
 import {
   isSamePromise,
   OWN_REQUEST,
@@ -34,6 +38,7 @@ import {
   watchdogUse,
 } from "../../model/watchdog.ts";
 import type { UntimedEvent } from "../node-events.ts";
+import { hasOtherFencing } from "./marks.ts";
 import { strandedNodes } from "./stranded.ts";
 
 const CHANGE_RETRY_MS = 1_000;
@@ -85,6 +90,10 @@ export class OwnWatchdog {
   #pauseUntilMs: number | undefined;
   #armAgainMs: number | undefined;
   #lastReported = "";
+  /** What this node has lost. It lasts until the node holds a lease under its promise again. */
+  #loss: FencingLoss | undefined;
+  /** Known only during a loss. */
+  #hasOtherFencing = false;
 
   constructor(config: OwnWatchdogConfig, cib: Element) {
     this.#config = config;
@@ -119,8 +128,24 @@ export class OwnWatchdog {
     return this.#tooShort();
   }
 
-  get problemText(): string {
-    return `${this.#config.name} cannot be fenced by its watchdog. ${this.problem ?? ""}`;
+  /** For the operator: the problem, or else a lost disk. */
+  get problemText(): string | undefined {
+    const { name } = this.#config;
+    if (this.problem !== undefined) return `${name} cannot be fenced by its watchdog. ${this.problem}`;
+    if (!this.#hasLostDisk) return undefined;
+    return `${name} cannot read its slot on the shared disk ${this.#terms?.disk}. Check the path to that disk.`;
+  }
+
+  /** Why nothing can fence this node, if so. */
+  get unfenceable(): FencingLoss | undefined {
+    return this.#hasOtherFencing ? undefined : this.#loss;
+  }
+
+  /** Why an activation has to wait, although the view allows it. */
+  get obstacle(): string | undefined {
+    if (this.gate(true) === true) return undefined;
+    const cause = this.#isSlotUnread ? `cannot read the shared disk ${this.#terms?.disk}` : "gets no watchdog lease";
+    return `${this.#config.name} ${cause}, so it could not be fenced in time`;
   }
 
   #tooShort(): string | undefined {
@@ -148,11 +173,19 @@ export class OwnWatchdog {
     return [this.#promised, this.#pendingChange?.promise, this.#uncertain?.promise].filter((one) => one !== undefined);
   }
 
+  get #hasLostDisk(): boolean {
+    const [terms, lease] = [this.#terms, this.#lease];
+    return terms?.disk !== undefined && lease?.hasLostDisk === true && lease.number >= terms.firstNumber;
+  }
+
+  get #isSlotUnread(): boolean {
+    return this.#terms?.usesDisk === true && this.#lease?.readsSlot !== true;
+  }
+
   /** The lease is held under the current terms. With a shared disk, the SBD slot must have been read too. */
   get #isHeld(): boolean {
     const lease = this.#lease;
-    const isSlotMonitored = this.#terms?.usesDisk !== true || lease?.readsSlot === true;
-    return lease?.held === true && isSlotMonitored && lease.number === this.#terms?.number;
+    return lease?.held === true && !this.#isSlotUnread && lease.number === this.#terms?.number;
   }
 
   get #acts(): boolean {
@@ -247,6 +280,7 @@ export class OwnWatchdog {
   /** Reconciles the device and the promise. */
   settle(nowMs: number): OwnWatchdogEffect[] {
     const isDue = (atMs: number | undefined) => atMs !== undefined && atMs <= nowMs;
+    if (this.#use === undefined) this.#loss = undefined;
     if (!this.isUsed || !(this.#isStale || isDue(this.#pauseUntilMs) || isDue(this.#armAgainMs))) return [];
     this.#isStale = false;
     if (isDue(this.#pauseUntilMs)) this.#pauseUntilMs = undefined;
@@ -254,15 +288,30 @@ export class OwnWatchdog {
     const effects: OwnWatchdogEffect[] = [];
     const withdraws = this.#isWithdrawing || this.#stranded.includes(this.#config.self);
     const isFit = this.#use !== undefined && this.problem === undefined && !withdraws;
-    this.#reportProblem(effects);
     if (this.#hasFailed) this.#armAgainMs ??= nowMs + ARM_RETRY_MS;
     const order = this.#order(isFit);
     if (order !== undefined) effects.push(order);
+    this.#findLoss();
     // An earlier promise stands until it is known whether the device works.
     if (isFit && this.#device === undefined) return effects;
-    const request = this.#promise(isFit ? this.#use : undefined);
+
+    this.#reportProblem(effects);
+    // A promise that keeps every service from starting is not needed if another device can fence this node.
+    const isNeedless = this.#isSlotUnread && this.#hasLostDisk && this.#hasOtherFencing;
+    const request = this.#promise(isFit && !isNeedless ? this.#use : undefined);
     if (request !== undefined) effects.push({ type: "change", request });
     return effects;
+  }
+
+  /** An unread slot counts at once, so that the coordinator knows of it before it plans for a node that has joined. */
+  #findLoss(): void {
+    if (this.#use === undefined) return;
+
+    if (this.problem !== undefined) this.#loss = "watchdog";
+    else if (this.#isSlotUnread || this.#hasLostDisk) this.#loss = "disk";
+    else if (this.#promised !== undefined && this.#isHeld) this.#loss = undefined;
+
+    this.#hasOtherFencing = this.#loss !== undefined && hasOtherFencing(this.#cib, this.#config.name, this.#moment);
   }
 
   get #hasFailed(): boolean {
@@ -303,6 +352,7 @@ export class OwnWatchdog {
     const isBusy = this.isReliedOn ? this.#acts || !this.#isQuiet : isFit && this.#acts && this.#lease?.held === true;
     return {
       number: this.#lastNumber + 1,
+      firstNumber: this.#terms?.firstNumber ?? this.#lastNumber + 1,
       totalMs,
       ...(quorumState?.established === true && quorumState.quorate ? { view: quorumState.view.id } : {}),
       otherPartition: this.#otherPartition(),
@@ -343,18 +393,14 @@ export class OwnWatchdog {
   }
 
   #reportProblem(effects: OwnWatchdogEffect[]): void {
-    const text = this.problem ?? "";
+    const text = this.problemText ?? "";
     if (text === this.#lastReported) return;
     this.#lastReported = text;
     const { name } = this.#config;
     const event =
       text === ""
         ? ({ code: "watchdog-usable", text: `The watchdog of ${name} can fence it.`, severity: "info" } as const)
-        : ({
-            code: "watchdog-unusable",
-            text: this.problemText,
-            severity: "warning",
-          } as const);
+        : ({ code: "watchdog-unusable", text, severity: "warning" } as const);
     effects.push({ type: "event", event: { kind: "fence", node: name, ...event } });
   }
 }

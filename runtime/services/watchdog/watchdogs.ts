@@ -12,6 +12,7 @@ import type { NodeEffect } from "../messages.ts";
 import type { LinkId, LinkInput } from "../remote/contract.ts";
 import type { LeaseMessage } from "../remote/messages.ts";
 import { type WatchdogFenceConfig, type WatchdogFenceEffect, WatchdogFences } from "./fences.ts";
+import { type MarkEffect, OwnMark } from "./marks.ts";
 import { OwnWatchdog, type OwnWatchdogConfig, type OwnWatchdogEffect } from "./own.ts";
 import { RemoteWatchdogs, type RemoteWatchdogsConfig, type RemoteWatchdogsEffect } from "./remote/remote-watchdogs.ts";
 
@@ -35,6 +36,7 @@ export type WatchdogsInput =
 
 export type WatchdogsEffect =
   | OwnWatchdogEffect
+  | MarkEffect
   | WatchdogFenceEffect
   | RemoteWatchdogsEffect
   /** The permission to activate resources may have changed. */
@@ -54,6 +56,7 @@ type WatchdogsConfig = OwnWatchdogConfig &
 
 export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   readonly #own: OwnWatchdog;
+  readonly #mark: OwnMark;
   readonly #fences: WatchdogFences;
   readonly #remote: RemoteWatchdogs;
   readonly #incarnation: Incarnation;
@@ -61,6 +64,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
 
   constructor(config: WatchdogsConfig, cib: Element) {
     this.#own = new OwnWatchdog(config, cib);
+    this.#mark = new OwnMark(`${config.self}`);
     this.#fences = new WatchdogFences(config, cib);
     this.#remote = new RemoteWatchdogs(config, cib);
     this.#incarnation = config.incarnation;
@@ -81,8 +85,8 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
   }
 
   get problems(): readonly string[] {
-    const own = this.#own.isUsed && this.#own.problem !== undefined ? [this.#own.problemText] : [];
-    return [...own, ...this.#remote.grants.problems];
+    const own = this.#own.isUsed ? this.#own.problemText : undefined;
+    return [...(own === undefined ? [] : [own]), ...this.#remote.grants.problems];
   }
 
   ownsLink(id: LinkId): boolean {
@@ -94,17 +98,22 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     return this.#own.gate(may);
   }
 
+  /** Why the gate is closed, if it is. */
+  get obstacle(): string | undefined {
+    return this.#own.obstacle;
+  }
+
   deadlineMs(): number | undefined {
     return earliest(this.#own.deadlineMs(this.#nowMs), this.#fences.deadlineMs(), this.#remote.deadlineMs);
   }
 
   step(input: WatchdogsInput, nowMs: number): WatchdogsEffect[] {
     this.#nowMs = nowMs;
-    const before = this.#own.gate(true);
+    const before = this.obstacle;
     const effects: WatchdogsEffect[] = [...this.#handle(input, nowMs), ...this.#fences.wake(nowMs)];
-    effects.push(...this.#own.settle(nowMs));
+    effects.push(...this.#own.settle(nowMs), ...this.#mark.publish(this.#own.unfenceable));
     effects.push(...this.#remote.settle(this.#own.gate(true) === true, nowMs));
-    if (this.#own.gate(true) !== before) effects.push({ type: "gate" });
+    if (this.obstacle !== before) effects.push({ type: "gate" });
     return effects;
   }
 
@@ -114,6 +123,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
         return [];
       case "cib":
         this.#own.setCib(input.cib, input.moment);
+        this.#mark.setCib(input.cib);
         this.#fences.setCib(input.cib);
         this.#remote.setCib(input.cib, input.moment);
         return [];

@@ -110,6 +110,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "tie-count": "the scores are equal, and the node has fewer resources",
   "tie-current": "the scores are equal, and it is there already",
   "tie-name": "the scores are equal, and the node comes first by its name",
+  unfenceable: "the node has lost its watchdog or shared disk, and another node can run it",
   unfencing: "the node needs unfencing",
   unmanaged: "it is not managed, so it stays as it is",
   utilization: "the node has too little capacity",

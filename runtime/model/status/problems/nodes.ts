@@ -1,5 +1,6 @@
 // Finds the problems of nodes: lost, not fenced, offline, impossible to fence, or short of disk space.
 
+import { readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../records/unfenceable.ts";
 import { isDisabledNode, isRemote, withMembers } from "../kinds.ts";
 import { needsFence } from "../nodes.ts";
 import type { ClusterStatus, FenceAdvice, FencingRecord, NodeStatus, ResourceStatus } from "../schema.ts";
@@ -13,12 +14,19 @@ export function nodeProblems(status: ClusterStatus): Problem[] {
   return [
     ...nodes.flatMap((node) => stateProblems(status, node)),
     ...unfenceableProblems(status),
+    ...nodes.flatMap(sharedDiskProblems),
     ...nodes.flatMap(diskProblems),
   ];
 }
 
 export function diskProblems({ name, diskFreeBelowMiB }: NodeStatus): Problem[] {
   return diskFreeBelowMiB === undefined ? [] : [problem("disk-low", name, diskFreeBelowMiB)];
+}
+
+/** A node without a watchdog promise is among the unfenceable ones. */
+function sharedDiskProblems({ name, state, attributes, fenceAdvice }: NodeStatus): Problem[] {
+  const isLost = state === "online" && readFencingLoss(attributes[UNFENCEABLE_ATTRIBUTE]) === "disk";
+  return isLost && fenceAdvice === undefined ? [problem("shared-disk-lost", name)] : [];
 }
 
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {

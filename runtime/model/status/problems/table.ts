@@ -132,6 +132,14 @@ const PROBLEMS = {
     ...gap,
     node: nodes.length === 1 ? nodes[0] : undefined,
   }),
+  "shared-disk-lost": (node: string) => ({
+    ...advice(
+      `${node} cannot read the shared disk for fencing, so it gets only the services that no other node can run`,
+      `Restore the path from ${node} to that disk.`,
+    ),
+    command: commandLine("fencing"),
+    node,
+  }),
   // The fencer only knows that it found no usable device. The configuration tells why.
   "fence-failed": (node: NodeStatus, held: Names, fence: FencingRecord | undefined) => {
     const { name, fenceAdvice: gap } = node;

@@ -1,5 +1,5 @@
-// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, and from links without a
-// carrier.
+// Aversions: bans that hold only as far as they stop nothing. They come from crash loops, from links without a
+// carrier, and from nodes that cannot be fenced.
 //
 // A placement with them is compared with the one without. Where fewer instances would run or be promoted, or a primary
 // would be demoted without need, the aversion gives way by one step, until nothing is lost. So it cannot take
@@ -13,14 +13,17 @@ import { groupBy } from "../../../kernel/objects.ts";
 import { carrierAttribute, readCarrier } from "../../../model/records/carrier.ts";
 import { CRASH_LOOP_FAILURES, crashesAttribute, readCrashes } from "../../../model/records/crash-loop.ts";
 import { VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
+import { readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../../model/records/unfenceable.ts";
 import { INFINITY } from "../../../model/values/score.ts";
+import { watchdogUse } from "../../../model/watchdog.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import type { Primitive, Role } from "../define/definitions.ts";
 import { instancesIn } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { Board } from "./board.ts";
+import { unavailability } from "./nodes.ts";
 import type { Assignment, Limit, Source } from "./placement.ts";
-import { leadsOf } from "./rows.ts";
+import { isContent, leadsOf } from "./rows.ts";
 import { termOn } from "./terms.ts";
 
 /** It outlasts the stops that precede a demotion. A later restart of the service must not cause a switchover. */
@@ -30,15 +33,18 @@ interface Aversion {
   /** It stands for all instances of its primitive. */
   readonly instance: Instance;
   readonly node: Node;
+  /** It bans the promoted role instead of the instance. */
+  readonly isForPromotion: boolean;
   /** It drives a healthy instance away, too. Otherwise it only keeps one from coming, or from being recovered there. */
   readonly isUrgent: boolean;
   readonly why: Source;
 }
 
-/**
- * What an aversion bans at each step. `present`: the instance on its node, if any. After the last step it bans nothing.
- */
-const STEPS: readonly ((aversion: Aversion, present: Fact | undefined) => boolean)[] = [
+/** Whether an aversion bans its node. `present`: the instance on that node, if any. */
+type Step = (aversion: Aversion, present: Fact | undefined) => boolean;
+
+/** After the last step, an aversion bans nothing. */
+const STEPS: readonly Step[] = [
   ({ isUrgent }, present) => isUrgent || !isHealthy(present),
   (_, present) => present === undefined,
   ({ isUrgent }, present) => isUrgent && present === undefined,
@@ -52,9 +58,16 @@ function isPromotable({ service }: Instance): boolean {
   return service.pool?.promotable === true;
 }
 
-function presentOn(instance: Instance, node: Node): Fact | undefined {
+type Site = Pick<Aversion, "instance" | "node" | "isForPromotion">;
+
+/** A fault of a promotable clone bans only its promoted role. */
+function siteOf(instance: Instance, node: Node): Site {
+  return { instance, node, isForPromotion: isPromotable(instance) };
+}
+
+function presentOn({ instance, node, isForPromotion }: Site): Fact | undefined {
   return siblingsOf(instance)
-    .flatMap(({ active }) => active.filter(({ role }) => role === "Promoted" || !isPromotable(instance)))
+    .flatMap(({ active }) => active.filter(({ role }) => role === "Promoted" || !isForPromotion))
     .find((fact) => fact.node === node);
 }
 
@@ -77,9 +90,9 @@ function crashLoopsOf(cluster: Cluster, instance: Instance): Aversion[] {
     if (count < CRASH_LOOP_FAILURES) return [];
 
     const why = { kind: "crash-loop", instance, fact, count } as const;
-    const isUrgent = !isHealthy(presentOn(instance, node));
-    const followers = followersOf(cluster, instance).map((follower) => ({ instance: follower, node, isUrgent, why }));
-    return [{ instance, node, isUrgent: false, why }, ...followers];
+    const isUrgent = !isHealthy(presentOn(siteOf(instance, node)));
+    const followers = followersOf(cluster, instance).map((follower) => ({ ...siteOf(follower, node), isUrgent, why }));
+    return [{ ...siteOf(instance, node), isUrgent: false, why }, ...followers];
   });
 }
 
@@ -88,7 +101,7 @@ function carrierLossesOf({ nodes }: Cluster, instance: Instance): Aversion[] {
   return nodes.flatMap((node) => {
     const state = readCarrier(node.attributes.get(name));
     if (state === undefined) return [];
-    return { instance, node, isUrgent: state === "down", why: { kind: "carrier", instance, state } };
+    return { ...siteOf(instance, node), isUrgent: state === "down", why: { kind: "carrier", instance, state } };
   });
 }
 
@@ -103,10 +116,31 @@ function aversionsOf(cluster: Cluster): Aversion[] {
   return aversions;
 }
 
-/** In a promotable clone they are bans of the promoted role. */
-function limitsOf({ nodes }: Cluster, { instance, node, why }: Aversion): Limit[] {
+/** None if no available node is better. A fence device runs nothing that would need a fence. */
+function unfenceableOf(cluster: Cluster): Aversion[] {
+  const lossOf = ({ attributes }: Node) => readFencingLoss(attributes.get(UNFENCEABLE_ATTRIBUTE));
+  const marked = cluster.nodes.flatMap((node) => {
+    const loss = lossOf(node);
+    return loss === undefined ? [] : { node, isUrgent: false, why: { kind: "unfenceable", loss } as const };
+  });
+  if (marked.length === 0 || watchdogUse(cluster.definitions.cib) === undefined) return [];
+
+  const isBetter = (node: Node) => node.kind !== "guest" && !lossOf(node) && !unavailability(cluster, node);
+  if (!cluster.nodes.some(isBetter)) return [];
+
+  return [...groupBy(cluster.instances, ({ primitive }) => primitive).values()].flatMap(([instance]) => {
+    if (instance === undefined || instance.primitive.isFenceDevice) return [];
+
+    const ofInstance = isContent(instance) ? [] : [false];
+    const ofPromotion = isPromotable(instance) && instance.primitive.implicit === undefined ? [true] : [];
+    return [...ofInstance, ...ofPromotion].flatMap((isForPromotion) =>
+      marked.map((mark) => ({ ...mark, instance, isForPromotion })),
+    );
+  });
+}
+
+function limitsOf({ nodes }: Cluster, { instance, node, isForPromotion, why }: Aversion): Limit[] {
   const term = termOn(nodes, why, node, -INFINITY);
-  const isForPromotion = isPromotable(instance);
   const banned = isForPromotion ? leadsOf(siblingsOf(instance).map(({ row }) => row)) : siblingsOf(instance);
   return banned.map((instance) => ({ instance, isForPromotion, term }));
 }
@@ -153,6 +187,19 @@ function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments
   return losers;
 }
 
+/** The services of the healthy instances that only `trial` takes from, or brings to, a node that cannot be fenced. */
+function displacedBy({ instances }: Cluster, plain: Assignments, trial: Assignments, aversions: readonly Aversion[]) {
+  const marked = new Set<Node | undefined>(
+    aversions.flatMap(({ why, node }) => (why.kind === "unfenceable" ? node : [])),
+  );
+  const isDisplaced = (instance: Instance) => {
+    const [from, to] = [plain.get(instance)?.node, trial.get(instance)?.node];
+    const wouldStay = instance.active.some((fact) => fact.node === from && isHealthy(fact));
+    return wouldStay && from !== to && (marked.has(from) || marked.has(to));
+  };
+  return instances.filter(isDisplaced).map(({ service }) => service);
+}
+
 /** These services, and all that colocations connect them with. */
 function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>): ReadonlySet<Service> {
   const pairs = colocations.flatMap(({ dependent, primary }) => [
@@ -166,14 +213,28 @@ function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>)
   return connected;
 }
 
+type PlaceWith = (limits: readonly Limit[]) => Board;
+
+/**
+ * A node that cannot be fenced still serves its clients, so its aversions give way to the others. Those of the promoted
+ * role are weighed apart, since a clone that needs every node can still choose its primary.
+ */
+export function placeWithAversions(cluster: Cluster, placeWith: PlaceWith) {
+  const unfenceable = unfenceableOf(cluster);
+  const avoiding = (isForPromotion: boolean, inner: PlaceWith): PlaceWith => {
+    const aversions = unfenceable.filter((aversion) => aversion.isForPromotion === isForPromotion);
+    return (outer) => giveWay(cluster, aversions, STEPS.slice(0, 1), (limits) => inner([...outer, ...limits])).board;
+  };
+  return giveWay(cluster, aversionsOf(cluster), STEPS, avoiding(true, avoiding(false, placeWith)));
+}
+
 /** Each round moves at least one primitive to its next step, so the loop ends. */
-export function placeWithAversions(cluster: Cluster, placeWith: (limits: readonly Limit[]) => Board) {
+function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: readonly Step[], placeWith: PlaceWith) {
   const plain = placeWith([]);
-  const aversions = aversionsOf(cluster);
   // The aversions of one primitive give way together.
   const steps = new Map<Primitive, number>();
   const isBanning = (aversion: Aversion) =>
-    STEPS[steps.get(aversion.instance.primitive) ?? 0]?.(aversion, presentOn(aversion.instance, aversion.node));
+    allSteps[steps.get(aversion.instance.primitive) ?? 0]?.(aversion, presentOn(aversion));
 
   for (;;) {
     const banning = aversions.filter(isBanning);
@@ -181,6 +242,7 @@ export function placeWithAversions(cluster: Cluster, placeWith: (limits: readonl
 
     const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
     const losers = losersOf(cluster, plain.assignments, result.assignments);
+    for (const service of displacedBy(cluster, plain.assignments, result.assignments, aversions)) losers.add(service);
     const demoted = demotedBy(cluster, plain.assignments, result.assignments);
     for (const primary of demoted)
       if (!beside(cluster, primary, banning).some((aversion) => movesPrimary(cluster, aversion)))

@@ -1,6 +1,7 @@
 // The result of placement: each instance's node and role, with the terms that decided them.
 
 import type { CarrierState } from "../../../model/records/carrier.ts";
+import type { FencingLoss } from "../../../model/records/unfenceable.ts";
 import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
@@ -47,9 +48,10 @@ export type Source =
   | { readonly kind: "multiple-active"; readonly instance: Instance }
   /** The fail count has reached migration-threshold; the failure excludes the node; its recovery is to stay stopped. */
   | { readonly kind: "failures" | "excluding-failure" | "recovery"; readonly instance: Instance; readonly fact: Fact }
-  /** Aversions: `count` failures in a row, and the state of a virtual IP's link. */
+  /** Aversions: `count` failures in a row, the state of a virtual IP's link, and a node that cannot be fenced. */
   | { readonly kind: "crash-loop"; readonly instance: Instance; readonly fact: Fact; readonly count: number }
   | { readonly kind: "carrier"; readonly instance: Instance; readonly state: CarrierState }
+  | { readonly kind: "unfenceable"; readonly loss: FencingLoss }
   | { readonly kind: "shutdown-lock"; readonly instance: Instance; readonly fact: Fact }
   | { readonly kind: "ticket"; readonly dependency: TicketDependency }
   | { readonly kind: "unavailable"; readonly state: Unavailability; readonly replica?: Replica }

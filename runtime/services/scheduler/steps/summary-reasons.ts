@@ -148,6 +148,7 @@ const PLAIN_SOURCES: Partial<Record<Source["kind"], string>> = {
   recovery: "failures",
   "crash-loop": "a crash loop",
   carrier: "a lost carrier",
+  unfenceable: "a node that cannot be fenced",
   "shutdown-lock": "shutdown-lock",
   health: "node health",
   capacity: "lack of capacity",

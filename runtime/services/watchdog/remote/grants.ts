@@ -15,6 +15,7 @@ import type { UntimedEvent } from "../../node-events.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
 import { endpointInUse } from "../../remote/endpoint.ts";
 import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
+import { committedMark, hasOtherFencing, type MarkEffect } from "../marks.ts";
 import { LeaseLinks } from "./lease-links.ts";
 import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
 import { type LeaseTerms, leaseTerms } from "./terms.ts";
@@ -32,6 +33,7 @@ export interface GrantsConfig {
 
 export type GrantsEffect =
   | LinkEffect
+  | MarkEffect
   | { readonly type: "change"; readonly request: ChangeRequest }
   | { readonly type: "event"; readonly event: UntimedEvent };
 
@@ -201,8 +203,18 @@ export class LeaseGrants {
     if (order?.type !== "watchdog-arm") this.#noteProblem(node, terms);
     if (!this.#isCoordinator) return;
 
+    this.#mark(node, terms);
     if (!isRecorded) this.#unrecorded.add(node);
     else if (order !== undefined && this.#pendingChange === undefined) this.#links.send(node, order);
+  }
+
+  /** The mark stays as it is while the node arms its watchdog. */
+  #mark(node: string, { problem, recordMs = 0 }: LeaseTerms): void {
+    if (problem === undefined && recordMs === 0 && this.#use !== undefined) return;
+
+    const { cib, moment } = this.#situation;
+    const loss = problem === undefined || hasOtherFencing(cib, node, moment) ? undefined : "watchdog";
+    if (loss !== committedMark(cib, node)) this.#emit({ type: "mark", loss, remote: node });
   }
 
   #record(nowMs: number): void {

@@ -26,12 +26,14 @@ class Harness {
   answersAfterMs = 0;
   lastFedMs = Number.NEGATIVE_INFINITY;
   held: boolean | undefined;
+  hasLostDisk: boolean | undefined;
   #number = 0;
   readonly #waiting: { readonly atMs: number; readonly from: number; readonly effect: LeaseEffect }[] = [];
 
   terms(changes: Partial<WatchdogTerms> = {}): void {
     this.#number += 1;
     const terms = {
+      firstNumber: 1,
       totalMs: TOTAL_MS,
       otherPartition: votesOf(2, 3),
       view: this.view.id,
@@ -49,7 +51,7 @@ class Harness {
       this.#answer();
       for (const effect of this.keeper.step({ view: this.view, mute: false }, this.nowMs)) {
         if (effect.type === "feed") this.lastFedMs = this.nowMs;
-        else if (effect.type === "watchdog") this.held = effect.held;
+        else if (effect.type === "watchdog") [this.held, this.hasLostDisk] = [effect.held, effect.hasLostDisk];
         else if (this.vouching.includes(effect.to))
           this.#waiting.push({ atMs: this.nowMs + this.answersAfterMs, from: effect.to, effect });
       }
@@ -188,4 +190,23 @@ test("With a shared disk, an empty SBD slot is enough; a message resets the node
   other.keeper.readSlot({ beganMs: other.nowMs, isResetRequested: true });
   other.run(30_000);
   assert.ok(other.resetAtMs <= resetRequestedMs + TIMEOUT_MS);
+});
+
+test("A disk counts as lost when the slot has not been read for a lease, since the device was armed", () => {
+  const harness = new Harness();
+  const isLostAfter = (forMs: number) => {
+    harness.run(forMs);
+    return harness.hasLostDisk;
+  };
+  harness.terms();
+  assert.equal(isLostAfter(2 * LEASE_MS), false, "without a disk");
+
+  harness.terms({ disk: "/dev/shared" });
+  assert.deepEqual([isLostAfter(LEASE_MS - 100), isLostAfter(200)], [false, true]);
+
+  harness.keeper.readSlot({ beganMs: harness.nowMs, isResetRequested: false });
+  assert.deepEqual([isLostAfter(LEASE_MS - 100), isLostAfter(200)], [false, true]);
+
+  harness.terms({ disk: "/dev/shared", firstNumber: 3 });
+  assert.equal(isLostAfter(0), false);
 });

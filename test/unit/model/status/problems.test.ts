@@ -90,6 +90,10 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
     { quorum: { ...QUORATE, arbiter: { votes: false, text: "no vote" } } },
     ["arbiter-unavailable"],
   ],
+  "a lost shared disk": [
+    { nodes: nodes({ n3: { attributes: { "systole-unfenceable": "disk" } } }) },
+    ["shared-disk-lost"],
+  ],
   "a full disk": [{ nodes: nodes({ n3: { diskFreeBelowMiB: 50 } }) }, ["disk-low"]],
 };
 

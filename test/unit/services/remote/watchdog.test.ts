@@ -209,12 +209,29 @@ test("after a reboot, nothing starts there without a lease", () => {
   assert.equal(cluster.xml(1).includes("fail-count-web"), false);
 });
 
+const ONLY_REMOTE = `<rsc_location id="remote" rsc="web"><rule id="members" score="-INFINITY"><expression id="member" attribute="#uname" operation="ne" value="r1"/></rule></rsc_location>`;
+
 for (const [what, watchdog] of [
   ["no watchdog", () => ({ problem: "This machine has no /dev/watchdog." })],
   ["a watchdog that is too slow", () => ({ timeoutMs: 30_000 })],
 ] as const) {
-  test(`a node with ${what} runs services, is reported, and never counts as fenced`, () => {
+  test(`a node with ${what} gets its service only when it has a usable one again`, () => {
     const cluster = running();
+    const usable = cluster.watchdog;
+    cluster.watchdog = watchdog;
+    cluster.startDaemon({ boots: true });
+    cluster.run(LONG_MS);
+    assert.deepEqual(cluster.where("web"), ["n1"]);
+
+    cluster.watchdog = usable;
+    // Another timeout has the device armed again at once.
+    setProperty(cluster, "stonith-watchdog-timeout", "20s");
+    cluster.run(SETTLE_MS);
+    assert.deepEqual([promisedMs(cluster), cluster.where("web")], [20_000, ["r1"]]);
+  });
+
+  test(`a node with ${what} runs what no other can, is reported, and never counts as fenced`, () => {
+    const cluster = running(prefer("r1", "n2") + ONLY_REMOTE);
     cluster.watchdog = watchdog;
     cluster.startDaemon({ boots: true });
     cluster.run(2 * SETTLE_MS);

@@ -1,5 +1,6 @@
 // Words the source of a score term or of a placement decision.
 
+import { fencingLossText } from "../../../../model/records/unfenceable.ts";
 import { formatRoughDuration, millisecondsToSeconds } from "../../../../model/values/duration.ts";
 import { formatScore, INFINITY } from "../../../../model/values/score.ts";
 import type { Cluster } from "../../compile/cluster.ts";
@@ -84,6 +85,8 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     const text = phrase`the link of ${primitive.id} ${trouble} ${on(node)} (follow-carrier)`;
     return cause("carrier", text, { resource: primitive.id, node });
   },
+  unfenceable: ({ node }, { loss }) =>
+    cause("unfenceable", `${node.name} ${fencingLossText(loss)}, and another node can run it`, { node }),
   capacity: capacityReason,
   "base-score": ({ node, score }) =>
     cause("base-score", phrase`the score of ${named(node)} itself is ${formatScore(score)}`, { node, score }),
@@ -192,6 +195,7 @@ const INHERENT: ReadonlySet<Kind> = new Set([
   "excluding-failure",
   "crash-loop",
   "carrier",
+  "unfenceable",
   "members-only",
   "opt-in",
 ]);

@@ -21,9 +21,10 @@ const NODE_DOWN: ReadonlySet<string> = new Set([
   "node-pending",
   "node-shutdown",
   "carrier",
+  "unfenceable",
 ]);
 /** Codes of bans that last until a cleanup or a repair. */
-const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier"]);
+const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier", "unfenceable"]);
 
 /**
  * For the first missing instance, the node with the cheapest remedy. For the others, the nodes that they leave or have

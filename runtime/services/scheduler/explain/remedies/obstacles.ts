@@ -1,5 +1,5 @@
-// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, and a rule that waits
-// for a ping result. The search gives advice for them instead of a change.
+// Obstacles that must not be configured away: a missing quorum or fence device, a lost carrier, a node that cannot be
+// fenced, and a rule that waits for a ping result. The search gives advice for them instead of a change.
 
 import { childNamed, type Element } from "../../../../kernel/cib/element.ts";
 import { type Configuration, configurationAt } from "../../../../model/cib/configuration.ts";
@@ -14,6 +14,7 @@ import { findAnyNode } from "../../../../model/edits/plan.ts";
 import { traitsOf, traitValues } from "../../../../model/plugins/traits.ts";
 import { carrierAttribute } from "../../../../model/records/carrier.ts";
 import { primitivesById } from "../../../../model/records/preflight.ts";
+import { fencingLossText, readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../../../model/records/unfenceable.ts";
 import { startsNeedQuorum } from "../../../../model/standstill.ts";
 import { NO_FENCE_DEVICE } from "../../../../model/status/format.ts";
 import { isTrue } from "../../../../model/values/text.ts";
@@ -28,6 +29,7 @@ export const OBSTACLES: ReadonlySet<string> = new Set([
   "ping-failed",
   "ping-pending",
   "ping-stopped",
+  "unfenceable",
 ]);
 
 /** A partition without quorum accepts no changes. */
@@ -55,6 +57,21 @@ export function lostCarrier(cib: Element, plan: Schedule, { primitives, node }: 
 
   const text = `${resource} needs a steady carrier on ${node}. Check the cable and the switch of ${node}.`;
   return { code: "carrier", text, node, resource };
+}
+
+/** For a service that runs elsewhere. A ban of the other nodes would move it, to where it might not fail over. */
+export function lostFencing(cib: Element, plan: Schedule, { primitives, node }: Objective): Reason | undefined {
+  const loss = readFencingLoss(attributesOf(cib, node).get(UNFENCEABLE_ATTRIBUTE));
+  const isKeptOff = (id: string) => {
+    const placements = byPrimitive(plan).get(id)?.placements ?? [];
+    const leading = placements.some(({ role }) => role === "Promoted") ? "Promoted" : "Started";
+    const nodes = placements.flatMap(({ role, node: name }) => (role === leading ? (name ?? []) : []));
+    return nodes.length > 0 && !nodes.includes(node);
+  };
+  if (loss === undefined || !primitives.some(isKeptOff)) return undefined;
+
+  const text = `${node} ${fencingLossText(loss)}. "systole status" on ${node} says why.`;
+  return { code: "unfenceable", text, node };
 }
 
 /** Undefined when none of the `deleted` constraints has a rule about a ping result. */

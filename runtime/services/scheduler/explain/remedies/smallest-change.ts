@@ -15,7 +15,7 @@ import { type Effect, effectsOf, fencedBy, type Objective } from "./effects.ts";
 import { type Excerpt, excerptsOf } from "./excerpt.ts";
 import { type Goal, isReached } from "./goal.ts";
 import { neighboursOf } from "./neighbours.ts";
-import { lostCarrier, missingFenceDevice, missingQuorum, pingObstacle } from "./obstacles.ts";
+import { lostCarrier, lostFencing, missingFenceDevice, missingQuorum, pingObstacle } from "./obstacles.ts";
 import type { ChangePart } from "./proposal.ts";
 
 export const MAX_TRIALS = 600;
@@ -87,7 +87,9 @@ export function smallestChange(search: ChangeSearch): SearchResult {
   const candidates = candidatesFor(excerpt.cib, neighbours, node, goal).filter(({ cleansUp }) => !fenced.has(cleansUp));
   const objective = { resource, primitives: neighbours[0]?.primitives ?? [], node, goal };
   const obstacle =
-    lostCarrier(cib, plan, objective) ?? (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
+    lostCarrier(cib, plan, objective) ??
+    lostFencing(cib, plan, objective) ??
+    (candidates.length === 0 ? NOTHING_KNOWN : missingFenceDevice(cib));
   if (obstacle !== undefined) return { none: obstacle };
 
   let trialsLeft = maxTrials - 1;
