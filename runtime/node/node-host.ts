@@ -9,6 +9,7 @@ import { given } from "../kernel/objects.ts";
 import { editsTickets } from "../model/edits/ticket.ts";
 import { epochMs, runClock, SuspendDetector } from "../os/clock.ts";
 import { EXIT, errorText, SystoleError, systemCode } from "../os/errors.ts";
+import { openFileHelper } from "../os/files/helper-process.ts";
 import { logFailedRequest, stackOf } from "../os/log.ts";
 import { rebootNow } from "../os/panic.ts";
 import { poll } from "../os/poll.ts";
@@ -27,7 +28,7 @@ import { EventLog } from "./events/event-log.ts";
 import { NodeEvents } from "./events/node-events.ts";
 import { createPowerCheck } from "./fencing/power-check.ts";
 import { createPowerMonitor, type PowerMonitor } from "./fencing/power-monitor.ts";
-import { sendReset } from "./fencing/sbd-disk.ts";
+import { SbdSlots } from "./fencing/sbd-slots.ts";
 import { UnfencingDevices } from "./fencing/unfencing-devices.ts";
 import { Inbox } from "./network/inbox.ts";
 import { MainThreadKeepalive } from "./network/main-thread-keepalive.ts";
@@ -53,6 +54,7 @@ export class NodeHost {
   readonly rpc: PeerRpc;
   readonly fetchBundle: ReturnType<typeof bundleFetcher>;
   readonly #powerMonitor: PowerMonitor;
+  readonly #slots = new SbdSlots(openFileHelper((text) => this.#recorder.note("file-helper", text)));
   readonly #unfencing: UnfencingDevices;
   readonly #demand: PluginDemand;
   readonly #housekeeping: Housekeeping;
@@ -89,7 +91,7 @@ export class NodeHost {
     this.#inbox = new Inbox({ codec, rpc: this.rpc, events: this.#recorder, input, onBug });
     this.fetchBundle = bundleFetcher(this.rpc);
 
-    const powers = createPowerCheck(deps, machine);
+    const powers = createPowerCheck(deps, machine, this.#slots);
     serveAll(this.rpc, {
       ...deps,
       readPowers: () => powers.read(),
@@ -280,9 +282,7 @@ export class NodeHost {
         this.#deps.ticketFile.save(effect.snapshot);
         break;
       case "slot-write":
-        void sendReset(effect, this.#recorder.nameOf(this.#deps.self)).then((problem) =>
-          this.#driver.input({ type: "slot-written", callId: effect.callId, ...given({ problem }) }),
-        );
+        this.#inputWhenDone(this.#writeSlot(effect));
         break;
       case "plugin-call":
         this.#inputWhenDone(this.#call(effect), effect.kind === "alert" ? "alerts" : undefined);
@@ -299,6 +299,7 @@ export class NodeHost {
         break;
       case "plugin-abort":
         plugins.abort(effect.kind, effect.id, effect.why);
+        if (effect.kind === "fence-device") this.#slots.abort(effect.id);
         break;
       case "change-answer":
         this.#changes.resolve(effect.requestId, effect.outcome);
@@ -380,6 +381,11 @@ export class NodeHost {
       this.#notify((listener) => listener.monitored?.(request.call.resource, outcome, tookMs));
     }
     return outcome;
+  }
+
+  async #writeSlot(order: Extract<NodeEffect, { type: "slot-write" }>): Promise<NodeInput> {
+    const problem = await this.#slots.sendReset(order, this.#recorder.nameOf(this.#deps.self));
+    return { type: "slot-written", callId: order.callId, ...given({ problem }) };
   }
 
   async #respond(request: Extract<NodeEffect, { type: "plan" | "wake-agents" }>): Promise<NodeInput> {

@@ -12,7 +12,6 @@ import { INCARNATION } from "../../model/status/nodes.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
 import { formatUnarmed, promiseByName, WATCHDOG } from "../../model/watchdog.ts";
 import { runClock } from "../../os/clock.ts";
-import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import type { MachineIdentity } from "../../os/machine-identity.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
@@ -22,7 +21,7 @@ import { fenceTargets } from "../../services/fence-coverage.ts";
 import { canFence, deviceOn, deviceTimeoutMs, type FenceDevice, targetName } from "../../services/fencer/devices.ts";
 import { levelsFor } from "../../services/fencer/fence.ts";
 import { remoteState } from "../../services/remote/node-state.ts";
-import { checkSlot } from "./sbd-disk.ts";
+import type { SbdSlots } from "./sbd-slots.ts";
 
 /** A quarter of a requested check, so that one dead BMC leaves time for the others. Fencing has its own timeouts. */
 const READING_TIMEOUT_MS = 10_000;
@@ -38,6 +37,7 @@ export interface PowerCheckDeps {
   readonly nodes: () => readonly string[];
   readonly cib: () => Element;
   readonly call: (call: DeviceCall) => Promise<DeviceOutcome>;
+  readonly slots: Pick<SbdSlots, "check">;
   /** Undefined for a node that is offline. */
   readonly incarnationOf?: (node: string) => number | undefined;
 }
@@ -68,8 +68,6 @@ export class PowerCheck {
   #lastCall = 0;
   /** By the key of the target. */
   readonly #latest = new Map<string, TimedReading>();
-  /** A read of a disk that hangs keeps a thread of the pool, so there is only one at a time. */
-  #isReadingDisk = false;
 
   constructor(options: PowerCheckDeps) {
     this.#options = options;
@@ -177,19 +175,9 @@ export class PowerCheck {
     const promise = promiseByName(this.#options.cib(), node);
     if (promise === undefined) return { outcome: "error", reason: formatUnarmed(node) };
 
-    const reason = promise.disk === undefined ? undefined : await this.#slotProblem(promise.disk, node, timeoutMs);
+    const { disk } = promise;
+    const reason = disk === undefined ? undefined : await this.#options.slots.check({ disk, node, timeoutMs });
     return reason === undefined ? { outcome: "power", power: "on" } : { outcome: "error", reason };
-  }
-
-  async #slotProblem(disk: string, node: string, timeoutMs: number): Promise<string | undefined> {
-    const hangs = `The shared disk ${disk} does not respond.`;
-    if (this.#isReadingDisk) return hangs;
-
-    this.#isReadingDisk = true;
-    const check = checkSlot(disk, node).finally(() => {
-      this.#isReadingDisk = false;
-    });
-    return withDeadline(timeoutMs, (signal) => unlessAborted(check, signal)).catch(() => hangs);
   }
 
   /** Undefined if the device cannot identify the machine now. */
@@ -216,6 +204,7 @@ export function createPowerCheck(
     readonly plugins: Pick<PluginHost, "call">;
   },
   cluster: { readonly cib: Element; readonly standing: QuorumState | undefined },
+  slots: SbdSlots,
 ): PowerCheck {
   const { self, nodes, plugins } = deps;
   return new PowerCheck({
@@ -228,6 +217,7 @@ export function createPowerCheck(
       ),
     cib: () => cluster.cib,
     call: (call) => plugins.call("fence-device", call),
+    slots,
     incarnationOf: (node) => {
       const wanted = nodes.find(({ name }) => name === node)?.id;
       if (wanted === undefined) return remoteIncarnation(cluster.cib, node);

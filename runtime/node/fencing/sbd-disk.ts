@@ -8,16 +8,13 @@
 // Checked against sbd 1.5.1.
 
 import { constants } from "node:fs";
-import { type FileHandle, open, stat } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SbdSlotOrder } from "../../kernel/watchdog/types.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
+import type { Call } from "../../os/files/calls.ts";
+import { LARGEST_SECTOR } from "../../os/files/sector-calls.ts";
 
 const MAGIC = "SBD_SBD_";
 const VERSION = 2;
-const LARGEST_SECTOR = 4_096;
-/** The largest memory page, on arm64. */
-const LARGEST_PAGE = 65_536;
 const LARGEST_NAME = 63;
 /** Two nodes may claim the same free slot at once. The one that reads its own name after this delay owns it. */
 const CLAIM_MS = 2_000;
@@ -28,37 +25,43 @@ export const SBD_MESSAGE = { clear: 0, test: 1, reset: 2, off: 3, exit: 4, crash
 /** Messages that require a reset. */
 const RESET_MESSAGES: ReadonlySet<number> = new Set([SBD_MESSAGE.reset, SBD_MESSAGE.off, SBD_MESSAGE.crashdump]);
 
-/** An open disk. Calls must not overlap. */
+/** The first arguments of the calls on an open file. */
+type Handle = readonly [path: string, descriptor: number];
+
+/**
+ * An open disk. It may hang, so every access is a call to a file helper (docs/internals/hung-file-systems.md). Calls
+ * must not overlap.
+ */
 export class SbdDisk {
-  readonly #file: FileHandle;
   readonly #path: string;
-  /** One sector, aligned for direct I/O. */
-  #sector: Buffer;
+  readonly #call: Call;
+  readonly #handle: Handle;
+  readonly #signal: AbortSignal;
+  #sectorBytes = LARGEST_SECTOR;
   #slots = 0;
 
-  private constructor(file: FileHandle, path: string, sector: Buffer) {
-    this.#file = file;
+  private constructor(path: string, call: Call, handle: Handle, signal: AbortSignal) {
     this.#path = path;
-    this.#sector = sector;
+    this.#call = call;
+    this.#handle = handle;
+    this.#signal = signal;
   }
 
-  /** @throws Error with a message for the operator. */
-  static async open(path: string): Promise<SbdDisk> {
+  /** No write begins once `signal` has fired. @throws Error with a message for the operator. */
+  static async open(path: string, call: Call, signal: AbortSignal): Promise<SbdDisk> {
+    let disk: SbdDisk | undefined;
     try {
       // Bypass the page cache, which does not see the writes of other machines. A plain file is for tests on one
       // machine.
-      const isDisk = (await stat(path)).isBlockDevice();
+      const isDisk = (await call("stat", [path])).type === "block-device";
       const flags = constants.O_RDWR | constants.O_SYNC | (isDisk ? constants.O_DIRECT : 0);
-      const file = await open(path, flags);
-      try {
-        const disk = new SbdDisk(file, path, await alignedSector(file));
-        await disk.#readHeader();
-        return disk;
-      } catch (error) {
-        await file.close();
-        throw error;
-      }
+      const { pid, descriptor } = await call("open", [path, flags]);
+
+      disk = new SbdDisk(path, call, [`/proc/${pid}/fd/${descriptor}`, descriptor], signal);
+      await disk.#readHeader();
+      return disk;
     } catch (error) {
+      await disk?.close();
       if (systemCode(error) === "") throw error;
       throw new Error(`The shared disk ${path} cannot be opened: ${errorText(error)}.`);
     }
@@ -75,22 +78,23 @@ export class SbdDisk {
     const size = header.readUInt32BE(12);
     if (size < 512 || size > LARGEST_SECTOR)
       throw new Error(`The shared disk ${this.#path} has an unsupported sector size of ${size} bytes.`);
-    this.#sector = this.#sector.subarray(0, size);
+    this.#sectorBytes = size;
   }
 
   async #read(sector: number): Promise<Buffer> {
-    const { length } = this.#sector;
-    const { bytesRead } = await this.#file.read(this.#sector, 0, length, sector * length);
-    if (bytesRead !== length) throw new Error(`The shared disk ${this.#path} ends at sector ${sector}.`);
-    return this.#sector;
+    const length = this.#sectorBytes;
+    const bytes = await this.#call("readSector", [...this.#handle, sector * length, length]);
+    if (bytes.length !== length) throw new Error(`The shared disk ${this.#path} ends at sector ${sector}.`);
+    return bytes;
   }
 
   async #write(sector: number, first: number, name: string): Promise<void> {
-    const { length } = this.#sector;
-    this.#sector.fill(0);
-    this.#sector[0] = first;
-    this.#sector.write(name.slice(0, LARGEST_NAME), 1, "utf8");
-    await this.#file.write(this.#sector, 0, length, sector * length);
+    this.#signal.throwIfAborted();
+
+    const bytes = Buffer.alloc(this.#sectorBytes);
+    bytes[0] = first;
+    bytes.write(name.slice(0, LARGEST_NAME), 1, "utf8");
+    await this.#call("writeSector", [...this.#handle, sector * bytes.length, bytes]);
   }
 
   async find(node: string): Promise<number | undefined> {
@@ -128,8 +132,9 @@ export class SbdDisk {
     return { incarnation: target === undefined ? undefined : Number(target) };
   }
 
+  /** Never rejects: each write was synchronous. */
   async close(): Promise<void> {
-    await this.#file.close();
+    await this.#call("close", [...this.#handle]).catch(() => {});
   }
 }
 
@@ -140,63 +145,4 @@ function ownerOf(sector: Buffer): string | undefined {
 function textIn(sector: Buffer): string {
   const end = sector.indexOf(0, 1);
   return sector.toString("utf8", 1, end < 0 ? LARGEST_NAME + 1 : end);
-}
-
-/**
- * Direct I/O needs an aligned address, which Node.js does not guarantee, so one is found by trial.
- *
- * The sector shares its page with nothing else. If the node forks during a read and then writes to that page, Linux
- * (seen with 6.1) gives it a copy, and the data goes to the original: the read succeeds with the previous content, and
- * a reset message is missed. See open(2), "O_DIRECT".
- */
-async function alignedSector(file: FileHandle): Promise<Buffer> {
-  const room = Buffer.allocUnsafeSlow(2 * (LARGEST_PAGE + LARGEST_SECTOR));
-  for (let at = LARGEST_PAGE; at < LARGEST_PAGE + LARGEST_SECTOR; at += 8) {
-    const sector = room.subarray(at, at + LARGEST_SECTOR);
-    try {
-      await file.read(sector, 0, sector.length, 0);
-      return sector;
-    } catch (error) {
-      if (systemCode(error) !== "EINVAL") throw error;
-    }
-  }
-  throw new Error("The shared disk has sectors of more than 4096 bytes.");
-}
-
-/** Resolves with the reason if the disk or the slot is not there, or with that of `use`. */
-async function withSlot(
-  path: string,
-  node: string,
-  use: (disk: SbdDisk, slot: number) => Promise<string | undefined>,
-): Promise<string | undefined> {
-  let disk: SbdDisk | undefined;
-  try {
-    disk = await SbdDisk.open(path);
-    const slot = await disk.find(node);
-    return slot === undefined ? `${node} has no slot on the shared disk ${path}.` : await use(disk, slot);
-  } catch (error) {
-    return errorText(error);
-  } finally {
-    await disk?.close().catch(() => {});
-  }
-}
-
-/** Writes a reset request into a node's slot. Resolves with the reason if that failed. */
-export function sendReset(
-  { disk: path, node, incarnation }: Omit<SbdSlotOrder, "type" | "callId">,
-  from: string,
-): Promise<string | undefined> {
-  return withSlot(path, node, async (disk, slot) => {
-    await disk.send(slot, SBD_MESSAGE.reset, incarnation === undefined ? from : `${from} life ${incarnation}`);
-    const isKept = (await disk.resetRequest(slot)) !== undefined;
-    return isKept ? undefined : `The shared disk ${path} did not store the reset request for ${node}.`;
-  });
-}
-
-/** Does all that `sendReset` does, except to write. Resolves with the reason if that failed. */
-export function checkSlot(path: string, node: string): Promise<string | undefined> {
-  return withSlot(path, node, async (disk, slot) => {
-    await disk.resetRequest(slot);
-    return undefined;
-  });
 }

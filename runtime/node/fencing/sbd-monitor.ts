@@ -5,6 +5,7 @@ import type { Incarnation } from "../../kernel/membership/view.ts";
 import type { SbdSlotReading } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
+import type { Call } from "../../os/files/calls.ts";
 import { SBD_MESSAGE, SbdDisk } from "./sbd-disk.ts";
 
 const POLL_INTERVAL_MS = 1_000;
@@ -13,6 +14,8 @@ export interface SbdMonitorOptions {
   readonly path: string;
   readonly node: string;
   readonly incarnation: Incarnation;
+  /** Makes the calls on the disk. */
+  readonly call: Call;
   readonly intervalMs?: number;
   readonly onReading: (reading: SbdSlotReading) => void;
   /** The disk has become unreadable, or readable again. */
@@ -22,7 +25,7 @@ export interface SbdMonitorOptions {
 export class SbdMonitor {
   readonly path: string;
   readonly #options: SbdMonitorOptions;
-  #stopped = false;
+  readonly #running = new AbortController();
   #hasRead = false;
   #problem = "";
 
@@ -33,7 +36,11 @@ export class SbdMonitor {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#running.abort();
+  }
+
+  get #stopped(): boolean {
+    return this.#running.signal.aborted;
   }
 
   /**
@@ -44,13 +51,13 @@ export class SbdMonitor {
     while (!this.#stopped) {
       let disk: SbdDisk | undefined;
       try {
-        disk = await SbdDisk.open(this.path);
+        disk = await SbdDisk.open(this.path, this.#options.call, this.#running.signal);
         await this.#watch(disk, await disk.allocate(this.#options.node));
       } catch (error) {
         this.#report(errorText(error));
         await this.#pause();
       } finally {
-        await disk?.close().catch(() => {});
+        await disk?.close();
       }
     }
   }
@@ -80,7 +87,7 @@ export class SbdMonitor {
   }
 
   #report(problem: string): void {
-    if (problem === this.#problem) return;
+    if (problem === this.#problem || this.#stopped) return;
     this.#problem = problem;
     const recovered = "The shared disk for fencing can be read again.";
     this.#options.onProblem(

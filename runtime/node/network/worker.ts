@@ -16,6 +16,7 @@ import { MIN_MEMBER_LEVEL } from "../../kernel/release.ts";
 import type { WatchdogOrder } from "../../kernel/watchdog/types.ts";
 import { nowMs } from "../../os/clock.ts";
 import { errorText } from "../../os/errors.ts";
+import { openFileHelper } from "../../os/files/helper-process.ts";
 import { nameThread, yieldCpu } from "../../os/scheduling-priority.ts";
 import { realTimers } from "../../os/timers.ts";
 import { openTransport } from "../../plugin-host/transports.ts";
@@ -93,6 +94,8 @@ class NetworkThread {
   });
   #watchdog: ArmedWatchdog | undefined;
   #sbd: SbdMonitor | undefined;
+  /** This thread's own, so that the lease does not wait for the main thread. It starts with the first call. */
+  readonly #fileHelper = openFileHelper((text) => post({ type: "note", code: "file-helper", text }), { unref: true });
   /** The timeout that was requested when the watchdog was armed. */
   #wantedMs = 0;
   /** No resource runs here, according to the main thread's last message. */
@@ -306,6 +309,7 @@ class NetworkThread {
             path,
             node: start.self.id,
             incarnation: start.incarnation,
+            call: this.#fileHelper,
             onReading: (reading) => this.#driver.input({ type: "slot", ...reading }),
             onProblem: (text) => post({ type: "note", code: "shared-disk", text }),
           });

@@ -5,6 +5,7 @@ import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileDetails, FileType } from "../../../sdk/mod.ts";
 import { changeCalls } from "./change-calls.ts";
+import { readSector, writeSector } from "./sector-calls.ts";
 import { serviceCalls } from "./service-calls.ts";
 
 export interface FileFacts {
@@ -143,6 +144,13 @@ async function list(path: string, maxEntries: number): Promise<{ name: string; t
 
 const openFiles = new Map<number, fs.FileHandle>();
 
+/** `path`: the file's name in /proc. The same descriptor is another file in the next helper. */
+function openedFile(path: string, descriptor: number): fs.FileHandle {
+  const file = path === `/proc/${process.pid}/fd/${descriptor}` ? openFiles.get(descriptor) : undefined;
+  if (file === undefined) throw Object.assign(new Error("the node's file helper has ended"), { code: "EIO" });
+  return file;
+}
+
 const calls = {
   ...serviceCalls,
   ...changeCalls,
@@ -177,6 +185,10 @@ const calls = {
     openFiles.set(file.fd, file);
     return { pid: process.pid, descriptor: file.fd };
   },
+  readSector: async (path: string, descriptor: number, position: number, length: number) =>
+    await readSector(openedFile(path, descriptor), position, length),
+  writeSector: async (path: string, descriptor: number, position: number, bytes: Uint8Array) =>
+    await writeSector(openedFile(path, descriptor), position, bytes),
   async close(_path: string, descriptor: number) {
     const file = openFiles.get(descriptor);
     openFiles.delete(descriptor);

@@ -97,8 +97,11 @@ export function systemError({ code, message }: typeof ENDED): Error {
   return Object.assign(new Error(message), { code });
 }
 
-/** `onProblem` learns that no helper can start. The node then makes the calls itself, one at a time. */
-export function openFileHelper(onProblem: (text: string) => void): Call {
+/**
+ * `onProblem` learns that no helper can start. The node then makes the calls itself, one at a time. With `unref`, the
+ * helper does not keep this thread alive.
+ */
+export function openFileHelper(onProblem: (text: string) => void, { unref = false } = {}): Call {
   const oneAtATime = concurrencyLimit(1);
   let helper: HelperProcess | undefined;
   let retryAtMs = 0;
@@ -113,6 +116,7 @@ export function openFileHelper(onProblem: (text: string) => void): Call {
   const start = (): void => {
     try {
       helper = new HelperProcess([`${process.pid}`]);
+      if (unref) helper.unref();
       void helper.started.then((isReady) => isReady || onFailedStart());
     } catch {
       onFailedStart();

@@ -8,7 +8,7 @@ import type { Arguments, CallName, Results } from "./calls.ts";
  * with every change of the calls. Of Node.js, only the version of V8's serialisation counts: agents depend on the
  * helper, and must outlive an update.
  */
-export const PROTOCOL = `5/${serialize(undefined).toString("hex")}`;
+export const PROTOCOL = `6/${serialize(undefined).toString("hex")}`;
 
 /** In place of the node's pid: the helper makes the calls for services, and shares no descriptor with the node. */
 export const FOR_SERVICES = "services";

@@ -7,8 +7,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { PowerCheck } from "../../../../runtime/node/fencing/power-check.ts";
+import { SbdSlots } from "../../../../runtime/node/fencing/sbd-slots.ts";
 import { collectPowers, powersMessage } from "../../../../runtime/node/rpc/power-status.ts";
 import { runClock } from "../../../../runtime/os/clock.ts";
+import { callHere } from "../../../../runtime/os/files/calls.ts";
 import { NO_TIME, type PowerReading } from "../../../../runtime/protocol/peer/power-status.ts";
 import type { DeviceCall } from "../../../../runtime/services/calls.ts";
 import { rpcNetwork } from "../rpc/network.ts";
@@ -17,6 +19,7 @@ import { image } from "./sbd-image.ts";
 const device = (id: string, map: string): string =>
   `<primitive id="${id}" class="stonith" type="systole:dummy"><instance_attributes id="${id}-i"><nvpair id="${id}-m" name="pcmk_host_map" value="${map}"/></instance_attributes></primitive>`;
 
+const slots = new SbdSlots(callHere);
 const CIB = parseXml(
   `<cib><configuration><nodes/><resources>${device("all", "n1:1;n2:2;n3:3")}${device("banned", "n1:1;n3:3")}${device("two", "n2:7")}</resources>
 <constraints><rsc_location id="b" rsc="banned" node="n2" score="-INFINITY"/></constraints></configuration></cib>`,
@@ -26,6 +29,7 @@ test("each other node is checked through its eligible devices, one call at a tim
   const calls: DeviceCall[] = [];
   let underWay = 0;
   const check = new PowerCheck({
+    slots,
     self: "n2",
     nodes: () => ["n1", "n2", "n3"],
     cib: () => CIB,
@@ -63,6 +67,7 @@ test("each other node is checked through its eligible devices, one call at a tim
 test("a reading holds until its device is changed, or its node has restarted", async () => {
   const state = { cib: CIB, incarnation: 1 };
   const check = new PowerCheck({
+    slots,
     self: "n2",
     nodes: () => ["n1", "n2", "n3"],
     cib: () => state.cib,
@@ -134,7 +139,7 @@ test("the queried node queries the others, and an unresponsive one has no readin
 
 test("a reading that a busy BMC has skipped is no failure of the device, whatever its reason says", async () => {
   const call = async () => ({ outcome: "error", reason: "Later.", isBusy: true }) as const;
-  const readings = await new PowerCheck({ self: "n2", nodes: () => ["n1", "n2"], cib: () => CIB, call }).read();
+  const readings = await new PowerCheck({ slots, self: "n2", nodes: () => ["n1", "n2"], cib: () => CIB, call }).read();
   assert.deepEqual(
     readings.map(({ problem }) => problem),
     [NO_TIME],
@@ -145,6 +150,7 @@ test("a slow login is no failure if a fence would have time for it, and a dead d
   let [nowMs, loginMs] = [0, 25_000];
   t.mock.method(runClock, "nowMs", () => nowMs);
   const check = new PowerCheck({
+    slots,
     self: "n2",
     nodes: () => ["n1", "n2", "n3"],
     cib: () => CIB,
@@ -176,7 +182,13 @@ test("a watchdog with a shared disk works only while the node's slot can be read
 <resources><primitive id="dog" class="stonith" type="systole:watchdog"/></resources></configuration></cib>`);
 
   let cib = cibWith("15000");
-  const check = new PowerCheck({ self: "n2", nodes: () => ["n1", "n2"], cib: () => cib, call: () => assert.fail() });
+  const check = new PowerCheck({
+    slots,
+    self: "n2",
+    nodes: () => ["n1", "n2"],
+    cib: () => cib,
+    call: () => assert.fail(),
+  });
   const read = async () => (await check.read()).map(({ power }) => power ?? "fails").join();
   assert.equal(await read(), "on", "without a disk");
 

@@ -3,14 +3,19 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { sendReset } from "../../../../runtime/node/fencing/sbd-disk.ts";
 import { SbdMonitor } from "../../../../runtime/node/fencing/sbd-monitor.ts";
+import { SbdSlots } from "../../../../runtime/node/fencing/sbd-slots.ts";
+import { callHere } from "../../../../runtime/os/files/calls.ts";
 import { eventually } from "../../../eventually.ts";
 import { image, SECTOR } from "./sbd-image.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 /** The header can be read, the slot of n5 cannot. */
 const BROKEN = image(NODES).subarray(0, SECTOR * 8);
+
+function sendReset(target: { disk: string; node: string; incarnation: number }, from: string) {
+  return new SbdSlots(callHere).sendReset({ ...target, callId: 1, timeoutMs: 60_000 }, from);
+}
 
 function watching(t: TestContext, content: Buffer) {
   const directory = mkdtempSync(join(tmpdir(), "systole-slots-"));
@@ -22,6 +27,7 @@ function watching(t: TestContext, content: Buffer) {
     path,
     node: "n5",
     incarnation: 2,
+    call: callHere,
     intervalMs: 5,
     onReading: ({ isResetRequested }) => readings.push(isResetRequested),
     onProblem: (text) => problems.push(text),
