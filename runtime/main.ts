@@ -3,7 +3,6 @@
 //   configuration -> log, state directory, key -> store -> node machine (kernel and services) -> network thread
 //                 -> plugins -> the host that drives it all -> observers -> control API
 
-import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { type Access, OWNER } from "./api/access.ts";
 import { AclGate } from "./api/acl/gate.ts";
@@ -19,16 +18,12 @@ import { startRemoteService } from "./api/remote/service.ts";
 import { type ApiServerOptions, openApiServer } from "./api/server.ts";
 import { statusOf } from "./api/status-report.ts";
 import { ViewFormation } from "./api/view-formation.ts";
-import { emptyCib, versionOf } from "./kernel/cib/version.ts";
+import { versionOf } from "./kernel/cib/version.ts";
 import { STARVATION_FACTOR } from "./kernel/membership/contract.ts";
 import { longestLeaveMs } from "./kernel/membership/leave-time.ts";
-import type { Incarnation } from "./kernel/membership/view.ts";
 import { given } from "./kernel/objects.ts";
 import { FEATURE_LEVEL } from "./kernel/release.ts";
 import { isLarge } from "./model/capacity.ts";
-import { operationParameterNames } from "./model/cib/operation-parameters.ts";
-import { sharedRecord } from "./model/records/shared-record.ts";
-import { nodeAttribute, runningInstances } from "./model/status/instances.ts";
 import { NodeLosses } from "./model/status/losses.ts";
 import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
@@ -51,44 +46,34 @@ import { EventLog } from "./node/events/event-log.ts";
 import { FencingMemoryFile } from "./node/fencing/memory-file.ts";
 import { refuseBeforeReset } from "./node/fencing/watchdog-device.ts";
 import { restoreRecords } from "./node/lost-records.ts";
+import { clusterView, createMachine, type NodeStart } from "./node/machine.ts";
 import { openNetwork } from "./node/network/address-wait.ts";
 import { networkStart } from "./node/network/worker-settings.ts";
 import { NodeHost } from "./node/node-host.ts";
 import type { NodeEnd } from "./node/node-host-deps.ts";
 import { Observers } from "./node/observers.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
-import { sha256Hex } from "./node/planner/digests.ts";
 import { Planner } from "./node/planner/planner.ts";
-import { timedSchedule } from "./node/planner/plans.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
-import { nodesFor } from "./node/remote/placement.ts";
 import { noteCleanStop, noteStart } from "./node/restarts.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
-import { openStore, STORE_DIRECTORY, type StoreInitial } from "./node/store/store.ts";
+import { openStore, STORE_DIRECTORY } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
-import { machineBootId } from "./os/boot-id.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
 import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
-import { md5Hex } from "./os/md5.ts";
 import { nativeProblem } from "./os/native.ts";
 import type { Workload } from "./os/processes/v8-flags.ts";
 import { type ServiceManager, takeServiceManager } from "./os/sd-notify.ts";
 import { lockStateDirectory } from "./os/state-directory.ts";
 import { findGroups } from "./os/system-names.ts";
-import { localZone, momentNow } from "./os/time-zone.ts";
 import { realTimers } from "./os/timers.ts";
-import { buildVersion, releaseVersion } from "./os/version.ts";
+import { buildVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
-import type { ClusterView } from "./plugin-host/contracts.ts";
-import { createPluginHost, recordedResources } from "./plugin-host/mod.ts";
+import { createPluginHost } from "./plugin-host/mod.ts";
 import type { Finding } from "./protocol/peer/health-check.ts";
-import { createNode, type NodeMachine } from "./services/node.ts";
-import type { NodeMachineConfig } from "./services/node-config.ts";
-import { machineObservers } from "./services/observers.ts";
-import type { TicketSnapshot } from "./services/tickets/snapshot.ts";
-import { createValidator, quorumUnder, wantedVoters } from "./services/validation.ts";
+import type { NodeMachine } from "./services/node.ts";
 
 export interface RunningNode {
   readonly log: ProcessLog;
@@ -116,76 +101,12 @@ interface ProcessParts {
 /** Run in reverse order. */
 type Closers = (() => Promise<void> | void)[];
 
-interface NodeStart {
-  readonly incarnation: Incarnation;
-  readonly startedEpochMs: number;
-  readonly ticketFile: TicketFile;
-  readonly tickets: TicketSnapshot | undefined;
-  /** Monotonic. */
-  readonly startedMs: number;
-}
-
 function exitPromise() {
   let onEnd: (end: NodeEnd) => void = () => {};
   const ended = new Promise<NodeEnd>((resolve) => {
     onEnd = resolve;
   });
   return { ended, onEnd };
-}
-
-function createMachine(
-  config: NodeConfig,
-  start: NodeStart,
-  initial: StoreInitial,
-  planner: Planner,
-  observers: Observers,
-  memory: Pick<NodeMachineConfig, "startRecords" | "fencingMemory" | "restart">,
-): NodeMachine {
-  const cib = initial.cib ?? emptyCib();
-  return createNode(
-    {
-      self: config.self.id,
-      incarnation: start.incarnation,
-      nodes: config.nodes,
-      voters: wantedVoters(config.quorum, { cluster: config.cluster }),
-      kernel: {
-        quorum: (cib) => quorumUnder(cib, config.quorum, momentNow()),
-        hash: sha256Hex,
-        validateConfiguration: createValidator(config.quorum, momentNow),
-        persistTimeoutMs: config.persistTimeoutMs,
-        mainSilenceMs: config.mainSilenceMs,
-      },
-      observers: machineObservers(observers),
-      schedule: timedSchedule,
-      plansInBackground: (cib) => planner.usesThread(cib),
-      hasIdleAgents: true,
-      md5Hex,
-      cluster: config.cluster,
-      random: Math.random,
-      detectionTimeoutMs: config.detectionTimeoutMs,
-      runId: randomUUID(),
-      epochMs: start.startedEpochMs,
-      boot: machineBootId(),
-      recorded: recordedResources(config.stateDirectory),
-      ...memory,
-      tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
-      version: releaseVersion(),
-      timeZoneOffsetMinutes: localZone,
-      gatherMonitors: config.gatherMonitors,
-    },
-    { ...initial, cib },
-  );
-}
-
-/** The cluster as plugins may see it. */
-function clusterView(machine: NodeMachine, losses: NodeLosses): ClusterView {
-  return {
-    nodes: (resource) => nodesFor(resource, machine.cib, machine.standing).map((node) => losses.annotate(node)),
-    instances: (resource) => runningInstances(machine.cib, resource, machine.standing, momentNow()),
-    attribute: (node, name) => nodeAttribute(machine.cib, node, name, momentNow()),
-    record: (resource) => sharedRecord(machine.cib, resource),
-    operationParameters: (resource) => operationParameterNames(machine.cib, resource),
-  };
 }
 
 /**
@@ -456,7 +377,7 @@ async function assemble(
     mainSilenceMs,
     longestLeaveMs: longestLeaveMs(config),
     onEnd(end) {
-      if (end.code === EXIT.ok) noteCleanStop(bootMemory, start.incarnation);
+      if (end.code === EXIT.ok) noteCleanStop(bootMemory);
       onEnd(end);
     },
     self: self.id,

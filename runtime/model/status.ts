@@ -12,6 +12,8 @@ import { propertiesIn } from "./cib/properties.ts";
 import { keptAddress, remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
 import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
+import { RESTART_FAULTS, restartFaultOf } from "./fencing/restarts.ts";
+import { fenceObstacleIn, unsettledIncarnation } from "./fencing/waits.ts";
 import { historiesOf } from "./history/entries.ts";
 import { cycleWarnings } from "./order-cycles.ts";
 import { patchFailure, patchStatus } from "./records/patch-turn.ts";
@@ -120,7 +122,13 @@ export function* statusSteps(
   // The watchdogs are the device of a cluster that has only the property.
   const devices = configured.devices || Number(properties.watchdogsFence);
   const { localNode, unfenceable } = extras;
-  const statuses = nodeStatuses(nodes, histories, { coordinator, localNode, fencing, unfenceable });
+  const statuses = nodeStatuses(nodes, histories, {
+    coordinator,
+    localNode,
+    fencing,
+    unfenceable,
+    epochMs: extras.epochMs ?? 0,
+  });
   const shown = withWriteProblems(withReports(withUncleanMarks(histories, statuses), nodes), cib);
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
@@ -330,6 +338,7 @@ interface NodeStatusContext {
   readonly localNode: string | undefined;
   readonly fencing: boolean;
   readonly unfenceable: StatusExtras["unfenceable"];
+  readonly epochMs: number;
 }
 
 function nodeStatuses(
@@ -339,7 +348,9 @@ function nodeStatuses(
 ): NodeStatus[] {
   const running = new Map<string, number>();
   const stopFailed = new Map<string, string>();
+  const awaitingFence = new Set<string>();
   for (const history of histories) {
+    if (history.awaitsFence) awaitingFence.add(history.node);
     if (history.activity.role !== "Stopped") running.set(history.node, (running.get(history.node) ?? 0) + 1);
     if (history.needsFence) stopFailed.set(history.node, history.id);
   }
@@ -354,6 +365,7 @@ function nodeStatuses(
         connection: node.connection,
         leftRunning: node.leftRunning,
         restartedUnclean: node.restartedUnclean,
+        waitingFence: waitingFenceOf(node, awaitingFence.has(node.name), context.epochMs),
         unfenceable: gap?.text,
         fenceAdvice: gap?.advice,
         diskFreeBelowMiB: diskFreeBelowMiB(node.attributes),
@@ -375,6 +387,21 @@ function nodeStatuses(
     const reason = failed === undefined ? node.reason : `${failed} could not be stopped there`;
     return { id: node.id, name: node.name, kind, state, ...given({ reason }), ...flags };
   });
+}
+
+function waitingFenceOf(
+  { state, nodeState }: NodeFacts,
+  isBlocked: boolean,
+  epochMs: number,
+): NodeStatus["waitingFence"] {
+  const obstacle = state === "online" ? fenceObstacleIn(nodeState) : undefined;
+  if (obstacle === undefined) return undefined;
+
+  const earlier = unsettledIncarnation(nodeState);
+  const fault = earlier === undefined ? undefined : restartFaultOf(nodeState, earlier, epochMs);
+  if (fault !== undefined)
+    return { cause: `it has restarted without a clean stop, and ${RESTART_FAULTS[fault]}`, obstacle };
+  return isBlocked ? { cause: "a stop has failed there", obstacle } : undefined;
 }
 
 function kindOf({ type, connection }: NodeFacts): NodeStatus["kind"] {

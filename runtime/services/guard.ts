@@ -17,7 +17,7 @@ import { RESTART } from "../model/fencing/restarts.ts";
 import { FENCE_WAITS } from "../model/fencing/waits.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
-import { cleanlyStoppedIncarnation, holdOf } from "../model/records/cluster-stop.ts";
+import { holdOf } from "../model/records/cluster-stop.ts";
 import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
@@ -34,6 +34,7 @@ import { OWN_REQUEST } from "../model/watchdog.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
+import { isVacated, recordedFootprint } from "./footprint.ts";
 import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
 import { ISSUED_EPOCH, OWNER, remoteState, remoteStates, SILENCE } from "./remote/node-state.ts";
@@ -150,10 +151,10 @@ function mayChangeState(id: string, previous: Element, next: Element): boolean {
   const after = nodeState(next, id);
   if (before === after) return true;
   // Allows `cluster start` without a node that stopped with the cluster.
-  if (before === undefined) return cleanlyStoppedIncarnation(previous, id) !== undefined;
+  if (before === undefined) return recordedFootprint(previous, id).runs === "nothing";
   // A member is probed again if its history is deleted; an absent node cannot be.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
-  if (after === undefined) return isDown(before) && leftRunning.length === 0;
+  if (after === undefined) return isDown(before) && isVacated(previous, id);
   const stillRunning = new Set(leftRunning.length === 0 ? [] : activeResources(next, id));
   return (
     MEMBERSHIP.every((name) => before.attributes[name] === after.attributes[name]) &&

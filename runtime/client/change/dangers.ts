@@ -12,7 +12,7 @@ import { degradations } from "../../model/status/reports.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { isDown } from "../../services/controller/status/node-states.ts";
+import { mayRunAnything } from "../../services/footprint.ts";
 import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
 import { unseenDangers } from "../remote/unseen.ts";
 import { isManaged } from "../resources/state.ts";
@@ -45,7 +45,8 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
     cause: `it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first`,
   }));
   const unclean = nodeStates(after)
-    .filter((state) => state.attributes["in_ccm"] === "false" && !state.attributes["remote_node"] && !isDown(state))
+    .filter(({ attributes }) => attributes["in_ccm"] === "false" && !attributes["remote_node"])
+    .filter(({ attributes }) => mayRunAnything(after, attributes["id"] ?? ""))
     .map(({ attributes }) => ({
       node: attributes["uname"],
       cause: "it was lost, or has restarted without a clean stop",

@@ -6,11 +6,10 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, isSeen, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
-import { emptyRemoteNodes } from "../../model/records/cluster-stop.ts";
-import { remoteStopOf } from "../../model/records/kept-state.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { recordedFootprint } from "../../services/footprint.ts";
 import type { CibPair } from "../change/types.ts";
 
 /** For the stop of the last member. */
@@ -36,7 +35,7 @@ function exposedNodes(cib: Element): NodeStatus[] {
   const { fencingEnabled, startupFencing } = propertiesOf(cib, momentNow());
   if (!fencingEnabled || !startupFencing || isPartialView(cib)) return [];
 
-  const isRecorded = (name: string) => emptyRemoteNodes(cib).includes(name) || remoteStopOf(cib, name) !== undefined;
+  const isRecorded = (name: string) => recordedFootprint(cib, name).runs !== "anything";
   const names = [...remoteKeyRecords(cib).keys()].filter(
     (name) => remoteNodes(cib).get(name)?.kind === "remote" && !isConnected(cib, name) && !isRecorded(name),
   );

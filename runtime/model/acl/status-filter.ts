@@ -90,7 +90,8 @@ class StatusFilter {
     const visible = this.#visibleNodes.get(node.name);
     if (visible === undefined) return undefined;
 
-    const { reason, connection, leftRunning, restartedUnclean, unfenceable, fenceAdvice, ...readable } = visible;
+    const { reason, connection, leftRunning, restartedUnclean, waitingFence, unfenceable, fenceAdvice, ...readable } =
+      visible;
     const knowsFencing = unfenceable === node.unfenceable;
     return {
       ...readable,
@@ -102,6 +103,7 @@ class StatusFilter {
         connection: shownConnection(node, connection),
         leftRunning: node.leftRunning && { ...node.leftRunning, resources: leftRunning?.resources ?? visible.running },
         restartedUnclean: node.restartedUnclean,
+        waitingFence: node.waitingFence,
         unfenceable: node.unfenceable && (knowsFencing ? unfenceable : `${HIDDEN_ADVICE.cause} ${HIDDEN_ADVICE.fix}`),
         fenceAdvice: node.fenceAdvice && (knowsFencing ? fenceAdvice : HIDDEN_ADVICE),
       }),

@@ -32,7 +32,7 @@ export type RestartFault = "no-records" | "programs" | "crash-loop" | "probe";
 export const RESTART_FAULTS: Readonly<Record<RestartFault, string>> = {
   "no-records": "it cannot tell which of its operations were unfinished",
   programs: "it could not end the programs of its unfinished operations",
-  "crash-loop": `it has restarted ${LOOP_RESTARTS} times within ${LOOP_PERIOD_MS / 60_000} minutes`,
+  "crash-loop": `it has done so ${LOOP_RESTARTS} times within ${LOOP_PERIOD_MS / 60_000} minutes`,
   probe: "the probe of a service that it had started gave no answer",
 };
 

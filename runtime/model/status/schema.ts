@@ -57,6 +57,17 @@ const NodeStatusSchema = Type.Object({
   restartedUnclean: Type.Optional(
     Type.Literal(true, { description: "It is pending, because it was not fenced after a failure." }),
   ),
+  waitingFence: Type.Optional(
+    Type.Object(
+      {
+        cause: Type.String(),
+        obstacle: Type.Enum(["quorum", "turn"], {
+          description: "The others would lose quorum without it, or another member is fenced first.",
+        }),
+      },
+      { description: "Present for an online member whose fence is due, but has to wait." },
+    ),
+  ),
   leftRunning: Type.Optional(
     Type.Object(
       {

@@ -1,15 +1,13 @@
 // A node's directory in a memory file system. Like the services, it outlasts the process and the state directory, but
-// not the boot. It has a copy of the state file of each resource that may run, and the log of the node's processes.
+// not the boot. It has a copy of the state file of each resource that may run, the log of the node's processes, and its memory of fencing.
 
 import { createHash, randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Check } from "typebox/schema";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { isOurs } from "../../os/processes/marks.ts";
 import { bootId } from "../../os/processes/proc.ts";
-import { type RunLog, runLogSchema } from "../../services/run-log.ts";
 import { STARTED_KEY } from "../../services/start-records/records.ts";
 import { instanceFileName } from "../capabilities/instance-file.ts";
 import { openStateStore } from "../capabilities/state.ts";
@@ -47,17 +45,6 @@ export class BootMemory {
   write(name: string, text: string): boolean {
     this.#write(join(this.#directory, name), text);
     return this.read(name) === text;
-  }
-
-  /** Changes the log of the node's processes. Undefined if it cannot be kept. */
-  updateRunLog(next: (log: RunLog | undefined) => RunLog): RunLog | undefined {
-    const file = join(this.#directory, "runs");
-    const read = () => {
-      const log = tryOrUndefined((): unknown => this.#isSafe() && JSON.parse(readFileSync(file, "utf8")));
-      return Check(runLogSchema, log) ? log : undefined;
-    };
-    this.#write(file, JSON.stringify(next(read())));
-    return read();
   }
 
   /** Follows a change of a state file. Never throws. */

@@ -16,8 +16,8 @@ import { withoutExpectedVotes } from "../../model/records/quorum.ts";
 import { type Roster, rosterEdit, rosterOf } from "../../model/records/roster.ts";
 import { clusterRecordEdit } from "../../model/records/safety-state.ts";
 import { sharedRecordRemovals } from "../../model/records/shared-record.ts";
-import { isDown } from "../controller/status/node-states.ts";
 import { ARBITER, committedVoters, formatVoters, hasMajority, VOTERS } from "../controller/voters.ts";
+import { mayRunAnything } from "../footprint.ts";
 import { commanded } from "./node-changes.ts";
 
 /** The properties that were set for the former voters. */
@@ -73,10 +73,7 @@ export function survivingHalfEdits(cib: Element, { view, primaryNumber }: Quorum
 
   const absent = [...voters.keys()].filter((id) => !survivors.includes(id));
   const isRemoved = (id: NodeId) => entryOf(rosterOf(cib)?.removed ?? [], id) !== undefined;
-  const isOff = (id: NodeId) => {
-    const state = nodeState(cib, `${id}`);
-    return state === undefined ? isRemoved(id) : isDown(state);
-  };
+  const isOff = (id: NodeId) => (nodeState(cib, `${id}`) === undefined ? isRemoved(id) : !mayRunAnything(cib, `${id}`));
   if (!absent.some(isRemoved) || !absent.every(isOff)) return [];
 
   // This view may have founded the present era, too.

@@ -24,9 +24,8 @@ import {
 } from "../../model/node-list.ts";
 import { linksIn, outdatedEntries, type Roster } from "../../model/records/roster.ts";
 import { sameText } from "../../model/values/text.ts";
-import { activeResources } from "../controller/status/history.ts";
-import { isDown } from "../controller/status/node-states.ts";
 import { committedVoters, hasMajority, votesIn } from "../controller/voters.ts";
+import { keptServicesOf, mayRunAnything } from "../footprint.ts";
 import { isUnstarted } from "./admission.ts";
 import type { Refusal, RosterCommand } from "./contract.ts";
 
@@ -235,13 +234,12 @@ function runsNothing(roster: Roster, node: NodeEntry, cib: Element): boolean {
 }
 
 export function whyNotDown(cib: Element, { id, name }: NodeEntry): string | undefined {
-  const state = nodeState(cib, `${id}`);
-  if (state === undefined || !isDown(state)) {
-    const what = state === undefined ? "has not been seen since the cluster started" : "is lost";
+  if (mayRunAnything(cib, `${id}`)) {
+    const what = nodeState(cib, `${id}`) === undefined ? "has not been seen since the cluster started" : "is lost";
     const how = `Run "systole fence ${name}", or make sure that it is off and run "systole fence confirm ${name}"`;
     return `${name} ${what}, and services may still run there. ${how}.`;
   }
-  const left = activeResources(cib, `${id}`);
+  const left = keptServicesOf(cib, `${id}`);
   if (left.length === 0) return undefined;
   const how = `Start ${name}, end any maintenance, and stop it without --keep-services. If it cannot come back, run "systole fence ${name}"`;
   return `${name} has stopped, but ${left.join(", ")} may still run there. ${how}.`;

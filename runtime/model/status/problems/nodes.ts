@@ -30,11 +30,13 @@ function sharedDiskProblems({ name, state, attributes, fenceAdvice }: NodeStatus
 }
 
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
-  const { state, leftRunning, connection } = node;
+  const { state, leftRunning, connection, waitingFence } = node;
   const isGuest = connection?.host !== undefined;
   // A guest returns with the member that has left it, which has its own problem.
   const isLeftByHost = isGuest && status.nodes.some((other) => other.kind === "member" && other.leftRunning);
   if (leftRunning !== undefined) return isLeftByHost ? [] : [problem("node-left-running", node, leftRunning)];
+  if (waitingFence !== undefined)
+    return [problem("fence-waits", node.name, waitingFence), ...restrictions(status, node)];
   if (state === "online") return restrictions(status, node);
 
   const unknown = isRemote(node) && !lacksQuorum(status) ? unknownOn(status.resources, node.name) : [];

@@ -85,7 +85,10 @@ function failureProblem(
   unfenced: readonly string[],
 ): Problem {
   const blockedOn = resource.activities.find(({ blocked }) => blocked)?.node;
-  if (blockedOn !== undefined) return problem("resource-blocked", history, blockedOn);
+  // A probe alone blocks only while a fence waits, which is a problem of the node.
+  const hasFailedStop = history.operations.some(({ operation }) => operation !== "probe");
+  const isWaiting = status.nodes.some(({ name, waitingFence }) => name === blockedOn && waitingFence !== undefined);
+  if (blockedOn !== undefined && (hasFailedStop || !isWaiting)) return problem("resource-blocked", history, blockedOn);
 
   const failedOn = resource.activities.filter(({ failed }) => failed).map(({ node }) => node);
   if (!isDown && failedOn.length === 0) return problem("resource-failures", history);

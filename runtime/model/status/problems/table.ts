@@ -170,6 +170,14 @@ const PROBLEMS = {
         : `None is needed: the cluster stops ${node.connection.host}, or fences its node, and then recovers by itself.`,
     node: node.name,
   }),
+  "fence-waits": (node: string, { cause, obstacle }: NonNullable<NodeStatus["waitingFence"]>) => ({
+    ...critical(
+      `${node} has to be fenced, but ${obstacle === "quorum" ? "the quorum needs it" : "another node is fenced first"}`,
+    ),
+    cause: `The fence is due because ${cause}. Resources that are in doubt there stay blocked, and the others run on.`,
+    fix: `${node} is fenced as soon as ${obstacle === "quorum" ? "the others have quorum without it: start the missing nodes" : "that has succeeded"}. To avoid the fence, first clear the cause, or reboot ${node}.`,
+    node,
+  }),
   "node-offline": (node: string, fence: FencingRecord | undefined) => ({
     ...offline(node),
     cause: fence && phrases.lastFenceText(fence),

@@ -5,63 +5,33 @@
 // the configuration, to survive a cluster restart: INCARNATION.MACHINE.BOOT, or INCARNATION alone if the boot is
 // unknown.
 
-import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, View, ViewMember } from "../../../kernel/membership/view.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { FEATURES } from "../../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten, type Moment } from "../../../model/cib/moment.ts";
-import { configSection } from "../../../model/cib/sections.ts";
-import { statusBoot } from "../../../model/fencing/boots.ts";
+import { type BootMark, formatBootMark, statusBoot } from "../../../model/fencing/boots.ts";
 import { CUT_OFF, LAST_BOOT, nodeRecord, nodeRecordEdits } from "../../../model/records/node-records.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { readDevices } from "../../fencer/devices.ts";
 import { areStorageDevices } from "../../fencer/storage-fencing.ts";
+import { cutOffMarks, footprintOf } from "../../footprint.ts";
 import type { ConfiguredNode } from "../status/node-states.ts";
-
-/** Cached, because they are read after every step. */
-const knownMarks = new WeakMap<Element, ReadonlyMap<string, string>>();
-
-function marksIn(cib: Element): ReadonlyMap<string, string> {
-  const nodes = configSection(cib, "nodes");
-  if (nodes === undefined) return new Map();
-  let marks = knownMarks.get(nodes);
-  if (marks === undefined) {
-    const found = childrenNamed(nodes, "node").flatMap(({ attributes: { id = "" } }) => {
-      const mark = nodeRecord(cib, id, CUT_OFF);
-      return mark === undefined ? [] : [[id, mark] as const];
-    });
-    marks = new Map(found);
-    knownMarks.set(nodes, marks);
-  }
-  return marks;
-}
-
-/** MACHINE.BOOT, or "" if unknown. */
-function bootIn(text: string | undefined): string {
-  return text?.split(".").slice(1).join(".") ?? "";
-}
-
-function hasRebooted(cib: Element, id: string, mark: string): boolean {
-  const before = bootIn(mark);
-  const now = statusBoot(cib, id);
-  return before !== "" && now !== "" && before !== now;
-}
 
 /**
  * The cut-off incarnation, unless the machine has rebooted since. It may equal `incarnation`, if that hung and another
  * coordinator cut it off.
  */
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
-  const mark = marksIn(cib).get(`${id}`);
-  if (mark === undefined || hasRebooted(cib, `${id}`, mark)) return undefined;
-  const cutOff = Number.parseInt(mark, 10);
+  const footprint = footprintOf(cib, `${id}`);
+  const cutOff = footprint.runs === "cut-off" ? footprint.mark.incarnation : Number.NaN;
   return cutOff <= incarnation ? cutOff : undefined;
 }
 
 /** True if the mark names this boot: MACHINE.BOOT, or "" if unknown. */
 export function isCutOffOnBoot(cib: Element, id: NodeId, incarnation: Incarnation, boot: string): boolean {
-  return cutOffBefore(cib, id, incarnation) !== undefined && bootIn(marksIn(cib).get(`${id}`)) === boot;
+  return cutOffBefore(cib, id, incarnation) !== undefined && cutOffMarks(cib).get(`${id}`)?.boot === boot;
 }
 
 /** Such a member stays down without a further fence: it reads its mark (fence-reaction.ts). */
@@ -83,21 +53,23 @@ export function markEdits(
   if (isByWatchdog) return [];
   if (!areStorageDevices(cib, device)) return nodeRecordEdits(cib, `${id}`, CUT_OFF, undefined);
   // The status has no boot for a node unseen since the cluster started.
-  const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), bootIn(marksIn(cib).get(`${id}`))];
-  const boot = boots.find((one) => one !== undefined && one !== "");
-  return nodeRecordEdits(cib, `${id}`, CUT_OFF, boot === undefined ? `${incarnation}` : `${incarnation}.${boot}`);
+  const boots = [statusBoot(cib, `${id}`), nodeRecord(cib, `${id}`, LAST_BOOT), cutOffMarks(cib).get(`${id}`)?.boot];
+  const boot = boots.find((candidate) => candidate !== undefined && candidate !== "") ?? "";
+  return nodeRecordEdits(cib, `${id}`, CUT_OFF, formatBootMark({ incarnation, boot }));
 }
 
 /** Recovery must wait for a mark to commit, or the next coordinator would let that node unfence itself. */
 export function hasUncommittedMark(committed: Element, working: Element): boolean {
-  const known = marksIn(committed);
-  return [...marksIn(working)].some(([id, mark]) => known.get(id) !== mark);
+  const known = cutOffMarks(committed);
+  const isKnown = (id: string, { incarnation, boot }: BootMark) =>
+    Object.is(known.get(id)?.incarnation, incarnation) && known.get(id)?.boot === boot;
+  return [...cutOffMarks(working)].some(([id, mark]) => !isKnown(id, mark));
 }
 
 /** Removes the marks of nodes that have rebooted. */
 export function outdatedMarks(cib: Element): readonly CibEdit[] {
-  const outdated = [...marksIn(cib)].filter(([id, mark]) => hasRebooted(cib, id, mark));
-  return outdated.flatMap(([id]) => nodeRecordEdits(cib, id, CUT_OFF, undefined));
+  const outdated = [...cutOffMarks(cib).keys()].filter((id) => footprintOf(cib, id).runs !== "cut-off");
+  return outdated.flatMap((id) => nodeRecordEdits(cib, id, CUT_OFF, undefined));
 }
 
 /** Cached, because it is read after every step. */
@@ -140,6 +112,6 @@ export function hasStaleBoot(committed: Element, working: Element, nodes: readon
 
 /** The advice for a node that was cut off and has not rebooted, if so. */
 export function formatRebootNeeded(cib: Element, id: NodeId, name: string): string | undefined {
-  if (cutOffBefore(cib, id, Number.POSITIVE_INFINITY) === undefined) return undefined;
+  if (footprintOf(cib, `${id}`).runs !== "cut-off") return undefined;
   return `${name} was cut off from its storage. It runs no services until its machine has rebooted. Reboot ${name}, and start the node`;
 }

@@ -1,11 +1,10 @@
 // Guards the transient attribute "maintenance", which `stop --keep-services` sets.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { nodeState } from "../../../model/cib/status-section.ts";
 import { isTrue } from "../../../model/values/text.ts";
+import { keptServicesOf } from "../../footprint.ts";
 import type { RequestOutcome } from "../../messages.ts";
-import { activeResources } from "../status/history.ts";
-import { type ConfiguredNode, isDown } from "../status/node-states.ts";
+import type { ConfiguredNode } from "../status/node-states.ts";
 import { refuseKeepServices } from "./kept-services.ts";
 
 /** A null value deletes the attribute. */
@@ -23,8 +22,7 @@ export function refuseMaintenanceChange(
 
 /** The node would be fenced for its healthy services. Without fencing, they would start a second time. */
 function refuseEnd(cib: Element, { id, name }: ConfiguredNode): RequestOutcome | undefined {
-  const state = nodeState(cib, `${id}`);
-  const services = state !== undefined && isDown(state) ? activeResources(cib, `${id}`) : [];
+  const services = keptServicesOf(cib, `${id}`);
   if (services.length === 0) return undefined;
 
   const remedy = `Start Systole on ${name}. If it cannot come back, run "systole fence ${name}"`;

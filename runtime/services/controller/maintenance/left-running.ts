@@ -12,12 +12,13 @@ import { nodeState, nodeStatePath } from "../../../model/cib/status-section.ts";
 import { ENTRY, historiesOf, lastOperationId, STATUS } from "../../../model/history/entries.ts";
 import { type KeptState, keptStateOf } from "../../../model/records/kept-state.ts";
 import { attributeEdit } from "../../attributes/edits.ts";
+import { keptServicesOf } from "../../footprint.ts";
 import { isConnection } from "../../remote/messages.ts";
 import { identityIn } from "../../start-records/reported.ts";
 import type { GraphAction } from "../../transition.ts";
 import { type ControllerContext, configurationOf } from "../effects.ts";
-import { activeResources, isActive, isPromoted, isPromotedOn } from "../status/history.ts";
-import { type ConfiguredNode, DOWN, INCARNATION, isDown } from "../status/node-states.ts";
+import { isActive, isPromoted, isPromotedOn } from "../status/history.ts";
+import { type ConfiguredNode, DOWN, INCARNATION } from "../status/node-states.ts";
 
 /** The absent node that still runs what this action would activate. */
 export function nodeWithLeftover(
@@ -27,8 +28,7 @@ export function nodeWithLeftover(
 ): ConfiguredNode | undefined {
   if (primitive === undefined || isConnection(primitive)) return undefined;
   return nodes.find(({ id }) => {
-    const state = nodeState(cib, `${id}`);
-    if (state === undefined || !isDown(state) || !activeResources(cib, `${id}`).includes(primitive.id)) return false;
+    if (nodeState(cib, `${id}`) === undefined || !keptServicesOf(cib, `${id}`).includes(primitive.id)) return false;
     // A clone may run on every node, but must not get an extra promoted instance.
     return operation === "promote" ? isPromotedOn(cib, `${id}`, primitive.id) : !isCloned(cib, primitive.id);
   });

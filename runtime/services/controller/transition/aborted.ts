@@ -5,12 +5,10 @@
 // them. Unlike in Pacemaker, it also completes the notifications of what a fence has stopped or demoted.
 
 import type { Element } from "../../../kernel/cib/element.ts";
-import { nodeState } from "../../../model/cib/status-section.ts";
 import { isNative } from "../../executor/ocf.ts";
+import { isVacated } from "../../footprint.ts";
 import type { NodeKey, Operation, OperationResult } from "../../operation.ts";
 import type { GraphAction } from "../../transition.ts";
-import { activeResources } from "../status/history.ts";
-import { isDown } from "../status/node-states.ts";
 import type { PendingOperation } from "./pending-operations.ts";
 import type { TransitionRun } from "./run.ts";
 
@@ -26,16 +24,11 @@ export function isNotifiedFailure({ operation, status }: OperationResult): boole
   return status !== "cancelled" && hasNotifications(operation) && !isNative(operation.resource);
 }
 
-function isDownAndEmpty(cib: Element, nodeId: string): boolean {
-  const state = nodeState(cib, nodeId);
-  return state !== undefined && isDown(state) && activeResources(cib, nodeId).length === 0;
-}
-
 export class AbortedTransitions {
   readonly #runs = new Map<number, TransitionRun>();
 
   add(run: TransitionRun, cib: Element): void {
-    run.abort((nodeId) => isDownAndEmpty(cib, nodeId));
+    run.abort((nodeId) => isVacated(cib, nodeId));
     if (!run.isOver) this.#runs.set(run.number, run);
   }
 

@@ -9,7 +9,7 @@ import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { promiseOfNode } from "../../../model/watchdog.ts";
-import { isDown } from "../../controller/status/node-states.ts";
+import { mayRunAnything } from "../../footprint.ts";
 import type { LeaseMessage } from "../../remote/messages.ts";
 import { waitMsFor } from "../wait-time.ts";
 import { watchFence } from "./records.ts";
@@ -120,8 +120,8 @@ export class RemoteWaits {
 
   #hasLostMember(cib: Element, { view }: QuorumState): boolean {
     return this.#config.nodes.some(({ id }) => {
-      const state = nodeState(cib, `${id}`);
-      return state !== undefined && !isDown(state) && !view.members.some((member) => member.id === id);
+      const isSeen = nodeState(cib, `${id}`) !== undefined;
+      return isSeen && mayRunAnything(cib, `${id}`) && !view.members.some((member) => member.id === id);
     });
   }
 }

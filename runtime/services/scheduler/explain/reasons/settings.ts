@@ -94,6 +94,10 @@ function blockedReasons(cluster: Cluster, instance: Instance): Reason[] {
   const holder = hasFailed(instance) ? instance : (copiesOf(instance).find(isUnreadable) ?? instance);
   const failure = instance.frozen === "failed" ? openFailure(holder) : undefined;
   if (failure === undefined) return [];
+  const waiting = holder.facts.find(({ fence }) => fence === "waits")?.node;
+  if (waiting !== undefined)
+    return [worded(failure, phrase`${phraseOf(failure)}, and it is blocked while the fence of ${waiting.name} waits`)];
+
   const cleanup = commandLine("resource", "cleanup", instance.primitive.id);
   const rule = holder.facts.some(({ spared }) => spared)
     ? "it has never run as configured, so no node is fenced"
