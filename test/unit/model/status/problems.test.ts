@@ -90,6 +90,10 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
     { quorum: { ...QUORATE, arbiter: { votes: false, text: "no vote" } } },
     ["arbiter-unavailable"],
   ],
+  "a fence that waits": [
+    { nodes: nodes({ n2: { waitingFence: { cause: "a stop has failed there", obstacle: "quorum" } } }) },
+    ["fence-waits"],
+  ],
   "a lost shared disk": [
     { nodes: nodes({ n3: { attributes: { "systole-unfenceable": "disk" } } }) },
     ["shared-disk-lost"],
