@@ -80,14 +80,13 @@ test("a clone uses the node only for an instance that has no other", () => {
   assert.equal(placed("web ip", ...clone(3), ...follower, lost("n1")), "n1+n2+n3 n2");
 });
 
-const DATABASE = [
-  ...["primitive db ocf:pacemaker:Stateful", "clone dbs of db promotable=true", "score master-db n1 100"],
-  ...["primitive ip", "colocate ip with dbs INFINITY with-rsc-role=Promoted", lost("n1")],
-];
+const CLONE = ["primitive db ocf:pacemaker:Stateful", "clone dbs of db promotable=true", "score master-db n1 100"];
+const DATABASE = [...CLONE, "primitive ip", "colocate ip with dbs INFINITY with-rsc-role=Promoted", lost("n1")];
 const CANDIDATE = "score master-db n2 10";
 
 test("an instance there is promoted only if no other may be, and a primary there stays", () => {
   const replicas = ["n1", "n2", "n3"].map((node) => runs("db", node));
+  assert.equal(placed("db", ...CLONE, lost("n1"), CANDIDATE), "n1+n2*+n3");
   assert.equal(placed("db ip", ...DATABASE, CANDIDATE), "n1+n2*+n3 n2");
   assert.equal(placed("db ip", ...DATABASE, ...replicas, CANDIDATE, "ran db promote n2 0"), "n1+n2*+n3 n2");
   assert.equal(placed("db ip", ...DATABASE, ...replicas), "n1*+n2+n3 n1");
