@@ -157,3 +157,66 @@ test("PostgreSQL is upgraded from the previous release without a restart, and fa
   await cluster.powerOff(three);
   await write(await promotedOn(cluster, two, 2, (on) => on !== "n3"), [one, two]);
 });
+
+test("a writer loses nothing when node processes crash, and only a crash loop gets a node fenced", {
+  skip,
+}, async (t) => {
+  const { cluster, one, two, three, own, sql } = await replicating(t, () => PROGRAM);
+  const postmaster = () =>
+    readFileSync(join(own["n1"]?.["dataDirectory"] ?? "", "postmaster.pid"), "utf8").split("\n")[0];
+  const fenced = () => cluster.watch.events.filter(({ code }) => code === "fenced").map(({ node }) => node);
+  const crash = async (...nodes: readonly ClusterNode[]) => {
+    for (const node of nodes) cluster.signal(node, "SIGKILL");
+    await Promise.all(nodes.map((node) => cluster.ended(node)));
+    for (const node of nodes) cluster.start(node);
+  };
+
+  const writes = { acknowledged: 0, failed: 0, isOn: true };
+  const server = "host=10.99.1.1,10.99.1.2,10.99.1.3 user=postgres target_session_attrs=read-write connect_timeout=5";
+  const writer = (async () => {
+    while (writes.isOn) {
+      const insert = `${BINARIES}/psql -XAtq "${server}" -c "INSERT INTO patients VALUES (0)"; sleep 0.2`;
+      writes[(await cluster.attempt("client", insert)).code === 0 ? "acknowledged" : "failed"] += 1;
+    }
+  })();
+  t.after(() => {
+    writes.isOn = false;
+  });
+
+  // The primary's node, a node that the quorum needs, and then all.
+  const before = postmaster();
+  await crash(one);
+  await cluster.together(one, two, three);
+  await promotedOn(cluster, one, 3, (on) => on === "n1");
+
+  await cluster.sh(three, "systole stop");
+  await cluster.ended(three);
+  await crash(two);
+  await cluster.together(one, two);
+  await promotedOn(cluster, two, 2, (on) => on === "n1");
+  cluster.start(three);
+  await cluster.together(one, two, three);
+  await promotedOn(cluster, three, 3);
+
+  await crash(one, two, three);
+  await cluster.together(one, two, three);
+  await promotedOn(cluster, two, 3, (on) => on === "n1");
+  assert.deepEqual([fenced(), postmaster(), writes.failed], [[], before, 0]);
+
+  // In the middle of a promotion.
+  const since = cluster.watch.events.length;
+  await cluster.sh(two, "systole resource move db-everywhere n3 --promoted --yes --no-wait");
+  await cluster.event("n3 is being promoted", since, { code: "promote", node: "n3" });
+  await crash(three);
+  await cluster.together(one, two, three);
+  const primary = await promotedOn(cluster, two, 3);
+
+  writes.isOn = false;
+  await writer;
+  const primaries = cluster.nodes.filter((node) => sql(node, "SELECT pg_is_in_recovery()") === "f");
+  assert.deepEqual([fenced(), primaries], [[], [primary]]);
+  assert.ok(writes.acknowledged > 0 && Number(sql(primary, count)) >= 1_000 + writes.acknowledged);
+
+  await crash(one);
+  await cluster.event("n1 is fenced", since, { code: "fenced", node: "n1" });
+});

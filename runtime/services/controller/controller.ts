@@ -329,6 +329,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
     const sameView = before?.view.id.number === quorumState.view.id.number && before.established;
     if (this.#writer === undefined) this.#takeOver(this.#cib);
     else if (!sameView) this.#writer.viewChanged(this.#cib);
+    if (!sameView) this.#fences.viewChanged();
     if (!sameView) this.#engine.viewChanged(quorumState.view.members, this.#nowMs);
     this.#planning.atOnce(sameView ? "the quorum has changed" : "the view has changed");
   }

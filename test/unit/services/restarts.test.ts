@@ -7,6 +7,7 @@ import { transientAttribute } from "../../../runtime/services/attributes/edits.t
 import { logAfterCleanStop, logAfterStart, restartReportOf } from "../../../runtime/services/run-log.ts";
 import { location, type Setup, service, settledCluster } from "../client/what-if/fixtures.ts";
 import { type Cluster, EPOCH_MS } from "./cluster.ts";
+import { StorageCluster } from "./storage-cluster.ts";
 
 const SETTLE_MS = 60_000;
 const GROUP = `<group id="site">${service("address")}${service("web")}</group>`;
@@ -178,4 +179,20 @@ test("only the third restart within ten minutes is a crash loop, and a clean sto
     [loops(1, 2), loops(1, 2, 10), loops(1, 2, 11), loops(1, 2, "stop", 3, 4), loops(1, 20, 21, 22)],
     [false, true, false, false, true],
   );
+});
+
+test("with storage fencing, it keeps its services if it has its key, and is fenced if that cannot be read", () => {
+  for (const isReadable of [true, false]) {
+    const cluster = new StorageCluster();
+    const sinceMs = cluster.nowMs;
+    cluster.recordedOn = () => [{ id: "web", class: "ocf", provider: "systole", type: "dummy" }];
+    if (!isReadable) cluster.devices.set("scsi", "fails");
+    restart(cluster, 2, { since: 1 });
+
+    const isFenced = cluster.whenEvent({ code: "node-unclean", node: "n2" }, sinceMs) !== undefined;
+    assert.deepEqual(
+      [isFenced, cluster.whenDone({ action: "stop", resource: "web" }, sinceMs)],
+      [!isReadable, undefined],
+    );
+  }
 });

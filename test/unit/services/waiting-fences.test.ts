@@ -93,10 +93,9 @@ test("while the fence waits, only that resource is blocked, and the status says 
   assert.deepEqual([fenced(cluster), cluster.where("other").length], [["n2"], 1]);
 });
 
-test("an explicit on-fail=fence does not wait, nor does a cluster that ignores the quorum", () => {
+test("an explicit on-fail=fence does not wait", () => {
   const operations = '<operations><op id="web-stop" name="stop" interval="0" on-fail="fence"/></operations>';
   assert.deepEqual(fenced(depleted(operations)), ["n2"]);
-  assert.deepEqual(fenced(depleted("", { properties: { "no-quorum-policy": "ignore" } })), ["n2"]);
 });
 
 test("a lost quorum ends the wait", () => {

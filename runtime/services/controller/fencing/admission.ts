@@ -33,7 +33,7 @@ export interface Restart {
 export interface AdmissionDeps {
   readonly config: ControllerConfig;
   readonly incarnations: OpenIncarnations;
-  readonly fences: Pick<Fences, "isFencing" | "lastOff">;
+  readonly fences: Pick<Fences, "isFencing" | "lastOff" | "hasFailedUnfencing">;
   readonly quorumState: () => QuorumState | undefined;
   /** With the uncommitted status. */
   readonly cib: () => Element;
@@ -140,14 +140,16 @@ export class Admission {
   }
 
   #faultOf(member: ViewMember): RestartFault | undefined {
-    const { incarnations, cib, epochMs } = this.#deps;
+    const { incarnations, fences, cib, epochMs } = this.#deps;
     const earlier = incarnations.earlier(member.id, member.incarnation);
     if (earlier === undefined) return undefined;
 
     // A clean stop accounts for all that its probes have found.
     const state = nodeState(cib(), `${member.id}`);
     if (this.#isStopping(member) && !hasDoubts(state, earlier)) return undefined;
-    return restartFaultOf(state, earlier, epochMs());
+
+    // Its probes wait for its unfencing.
+    return restartFaultOf(state, earlier, epochMs()) ?? (fences.hasFailedUnfencing(member.id) ? "probe" : undefined);
   }
 
   #obstacles(): (member: ViewMember) => FenceObstacle | undefined {
@@ -171,8 +173,6 @@ export class Admission {
     const { config, cib, properties } = this.#deps;
     const quorumState = this.#deps.quorumState();
     if (config.votes === undefined || quorumState === undefined) return [];
-    // The services then need no quorum, only a node.
-    if (properties().noQuorumPolicy === "ignore") return staying.length === 1 ? staying : [];
 
     const hasArbiter = config.votes.hasArbiter();
     const inputs = [quorumState, properties(), hasArbiter, staying.join()];

@@ -53,6 +53,8 @@ export class Fences {
   readonly #unmarked = new Map<NodeId, { readonly incarnation: Incarnation; readonly device: string | undefined }>();
   /** The last incarnation of each node whose fence has ended during this term as coordinator. */
   readonly #witnessed = new Map<NodeId, Incarnation>();
+  /** The members whose last unfencing in this view has failed. */
+  readonly #unregistered = new Set<NodeId>();
   readonly #waiting: { readonly target: string; readonly respond: Respond }[] = [];
   #isPrimary = false;
 
@@ -83,6 +85,14 @@ export class Fences {
   isFencing(id: NodeId): boolean {
     for (const target of this.#targets.values()) if (target.id === id) return target.isOff;
     return false;
+  }
+
+  hasFailedUnfencing(id: NodeId): boolean {
+    return this.#unregistered.has(id);
+  }
+
+  viewChanged(): void {
+    this.#unregistered.clear();
   }
 
   isFencingRemote(name: string): boolean {
@@ -123,6 +133,9 @@ export class Fences {
     const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target)?.incarnation ?? 0);
     this.#targets.delete(record.target);
     this.#remoteTargets.delete(record.target);
+    if (node !== undefined && ok) this.#unregistered.delete(node.id);
+    else if (node !== undefined && record.action === "on" && this.#isPrimary) this.#unregistered.add(node.id);
+
     if (ok && node !== undefined && record.action !== "on") {
       this.#incarnations.close(node.id, incarnation);
       this.#off.set(node.id, Math.max(incarnation, this.#off.get(node.id) ?? 0));

@@ -10,7 +10,7 @@ const PARTS = {
   release: ["current", "old-first", "old-rest", "old"],
   action: ["idle", "move", "failed-stop", "loss"],
   victims: ["actor", "coordinator", "two", "all"],
-  fault: ["none", "late", "loop", "programs", "mute", "device", "partition", "power"],
+  fault: ["none", "late", "loop", "programs", "mute", "device", "partition", "power", "undo"],
 } as const;
 
 export type Crash = { readonly [Part in keyof typeof PARTS]: (typeof PARTS)[Part][number] } & {
@@ -55,7 +55,7 @@ export function* allCrashes(pattern: RegExp, every: number, seed: number): Gener
   for (const name of random.shuffled(names)) {
     const first = parseCrash(`${name}0@${seed}`);
     const isRedundant = first.victims === "two" && first.cluster !== "trio";
-    if (isRedundant || (first.release === "old" && !pattern.source.includes("old\\/"))) continue;
+    if (isRedundant || (first.release === "old" && !/\bold\b(?!-)/.test(pattern.source))) continue;
 
     for (let step = 0; step < MAX_STEPS[first.action]; step += 1)
       if (pattern.test(`${name}${step}`) && random.chance(1 / every)) yield { ...first, step };

@@ -180,6 +180,9 @@ export class CrashPlay {
     else if (action !== "idle") this.#standby = active;
     if (this.#standby !== undefined) this.#submit(standbyEdits, active);
     if (actors[step] === undefined) world.queue.runUntil(world.nowMs + CALM_MS, () => actors[step] !== undefined);
+
+    // An agent that has just been called has to begin.
+    world.queue.runUntil(world.nowMs + 0.001, () => false);
     return actors[step];
   }
 
@@ -214,6 +217,7 @@ export class CrashPlay {
       node.startAfter(delayMs);
     };
 
+    if (fault === "undo" && this.#standby !== undefined) this.#submit(onlineEdits, this.#standby);
     first.agents.hasHungPrograms = fault === "programs";
     first.agents.hasHungMonitors = fault === "mute";
     for (const node of victims) restart(node, fault === "late" || fault === "device" ? FAULT_MS / 2 : RESTART_MS);
@@ -261,7 +265,7 @@ export class CrashPlay {
   /** A crash loop alone blocks nothing. */
   #isFaulty(node: Computer): boolean {
     const { hasHungMonitors, hasHungPrograms } = node.agents;
-    const isBlind = node.settings.isLastRelease && this.#rules.excused.has(node);
+    const isBlind = this.#rules.outdated.has(node) && node.boots === 1;
     return hasHungMonitors || hasHungPrograms || isBlind || (node.programs.failing && node.active().length > 0);
   }
 

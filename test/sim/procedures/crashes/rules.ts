@@ -10,7 +10,9 @@ export class FenceRules implements Checker {
   readonly name = "fence-against-rules";
   readonly sees = ["event", "fence-cause", "power", "access", "ended"] as const;
   /** Until their next boot: the nodes with a fault that only a fence cures. */
-  readonly excused = new Set<Computer>();
+  readonly #excused = new Set<Computer>();
+  /** They have crashed on the last release. */
+  readonly outdated = new Set<Computer>();
   readonly #world: World;
   readonly #crash: Crash;
   /** Their fence has begun, so it is retried until it succeeds. */
@@ -29,12 +31,14 @@ export class FenceRules implements Checker {
     if (node === undefined) return undefined;
 
     if (seen.seen === "power") this.#forget(node);
-    if (seen.seen === "fence-cause" || (seen.seen === "access" && !seen.hasAccess)) this.excused.add(node);
+    if (seen.seen === "fence-cause" || (seen.seen === "access" && !seen.hasAccess)) this.#excused.add(node);
     if (seen.seen === "ended" && !seen.clean && node.power === "on") this.#crashed(node);
     if (seen.seen !== "event") return undefined;
 
     const target = this.#world.members.find(({ name }) => name === seen.event.node);
     if (target === undefined) return undefined;
+    // The probes of a node that cannot be unfenced never answer.
+    if (seen.event.code === "fence-failed" && this.#world.storage !== undefined) this.#excused.add(target);
     if (["fenced", "fence-failed"].includes(seen.event.code)) this.#running.delete(target);
     return seen.event.code === "fence-begins" && seen.event.severity !== "info"
       ? this.#begins(node, target)
@@ -42,13 +46,14 @@ export class FenceRules implements Checker {
   }
 
   #forget(node: Computer): void {
-    for (const set of [this.excused, this.#sentenced, this.#running, this.#restarts]) set.delete(node);
+    for (const set of [this.#excused, this.#sentenced, this.#running, this.#restarts]) set.delete(node);
   }
 
   #crashed(node: Computer): void {
     const restarts = (this.#restarts.get(node) ?? 0) + 1;
     this.#restarts.set(node, restarts);
-    if (restarts >= 3 || (node.settings.isLastRelease && this.#crash.release !== "old")) this.excused.add(node);
+    if (restarts >= 3) this.#excused.add(node);
+    if (node.settings.isLastRelease && this.#crash.release !== "old") this.outdated.add(node);
   }
 
   #begins(coordinator: Computer, target: Computer): string | undefined {
@@ -60,7 +65,7 @@ export class FenceRules implements Checker {
     if (answers(target) || !isBound) this.#sentenced.add(target);
     if (!answers(target) || !quorate || !isBound) return undefined;
 
-    if (!this.excused.has(target) && !wasSentenced)
+    if (!this.#excused.has(target) && !this.outdated.has(target) && !wasSentenced)
       return `${target.name} answers, and has no fault that needs a fence`;
 
     const [other] =
