@@ -8,7 +8,9 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterNode, configuration, PROGRAM } from "../lab/cluster.ts";
+import { attempt } from "../lab/command.ts";
 import { untilDisksRest } from "../lab/idle-disks.ts";
 import { requires } from "../lab/requires.ts";
 import { LATEST_RELEASE, releaseMissing, releaseProgram } from "../releases.ts";
@@ -175,8 +177,10 @@ test("a writer loses nothing when node processes crash, and only a crash loop ge
   const server = "host=10.99.1.1,10.99.1.2,10.99.1.3 user=postgres target_session_attrs=read-write connect_timeout=5";
   const writer = (async () => {
     while (writes.isOn) {
-      const insert = `${BINARIES}/psql -XAtq "${server}" -c "INSERT INTO patients VALUES (0)"; sleep 0.2`;
-      writes[(await cluster.attempt("client", insert)).code === 0 ? "acknowledged" : "failed"] += 1;
+      const insert = [`${BINARIES}/psql`, "-XAtq", server, "-c", "INSERT INTO patients VALUES (0)"];
+      const { code } = await attempt([...(cluster.networks?.enter(two.id) ?? []), ...insert]);
+      writes[code === 0 ? "acknowledged" : "failed"] += 1;
+      await sleep(200);
     }
   })();
   t.after(() => {
