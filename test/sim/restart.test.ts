@@ -42,6 +42,7 @@ test("a node that is asked to stop while it counts as lost stops once it is admi
   assert.ok(first !== undefined && second !== undefined);
   // Its next incarnation is a member, but waits for a fence that fails.
   world.devices.failing = true;
+  second.agents.hasHungPrograms = true;
   second.processEnds(false, "killed");
   await passTime(world, world.nowMs + 10_000);
   const { life } = second;

@@ -90,7 +90,7 @@ export const SERVICES_PATCHES = {
     ),
   ],
   "unseen-node-taken-as-down": [
-    replace("services/guard.ts", "cleanlyStoppedIncarnation(previous, id) !== undefined", "true"),
+    replace("services/guard.ts", 'recordedFootprint(previous, id).runs === "nothing"', "true"),
     insert(
       "services/roster/coordinator.ts",
       'addNode(roster, command, facts); if ("refused" in next) return next;«»',

@@ -63,14 +63,16 @@ for (const [count, victims] of [
 ] as const) {
   test(`a stop that fails on all of ${count} nodes gets ${victims} fenced, one at a time`, () => {
     const cluster = settledCluster({ count, resources: clone("cache", { priority: "0" }) + service("web") });
+    // One plan has all failures.
+    cluster.planMs = 50;
     failStops(cluster, "cache");
     setPair(cluster, metaOf("clone", "cache-clone"), "target-role", "Stopped");
     settle(cluster);
 
-    const fences = cluster.events.filter(({ code }) => code === "fence-begins" || code === "fenced");
-    const targets = fences.map(({ node }) => node);
-    assert.equal(new Set(fenced(cluster)).size, victims);
-    assert.ok(targets.every((node, at) => at === 0 || node === targets[at - 1] || fences[at - 1]?.code === "fenced"));
+    const [first = "", second, ...others] = new Set(fenced(cluster));
+    const offMs = cluster.whenDone({ action: "power-off", node: first }) ?? assert.fail("nobody was fenced");
+    assert.deepEqual([second === undefined ? 1 : 2, others], [victims, []]);
+    if (second !== undefined) assert.ok((cluster.whenEvent({ code: "fence-begins", node: second }) ?? 0) > offMs);
     assert.deepEqual([cluster.where("web").length, cluster.doubles], [1, []]);
   });
 }

@@ -8,8 +8,8 @@ import type { Moment } from "../../../model/cib/moment.ts";
 import { nodeAttributes } from "../../../model/cib/node-attributes.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import { holdOf } from "../../../model/records/cluster-stop.ts";
+import { KEPT_SERVICES, KEPT_STATE, nodeRecord } from "../../../model/records/node-records.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import { recordedFootprint } from "../../footprint.ts";
 
 /** Reads only the configuration, because a starting node has no status. */
 export function sparedNodes(cib: Element, moment: Moment, nodes: readonly QuorumNode[]): SparedNode[] {
@@ -27,5 +27,6 @@ function causeOf(cib: Element, moment: Moment, { id, name }: QuorumNode): string
   if (isTrue(nodeAttributes(configurationAt(cib, moment), `${id}`).get("maintenance")))
     return `${name} is in maintenance`;
 
-  return recordedFootprint(cib, `${id}`).runs === "named" ? `${name} has left services running` : undefined;
+  const hasKeptServices = [KEPT_STATE, KEPT_SERVICES].some((record) => nodeRecord(cib, `${id}`, record) !== undefined);
+  return hasKeptServices ? `${name} has left services running` : undefined;
 }

@@ -22,7 +22,7 @@ const OTHERS = [
   "trio/power/current/move/two/mute/12",
   "depleted/power/current/move/actor/programs/9",
   "depleted/power/old-rest/move/actor/none/9",
-  "trio/storage/current/loss/coordinator/none/1",
+  "trio/storage/current/loss/actor/none/1",
   "trio/storage/current/move/actor/device/5",
   "trio/watchdog/old-first/move/actor/none/4",
   "pair/sharedDisk/current/move/all/none/11",
