@@ -55,13 +55,12 @@ import { Observers } from "./node/observers.ts";
 import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { Planner } from "./node/planner/planner.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
-import { noteCleanStop, noteStart } from "./node/restarts.ts";
+import { logRun } from "./node/restarts.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { openStore, STORE_DIRECTORY } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
 import { SystemdStatus, statusLine } from "./node/systemd-status.ts";
 import { epochMs, nowMs } from "./os/clock.ts";
-import { EXIT } from "./os/errors.ts";
 import { type Log, logFailedRequest, openLog, type ProcessLog } from "./os/log.ts";
 import { nativeProblem } from "./os/native.ts";
 import type { Workload } from "./os/processes/v8-flags.ts";
@@ -74,6 +73,7 @@ import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import { createPluginHost } from "./plugin-host/mod.ts";
 import type { Finding } from "./protocol/peer/health-check.ts";
 import type { NodeMachine } from "./services/node.ts";
+import { machineObservers } from "./services/observers.ts";
 
 export interface RunningNode {
   readonly log: ProcessLog;
@@ -326,9 +326,13 @@ async function assemble(
   const { store, bootMemory, fencingMemory } = await openState(config, log, closers);
   const planner = openPlanner(log, closers);
   const { observers, ...shared } = openObservers(parts, closers);
-  const restart = noteStart(bootMemory, start.incarnation, parts.hasPrograms);
-  const memory = { startRecords: () => plugins.startRecords(), fencingMemory: fencingMemory.saved, restart };
-  const machine: NodeMachine = createMachine(config, start, store.initial, planner, observers, memory);
+  const { ended, onEnd } = exitPromise();
+  const machine: NodeMachine = createMachine(config, start, store.initial, planner, {
+    observers: machineObservers(observers),
+    startRecords: () => plugins.startRecords(),
+    fencingMemory: fencingMemory.saved,
+    restart: logRun(bootMemory, start.incarnation, parts.hasPrograms, ended),
+  });
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -362,7 +366,6 @@ async function assemble(
   plugins.trust.lockChanged(machine.cib);
   const redactor = new Redactor(plugins, secrets);
 
-  const { ended, onEnd } = exitPromise();
   const host: NodeHost = new NodeHost({
     machine,
     network,
@@ -376,10 +379,7 @@ async function assemble(
     nodes,
     mainSilenceMs,
     longestLeaveMs: longestLeaveMs(config),
-    onEnd(end) {
-      if (end.code === EXIT.ok) noteCleanStop(bootMemory);
-      onEnd(end);
-    },
+    onEnd,
     self: self.id,
     version: buildVersion(),
     redact,

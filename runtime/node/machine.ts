@@ -15,11 +15,9 @@ import type { ClusterView } from "../plugin-host/contracts.ts";
 import { recordedResources } from "../plugin-host/mod.ts";
 import { createNode, type NodeMachine } from "../services/node.ts";
 import type { NodeMachineConfig } from "../services/node-config.ts";
-import { machineObservers } from "../services/observers.ts";
 import type { TicketSnapshot } from "../services/tickets/snapshot.ts";
 import { createValidator, quorumUnder, wantedVoters } from "../services/validation.ts";
 import type { NodeConfig } from "./config/config.ts";
-import type { Observers } from "./observers.ts";
 import { sha256Hex } from "./planner/digests.ts";
 import type { Planner } from "./planner/planner.ts";
 import { timedSchedule } from "./planner/plans.ts";
@@ -41,8 +39,7 @@ export function createMachine(
   start: NodeStart,
   initial: StoreInitial,
   planner: Planner,
-  observers: Observers,
-  memory: Pick<NodeMachineConfig, "startRecords" | "fencingMemory" | "restart">,
+  parts: Pick<NodeMachineConfig, "observers" | "startRecords" | "fencingMemory" | "restart">,
 ): NodeMachine {
   const cib = initial.cib ?? emptyCib();
   return createNode(
@@ -58,7 +55,6 @@ export function createMachine(
         persistTimeoutMs: config.persistTimeoutMs,
         mainSilenceMs: config.mainSilenceMs,
       },
-      observers: machineObservers(observers),
       schedule: timedSchedule,
       plansInBackground: (cib) => planner.usesThread(cib),
       hasIdleAgents: true,
@@ -70,7 +66,7 @@ export function createMachine(
       epochMs: start.startedEpochMs,
       boot: machineBootId(),
       recorded: recordedResources(config.stateDirectory),
-      ...memory,
+      ...parts,
       tickets: start.tickets ?? start.ticketFile.inherit(cib, config.self.id),
       version: releaseVersion(),
       timeZoneOffsetMinutes: localZone,

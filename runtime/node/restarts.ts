@@ -6,28 +6,24 @@ import type { Incarnation } from "../kernel/membership/view.ts";
 import type { RestartReport } from "../model/fencing/restarts.ts";
 import { tryParseJson } from "../model/values/text.ts";
 import { epochMs } from "../os/clock.ts";
+import { EXIT } from "../os/errors.ts";
 import type { BootMemory } from "../plugin-host/mod.ts";
 import { logAfterCleanStop, logAfterStart, type RunLog, restartReportOf, runLogSchema } from "../services/run-log.ts";
 
 /** Without ".json", which names the resources in the boot memory. */
 const FILE = "runs";
 
-function readLog(memory: BootMemory): RunLog | undefined {
-  const log = tryParseJson(memory.read(FILE) ?? "");
-  return Check(runLogSchema, log) ? log : undefined;
-}
-
-/** Undefined if the log cannot be kept. */
-export function noteStart(
+/** Notes the start of an incarnation, and later its clean stop. Undefined if the log cannot be kept. */
+export function logRun(
   memory: BootMemory,
   incarnation: Incarnation,
   hasPrograms: boolean,
+  ended: Promise<{ readonly code: number }>,
 ): RestartReport | undefined {
-  const log = logAfterStart(readLog(memory), incarnation, uptime() * 1_000);
-  return memory.write(FILE, JSON.stringify(log)) ? restartReportOf(log, hasPrograms, epochMs()) : undefined;
-}
+  const before = tryParseJson(memory.read(FILE) ?? "");
+  const log = logAfterStart(Check(runLogSchema, before) ? before : undefined, incarnation, uptime() * 1_000);
+  const write = (next: RunLog) => memory.write(FILE, JSON.stringify(next));
 
-export function noteCleanStop(memory: BootMemory): void {
-  const log = readLog(memory);
-  if (log !== undefined) memory.write(FILE, JSON.stringify(logAfterCleanStop(log)));
+  void ended.then(({ code }) => code === EXIT.ok && write(logAfterCleanStop(log)));
+  return write(log) ? restartReportOf(log, hasPrograms, epochMs()) : undefined;
 }

@@ -59,9 +59,16 @@ test("while its fence fails, a cluster stop is refused and a node stop warns", a
   await cluster.give(first, configuration(cluster, { resources: dummy("app"), power: { bootId: "another" } }));
   await cluster.runs(first, "app");
 
-  cluster.signal(third, "SIGKILL");
-  await cluster.ended(third);
-  cluster.start(third);
+  // Only a crash loop needs the fence.
+  for (let restart = 0; restart < 3; restart += 1) {
+    cluster.signal(third, "SIGKILL");
+    await cluster.ended(third);
+    cluster.start(third);
+    await cluster.until(
+      "n3 runs again",
+      () => cluster.log(third, 1_000).split("has started in").length > restart + 2 || undefined,
+    );
+  }
   await eventually(() => cluster.status(first)?.nodes.some((node) => node.restartedUnclean), "n3 waits for its fence");
 
   const refusal = await cluster.systole(first, "cluster", "stop", "--yes", "--json");

@@ -29,6 +29,16 @@ export interface RestartReport {
  */
 export type RestartFault = "no-records" | "programs" | "crash-loop" | "probe";
 
+/**
+ * What follows the restart of a member. `probing`: its start records are not all probed yet. `waiting`: its fence is
+ * due, but has to wait. `settled`: its earlier incarnation is accounted for.
+ */
+export interface Restart {
+  readonly stage: "probing" | "waiting" | "fencing" | "settled";
+  readonly earlier: Incarnation;
+  readonly fault?: RestartFault | undefined;
+}
+
 export const RESTART_FAULTS: Readonly<Record<RestartFault, string>> = {
   "no-records": "it cannot tell which of its operations were unfinished",
   programs: "it could not end the programs of its unfinished operations",

@@ -9,7 +9,7 @@ import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { memoize } from "../../../kernel/objects.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
-import { hasDoubts, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
+import { hasDoubts, type Restart, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
 import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn } from "../../../model/fencing/waits.ts";
 import { historiesOf, isLastFailure } from "../../../model/history/entries.ts";
 import { unfencingTasks } from "../../fencer/storage-fencing.ts";
@@ -19,16 +19,6 @@ import { cutOffBefore } from "./cut-off.ts";
 import type { Fences } from "./fences.ts";
 import type { OpenIncarnations } from "./incarnations.ts";
 import { neededMembers } from "./needed-members.ts";
-
-/**
- * What follows the restart of a member. `probing`: its start records are not all probed yet. `waiting`: its fence is
- * due, but has to wait. `settled`: its earlier incarnation is accounted for.
- */
-export interface Restart {
-  readonly stage: "probing" | "waiting" | "fencing" | "settled";
-  readonly earlier: Incarnation;
-  readonly fault?: RestartFault | undefined;
-}
 
 export interface AdmissionDeps {
   readonly config: ControllerConfig;

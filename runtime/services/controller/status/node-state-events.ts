@@ -1,10 +1,9 @@
 // The event for a change of a member's state.
 
 import type { View } from "../../../kernel/membership/view.ts";
-import { RESTART_FAULTS } from "../../../model/fencing/restarts.ts";
+import { RESTART_FAULTS, type Restart } from "../../../model/fencing/restarts.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { ControllerContext } from "../effects.ts";
-import type { Restart } from "../fencing/admission.ts";
 import { formatRebootNeeded } from "../fencing/cut-off.ts";
 import { formatLeft } from "../messages.ts";
 import { activeResources, unreadableResources } from "./history.ts";

@@ -10,7 +10,7 @@ const skip = releaseMissing(LATEST_RELEASE);
 
 /** With the finding that each has if all nodes run the last release. */
 const FAULTS_OF_RELEASE = {
-  "trio/power/current/idle/actor/none/0": "fence-against-rules",
+  "trio/power/current/idle/actor/none/0": "service-disturbed",
   "depleted/power/current/idle/actor/none/0": "fence-against-rules",
   "depleted/power/current/failed-stop/all/none/3": "fence-against-rules",
   "pair/power/current/move/all/undo/22": "active-twice",
