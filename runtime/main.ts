@@ -70,9 +70,9 @@ import { findGroups } from "./os/system-names.ts";
 import { realTimers } from "./os/timers.ts";
 import { buildVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
+import type { PluginHost } from "./plugin-host/contracts.ts";
 import { createPluginHost } from "./plugin-host/mod.ts";
 import type { Finding } from "./protocol/peer/health-check.ts";
-import type { NodeMachine } from "./services/node.ts";
 import { machineObservers } from "./services/observers.ts";
 
 export interface RunningNode {
@@ -268,14 +268,32 @@ async function openServers(deps: ServerDeps, hello: ApiServerOptions["hello"]): 
   };
 }
 
-/** What earlier processes have left. */
-async function openState(config: NodeConfig, log: Log, closers: Closers) {
+/** Creates the state machine from what earlier processes have left. */
+async function openMachine(
+  config: NodeConfig,
+  start: NodeStart,
+  parts: ProcessParts,
+  closers: Closers,
+  startRecords: () => ReturnType<PluginHost["startRecords"]>,
+) {
+  const { log, hasPrograms } = parts;
   const store = await openStore(join(config.stateDirectory, STORE_DIRECTORY));
   closers.push(() => store.close());
   for (const { code, text } of store.initial.notes) log.write("warn", text, { code });
 
   const bootMemory = restoreRecords(config, config.self.name, log);
-  return { store, bootMemory, fencingMemory: new FencingMemoryFile(config.stateDirectory, bootMemory) };
+  const fencingMemory = new FencingMemoryFile(config.stateDirectory, bootMemory);
+  const planner = openPlanner(log, closers);
+  const shared = openObservers(parts, closers);
+  const { ended, onEnd } = exitPromise();
+
+  const machine = createMachine(config, start, store.initial, planner, {
+    observers: machineObservers(shared.observers),
+    startRecords,
+    fencingMemory: fencingMemory.saved,
+    restart: logRun(bootMemory, start.incarnation, hasPrograms, ended),
+  });
+  return { machine, store, bootMemory, fencingMemory, planner, ended, onEnd, ...shared };
 }
 
 function openPlanner(log: Log, closers: Closers): Planner {
@@ -323,16 +341,8 @@ async function assemble(
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
-  const { store, bootMemory, fencingMemory } = await openState(config, log, closers);
-  const planner = openPlanner(log, closers);
-  const { observers, ...shared } = openObservers(parts, closers);
-  const { ended, onEnd } = exitPromise();
-  const machine: NodeMachine = createMachine(config, start, store.initial, planner, {
-    observers: machineObservers(observers),
-    startRecords: () => plugins.startRecords(),
-    fencingMemory: fencingMemory.saved,
-    restart: logRun(bootMemory, start.incarnation, parts.hasPrograms, ended),
-  });
+  const opened = await openMachine(config, start, parts, closers, () => plugins.startRecords());
+  const { machine, store, bootMemory, fencingMemory, planner, observers, ended, onEnd, ...shared } = opened;
   secrets.track(machine);
   const files = await loadSecretFiles(config, log, secrets);
   refuseForeignManager(machine.cib);
@@ -346,7 +356,7 @@ async function assemble(
   const losses = new NodeLosses();
   const cluster = clusterView(machine, losses);
   const redact = (text: string) => secrets.redact(text);
-  const plugins = createPluginHost({
+  const plugins: PluginHost = createPluginHost({
     ...memberPluginSettings(config),
     ...given({ audit }),
     fetchBundle: (sha512) => host.fetchBundle(sha512),
