@@ -30,7 +30,7 @@ function* readState(job: Job): Steps {
   const ending = isProbe ? job.node.endings.get(job.id) : undefined;
   const as = job.asStarted();
 
-  const interrupted = isProbe && as !== undefined ? job.node.records.takeInterrupted(job.id) : undefined;
+  const interrupted = isProbe && !call.isPartOfStart ? job.node.records.takeInterrupted(job.id) : undefined;
   if (interrupted !== undefined && as !== undefined) {
     const isCurrent = !(DELETED_PROBE in call.meta) && isSame(as, configuredAs(call));
     return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), as);

@@ -18,14 +18,16 @@ const NOUNS: Readonly<Record<Verb, string>> = {
   migrateFrom: "migration",
 };
 
-/** The exit codes with which a monitor confirms an operation. A confirmed stop ends the record. */
+const ACTIVE: readonly number[] = [OCF.ok, OCF.promoted];
+
+/** The exit codes with which a read-back confirms an operation. A confirmed stop ends the record. */
 const GOALS: Readonly<Record<Verb, readonly number[]>> = {
-  start: [OCF.ok, OCF.promoted],
+  start: ACTIVE,
   stop: [],
   promote: [OCF.promoted],
   demote: [OCF.ok],
   migrateTo: [],
-  migrateFrom: [OCF.ok, OCF.promoted],
+  migrateFrom: ACTIVE,
 };
 
 export function changingVerb({ verb }: AgentCall): Verb | undefined {
@@ -37,12 +39,14 @@ export function unfinishedAfter(call: AgentCall, outcome: AgentOutcome, record: 
   const { unfinished } = record;
   if (unfinished === undefined) return undefined;
 
-  const { rc } = exitStatusOf(outcome, false);
-  if (call.verb === "monitor") return GOALS[unfinished].includes(withoutDegradation(rc)) ? undefined : unfinished;
-
   // A script verifies its own result. That of a plugin is read back, except at the source of a migration.
-  const isVerified = !isNative(identityOf(call.resource.id, record.type)) || unfinished === "migrateTo";
-  return call.verb === unfinished && isVerified && rc === OCF.ok ? undefined : unfinished;
+  const isReadBack = isNative(identityOf(call.resource.id, record.type)) && unfinished !== "migrateTo";
+  const rc = withoutDegradation(exitStatusOf(outcome, false).rc);
+  if (call.verb !== "monitor") return call.verb === unfinished && !isReadBack && rc === OCF.ok ? undefined : unfinished;
+
+  // Any other monitor follows the report of a failure, and may find that the service has survived it.
+  const confirming = isReadBack && call.intervalMs === 0 ? GOALS[unfinished] : ACTIVE;
+  return confirming.includes(rc) ? undefined : unfinished;
 }
 
 /** The result of the first probe after the restart. */

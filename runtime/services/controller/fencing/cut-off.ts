@@ -24,6 +24,9 @@ import type { ConfiguredNode } from "../status/node-states.ts";
  * coordinator cut it off.
  */
 export function cutOffBefore(cib: Element, id: NodeId, incarnation: Incarnation): Incarnation | undefined {
+  // This runs for each pending operation after each step.
+  if (cutOffMarks(cib).size === 0) return undefined;
+
   const footprint = footprintOf(cib, `${id}`);
   const cutOff = footprint.runs === "cut-off" ? footprint.mark.incarnation : Number.NaN;
   return cutOff <= incarnation ? cutOff : undefined;

@@ -20,9 +20,9 @@ const FAILURES = {
 function site(provider: string) {
   const machine = new Machine();
   const resource = { id: "db", class: "ocf", provider, type: "db" };
-  const call = (verb: AgentCall["verb"], outcome?: AgentOutcome) => {
+  const call = (verb: AgentCall["verb"], outcome?: AgentOutcome, intervalMs = 0) => {
     machine.override = () => outcome && { outcome };
-    return machine.call({ id: 1, resource, verb, parameters: {}, meta: {}, timeoutMs: 1, intervalMs: 0 });
+    return machine.call({ id: 1, resource, verb, parameters: {}, meta: {}, timeoutMs: 1, intervalMs });
   };
   const probe = (outcome?: AgentOutcome) => exitStatusOf(call("monitor", outcome), false).rc;
   return { machine, call, probe };
@@ -45,6 +45,18 @@ for (const provider of ["systole", "lab"]) {
       assert.deepEqual([probe(), machine.records.mayRun("db")], [OCF.notRunning, false]);
     });
   }
+
+  test(`${provider}: a failure that the service has survived is not reported again`, () => {
+    for (const verb of ["stop", "promote", "migrateTo"]) {
+      const { machine, call, probe } = site(provider);
+      call("start");
+      call(verb, { outcome: "timeout", reason: "" });
+      call("monitor", undefined, 10_000);
+
+      machine.restart();
+      assert.equal(probe(), OCF.ok, verb);
+    }
+  });
 
   test(`${provider}: a confirmed start is probed, and so is an unfinished one after a cleanup`, () => {
     const { machine, call, probe } = site(provider);
