@@ -133,8 +133,10 @@ export class Fences {
     const incarnation = Math.max(fencedIncarnation, this.#targets.get(record.target)?.incarnation ?? 0);
     this.#targets.delete(record.target);
     this.#remoteTargets.delete(record.target);
-    if (node !== undefined && ok) this.#unregistered.delete(node.id);
-    else if (node !== undefined && record.action === "on" && this.#isPrimary) this.#unregistered.add(node.id);
+    // If its fence fails too, the device may be at fault, so the node may try to register again.
+    const isUnregistered = !ok && record.action === "on" && this.#isPrimary;
+    if (node !== undefined && isUnregistered) this.#unregistered.add(node.id);
+    else if (node !== undefined) this.#unregistered.delete(node.id);
 
     if (ok && node !== undefined && record.action !== "on") {
       this.#incarnations.close(node.id, incarnation);

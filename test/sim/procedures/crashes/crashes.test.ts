@@ -24,6 +24,7 @@ const OTHERS = [
   "depleted/power/old-rest/move/actor/none/9",
   "trio/storage/current/loss/actor/none/1",
   "trio/storage/current/move/actor/device/5",
+  "pair/storage/current/failed-stop/actor/device/7@3",
   "trio/watchdog/old-first/move/actor/none/4",
   "pair/sharedDisk/current/move/all/none/11",
 ];

@@ -167,6 +167,9 @@ export class CrashPlay {
         name: "steps",
         sees: ["agent-call", "agent-answer", "resource", "device-call"],
         see: (seen) => {
+          // A boot ends the fault that makes the stop fail.
+          if (active.boots > 1) active.programs.failing = false;
+
           actors.push(...world.members.filter((node) => node === actorOf(seen) && node.life !== undefined));
           if (seen.seen === "resource" && seen.state !== "promoted")
             this.#stopped ??= `${seen.resource} is ${seen.state} on ${seen.node.name}`;
