@@ -2,10 +2,12 @@
 // is large, so it is loaded only where a cheap test leaves a doubt.
 
 import { isPartialView } from "../../model/acl/partial.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces, nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { fenceObstacleIn, isHeldByMaintenance } from "../../model/fencing/waits.ts";
 import { isLastFailure } from "../../model/history/entries.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
@@ -27,6 +29,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
     ...lostFencing(change, momentNow()).map(({ text }) => text),
     ...(await unreadyTargets(change)),
     ...(await fencedNodes(change)),
+    ...releasedFences(change),
     ...unseenDangers(change),
     ...(await endedInGuests(change)),
     ...(await futileStops(change)),
@@ -59,6 +62,18 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
   return candidates
     .filter(({ node }) => fences.some(({ subject }) => subject === node))
     .map(({ node, cause }) => `${node} will be fenced, because ${cause}.`);
+}
+
+/** The fences that have waited only for the maintenance that the change ends. */
+function releasedFences({ before, after }: CibPair): string[] {
+  if (!nodeStates(before).some((state) => fenceObstacleIn(state) === "maintenance")) return [];
+
+  const configuration = configurationAt(after, momentNow());
+  return clusterStatus(before, undefined, { epochMs: Date.now() }).nodes.flatMap(({ id, name, waitingFence }) =>
+    waitingFence?.obstacle !== "maintenance" || isHeldByMaintenance(after, configuration, id)
+      ? []
+      : `${name} will be fenced, because ${waitingFence.cause}.`,
+  );
 }
 
 /** An unmanaged service ends with the machine or container in which it runs. */

@@ -8,6 +8,7 @@ import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/prefli
 import { runToCompletion } from "../../model/steps.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { leaseDoubt } from "../lease-doubt.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
@@ -76,7 +77,8 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
   const data = await dataAtRisk(change, nodes);
   const files = await missingFiles(change, nodes);
-  if (data === undefined && files.length === 0 && !nodes.some((node) => hasNotReady(change.after, node))) return [];
+  const isSuspect = (node: string) => hasNotReady(change.after, node) || leaseDoubt(change.after, node) !== undefined;
+  if (data === undefined && files.length === 0 && !nodes.some(isSuspect)) return [];
 
   // The scheduler is large.
   const { snapshotOf } = await import("../wait/snapshot.ts");
@@ -99,6 +101,9 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
       const result = preflightOf(change.after, part, node, after.moment);
       if (result.state === "not-ready")
         return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+
+      const doubt = leaseDoubt(change.after, node);
+      if (doubt !== undefined) return `${part} may fail to start on ${node}: ${doubt} ${consequence}`;
 
       const risk = data?.risk(part, source, node);
       return risk === undefined || risk.code === "data-unknown" ? [] : risk.text;

@@ -7,6 +7,7 @@ import { localZone } from "../../os/time-zone.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import { rateReading } from "../../protocol/peer/power-status.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
+import { areStorageDevices, formatLostKey } from "../../services/fencer/storage-fencing.ts";
 import { deviceProspect, type FenceInput, fenceProspect, mustBeOn } from "../what-if/fencing.ts";
 import { type LostNode, survivorsOf } from "../what-if/survivors.ts";
 import type { Finding } from "../what-if/types.ts";
@@ -82,13 +83,16 @@ function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: Lo
   const fence = fenceProspect(input, node, survivors).outlook;
   const obstacles = [outlook, fence].filter(({ code }) => code !== "ready");
   const remarks = [...obstacles, ...risks].map(({ text }) => text);
+  const offNotes = wronglyOff.map((device) =>
+    areStorageDevices(input.report.cib, device.id) ? formatLostKey(device.id, node.name) : wronglyOffNote(device),
+  );
   if (read.length === 0 && outlook.code === "ready") remarks.push("No other member has read its power state.");
   return {
     node: node.name,
     verdict: fence.code === "no-quorum" ? "not ready" : ofDevices,
     isUsable: ofDevices === "ready",
     devices: read.map((device) => ({ ...device, readings: groupsOf(device, mustBeOn(input, device.id, node)) })),
-    notes: [...new Set(remarks), ...misdirected.map(misdirectedNote), ...wronglyOff.map(wronglyOffNote)],
+    notes: [...new Set([...remarks, ...misdirected.map(misdirectedNote), ...offNotes])],
   };
 }
 

@@ -24,7 +24,7 @@ import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";
 import { keepTickets } from "./kept-tickets.ts";
 import { checkQuorumLoss } from "./quorum-loss.ts";
-import { awaitedFenceDangers } from "./restarted.ts";
+import { awaitedFenceDangers, releasedFenceDangers } from "./restarted.ts";
 
 /** An attribute is written within milliseconds, unless the coordinator changes meanwhile. */
 const ANNOUNCE_TIMEOUT_MS = 5_000;
@@ -98,9 +98,11 @@ async function warnOfStop(
 ): Promise<void> {
   if (onDanger === undefined || report === undefined) return;
 
-  const dangers = awaitedFenceDangers(statusOfReport(report), session.hello.node);
+  const { node } = session.hello;
+  const status = statusOfReport(report);
+  const dangers = [...awaitedFenceDangers(status, node), ...releasedFenceDangers(status, node)];
   if (dangers.length > 0) await onDanger(dangers);
-  await warnOfDeparture(session, report, session.hello.node, onDanger);
+  await warnOfDeparture(session, report, node, onDanger);
 }
 
 async function warnOfLastStop(report: StatusReport, { onDanger }: StopNodeOptions): Promise<void> {

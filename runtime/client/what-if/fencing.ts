@@ -12,7 +12,7 @@ import { rateReading } from "../../protocol/peer/power-status.ts";
 import { sharedPlugs, usableLevels } from "../../services/fence-coverage.ts";
 import { mayCall } from "../../services/fencer/callers.ts";
 import { type FenceDevice, readDevices, readStoppedDevices } from "../../services/fencer/devices.ts";
-import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
+import { formatLostKey, mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { distrustByText } from "../older-texts.ts";
 import { fenceRisks } from "./fence-risks.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
@@ -164,6 +164,7 @@ function checkDevice(
   const caller = substitute ?? eligible[0];
 
   const own = readings.find(({ from }) => from === caller);
+  if (own?.rating === "wrongly-off" && device.cutsOff) return { failure: formatLostKey(id, target.name) };
   if (own?.rating === "wrongly-off")
     return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
   if (device.cutsOff && isCutOff(input, id, caller))

@@ -6,6 +6,7 @@ import type { Moment } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
 import type { GraphAction } from "../../services/transition.ts";
+import { leaseDoubt } from "../lease-doubt.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { Finding } from "./types.ts";
 import { someNames } from "./wording.ts";
@@ -45,6 +46,9 @@ export function startRisk(
   if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
 
   const result = preflightOf(cib, primitive.id, node, moment);
+  const doubt = result.state === "not-ready" ? undefined : leaseDoubt(cib, node);
+  if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
+
   if (result.state === "ready")
     return result.reason === undefined
       ? undefined

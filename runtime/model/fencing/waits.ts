@@ -2,6 +2,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation } from "../../kernel/membership/view.ts";
+import type { Configuration } from "../cib/configuration.ts";
+import { isInMaintenance } from "../cib/guest-holds.ts";
+import { propertiesIn } from "../cib/properties.ts";
 import type { Entry } from "../history/entries.ts";
 import { INCARNATION, OPEN_INCARNATION } from "../status/nodes.ts";
 import { sameText } from "../values/text.ts";
@@ -11,12 +14,16 @@ import { isInDoubt } from "./restarts.ts";
 /** In the <node_state> of a member with a failed stop, or with a fault in its restart. */
 export const FENCE_WAITS = "systole-fence-waits";
 
-/** `quorum`: the others would lose it. `turn`: another member is fenced first. */
-export type FenceObstacle = "quorum" | "turn";
+/** `quorum`: the others would lose it. `maintenance`: of the node or the cluster. `turn`: another member is fenced first. */
+const FENCE_OBSTACLES = ["quorum", "maintenance", "turn"] as const;
+export type FenceObstacle = (typeof FENCE_OBSTACLES)[number];
 
 export function fenceObstacleIn(state: Element | undefined): FenceObstacle | undefined {
-  const mark = state?.attributes[FENCE_WAITS];
-  return mark === "quorum" || mark === "turn" ? mark : undefined;
+  return FENCE_OBSTACLES.find((obstacle) => obstacle === state?.attributes[FENCE_WAITS]);
+}
+
+export function isHeldByMaintenance(cib: Element, configuration: Configuration, nodeId: string): boolean {
+  return propertiesIn(configuration).maintenance || isInMaintenance(cib, configuration, nodeId);
 }
 
 /** Of an online member that has restarted: the earlier incarnation, until probes or a fence have accounted for it. */

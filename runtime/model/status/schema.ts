@@ -61,8 +61,8 @@ const NodeStatusSchema = Type.Object({
     Type.Object(
       {
         cause: Type.String(),
-        obstacle: Type.Enum(["quorum", "turn"], {
-          description: "The others would lose quorum without it, or another member is fenced first.",
+        obstacle: Type.Enum(["quorum", "maintenance", "turn"], {
+          description: "The others would lose quorum without it, it is in maintenance, or another is fenced first.",
         }),
       },
       { description: "Present for an online member whose fence is due, but has to wait." },

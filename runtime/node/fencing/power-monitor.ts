@@ -10,7 +10,7 @@ import { isThisMachine, type MachineIdentity } from "../../os/machine-identity.t
 import { momentNow } from "../../os/time-zone.ts";
 import { realTimers } from "../../os/timers.ts";
 import { type PowerReading, rateReading } from "../../protocol/peer/power-status.ts";
-import { mustReadOn } from "../../services/fencer/storage-fencing.ts";
+import { areStorageDevices, formatLostKey, mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import type { OwnEvent } from "../../services/messages.ts";
 import type { NodeMachine } from "../../services/node.ts";
 import type { NodeEvents } from "../events/node-events.ts";
@@ -28,6 +28,7 @@ export interface PowerMonitorDeps {
   readonly isNeeded: () => boolean;
   /** Whether the device must report this node as on, because it is a member of the view. */
   readonly isOn: (node: string, device: string) => boolean;
+  readonly isStorage: (device: string) => boolean;
   /** Whether that is this node's machine. */
   readonly isOwn: (machine: MachineIdentity) => boolean;
   readonly read: () => Promise<readonly PowerReading[]>;
@@ -134,12 +135,13 @@ export class PowerMonitor {
   /** Undefined if the reading is fine, or was skipped for lack of time. */
   #failureOf(reading: PowerReading): string | undefined {
     const { problem, node, device, machine } = reading;
-    const { isOwn, isOn, self } = this.#options;
+    const { isOwn, isOn, isStorage, self } = this.#options;
     // Each node knows its own machine, so it detects a mix-up without contacting its peers.
     if (machine !== undefined && isOwn(machine))
       return `it would power off ${self}, not ${node}. Correct its pcmk_host_map, or the address.`;
 
     const rating = rateReading(reading, isOn(node, device));
+    if (rating === "wrongly-off" && isStorage(device)) return formatLostKey(device, node);
     if (rating === "wrongly-off")
       return "it reports a running node as off. If the node runs on another supply, power this one on. Otherwise check its pcmk_host_map.";
     return rating === "fails" ? (problem ?? "it does not know the power state.") : undefined;
@@ -164,6 +166,7 @@ export function createPowerMonitor(
       const member = node.standing?.view.members.find(({ id }) => events.nameOf(id) === name);
       return member !== undefined && mustReadOn(node.cib, device, member.id);
     },
+    isStorage: (device) => areStorageDevices(node.cib, device),
     isOwn: isThisMachine,
     read,
     emit: (event) => events.add(event),

@@ -107,6 +107,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       fences: this.#fences,
       quorumState: () => this.#quorumState,
       cib: () => this.#writer?.working ?? this.#cib,
+      configuration: () => this.#configuration,
       properties: () => this.#options,
       epochMs: () => this.#nowMs + this.#epochOffsetMs,
     });

@@ -46,6 +46,11 @@ export function isResponsible(name: string, device: FenceDevice, target: string,
   return canFence(device, name) && (name === target) === (want === "on");
 }
 
+/** For a running node that a storage device reads as off. */
+export function formatLostKey(device: string, node: string): string {
+  return `${node} has lost its registration with ${device}, so it cannot use that storage. Reboot ${node}.`;
+}
+
 export function formatCutOff(devices: string, target: string): string {
   return `${devices} has cut ${target} off from its storage, but ${target} still runs. It is terminating all its services now. Reboot ${target}: it runs no services before that`;
 }

@@ -1,4 +1,4 @@
-// A change warns if it sends a service to a node that lacks one of its files.
+// A change warns if it sends a service to a node where it may not start.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,4 +23,15 @@ test("only a move to the node without the file is warned of", async () => {
   };
   assert.match((await warningsOf("db avoids n1 INFINITY")).join(), /n2.*\/etc\/main/);
   assert.deepEqual(await warningsOf("db prefers n3 INFINITY"), []);
+});
+
+test("a move to a node that has lost its shared disk is warned of", async () => {
+  const constraints = location("db", "n1", 100) + location("db", "n3", "-INFINITY");
+  const cluster = settledCluster({ resources: service("db"), constraints });
+  cluster.input(2, { type: "attribute", name: "systole-unfenceable", value: "disk" });
+  cluster.run(60_000);
+
+  const before = cluster.node(1).machine.cib;
+  const edited = applyEdits(before, orThrow(addConstraint(before, ["db avoids n1 INFINITY"])).edits);
+  assert.match((await unreadyTargets({ before, after: edited.cib })).join(), /^db may fail to start on n2/);
 });

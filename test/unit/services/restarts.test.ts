@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { dangersOf } from "../../../runtime/client/change/dangers.ts";
+import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import { LOOP_PERIOD_MS, type RestartReport } from "../../../runtime/model/fencing/restarts.ts";
+import { clusterStatus } from "../../../runtime/model/status.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { logAfterCleanStop, logAfterStart, restartReportOf } from "../../../runtime/services/run-log.ts";
 import { location, type Setup, service, settledCluster } from "../client/what-if/fixtures.ts";
@@ -165,6 +168,29 @@ test("a fence for a crash loop lapses after the period, and with a clean stop", 
   startThird(stopped);
   assert.deepEqual([fenced(stopped), stopped.node(2).exit?.code, stopped.where("web").length], [[], 0, 1]);
 });
+
+for (const node of [undefined, "n2"]) {
+  test(`a fence waits for the end of the maintenance of ${node ?? "the cluster"}, which warns of it`, async () => {
+    const cluster = running();
+    const setMaintenance = (isWanted: boolean) => {
+      const { edits } = maintenanceEdits(cluster.node(1).machine.cib, isWanted, node);
+      cluster.input(1, { type: "change", request: { id: `${isWanted}`, who: "test", why: "", edits } });
+      cluster.run(SETTLE_MS);
+    };
+    setMaintenance(true);
+    restart(cluster, 2, { since: 1, hasPrograms: true });
+
+    const before = cluster.node(1).machine.cib;
+    const { state, waitingFence } = clusterStatus(before).nodes.find(({ name }) => name === "n2");
+    assert.deepEqual([fenced(cluster), state, waitingFence.obstacle], [[], "online", "maintenance"]);
+    assert.deepEqual(await dangersOf({ before, after: before }, undefined), []);
+
+    setMaintenance(false);
+    const after = cluster.node(1).machine.cib;
+    assert.match((await dangersOf({ before, after }, undefined)).join(), /^n2 will be fenced/);
+    assert.deepEqual([fenced(cluster), cluster.doubles], [["n2"], []]);
+  });
+}
 
 test("only the third restart within ten minutes is a crash loop, and a clean stop resets the count", () => {
   const loops = (...starts: (number | "stop")[]) => {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { releasedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
 import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
 import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
 import {
@@ -87,6 +88,11 @@ test("while the fence waits, only that resource is blocked, and the status says 
       .filter(({ code }) => code === "fence-waits")
       .map(({ node, level }) => [node, level]),
     [["n2", 2]],
+  );
+
+  assert.deepEqual(
+    ["n1", "n2"].map((node) => releasedFenceDangers(status, node).length),
+    [0, 1],
   );
 
   cluster.start(3);

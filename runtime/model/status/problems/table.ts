@@ -34,6 +34,12 @@ const START_NODE = "systemctl start systole";
 const START_DAEMON = "systemctl start systole-remote";
 const CREATE_DEVICE = commandLine("fence-device", "create");
 const INSTALL_DENO = "Install Systole with its optional package deno";
+const FENCE_OBSTACLES = {
+  quorum: { reason: "the quorum needs it", end: "the others have quorum without it: start the missing nodes" },
+  maintenance: { reason: "it is in maintenance", end: "the maintenance ends" },
+  turn: { reason: "another node is fenced first", end: "that has succeeded" },
+};
+
 const WITHOUT_FENCING = "a lost node counts as off, although it may still run and damage data.";
 
 const critical = (title: string): Row => ({ level: 2, title });
@@ -171,11 +177,9 @@ const PROBLEMS = {
     node: node.name,
   }),
   "fence-waits": (node: string, { cause, obstacle }: NonNullable<NodeStatus["waitingFence"]>) => ({
-    ...critical(
-      `${node} has to be fenced, but ${obstacle === "quorum" ? "the quorum needs it" : "another node is fenced first"}`,
-    ),
+    ...critical(`${node} has to be fenced, but ${FENCE_OBSTACLES[obstacle].reason}`),
     cause: `The fence is due because ${cause}. Resources that are in doubt there stay blocked, and the others run on.`,
-    fix: `${node} is fenced as soon as ${obstacle === "quorum" ? "the others have quorum without it: start the missing nodes" : "that has succeeded"}. To avoid the fence, first clear the cause, or reboot ${node}.`,
+    fix: `${node} is fenced as soon as ${FENCE_OBSTACLES[obstacle].end}. To avoid that, stop each blocked service by hand, and run "systole resource cleanup ID". If the fence is still due, run "systole stop" on ${node}, and start it again.`,
     node,
   }),
   "node-offline": (node: string, fence: FencingRecord | undefined) => ({

@@ -1,16 +1,18 @@
 // Decides which members may run resources, and whose fence has to wait. See docs/internals/node-states.md.
 //
 // A member that has restarted is admitted and probed, unless it has a fault that only a fence cures. The fences of
-// members go one at a time, and never cost the quorum. A restarted member whose fence waits is admitted meanwhile.
+// members go one at a time, never cost the quorum, and wait for the end of maintenance. A restarted member whose fence
+// waits is admitted meanwhile.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Incarnation, NodeId, ViewMember } from "../../../kernel/membership/view.ts";
 import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { memoize } from "../../../kernel/objects.ts";
+import type { Configuration } from "../../../model/cib/configuration.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
 import { hasDoubts, type Restart, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
-import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn } from "../../../model/fencing/waits.ts";
+import { FENCE_WAITS, type FenceObstacle, fenceObstacleIn, isHeldByMaintenance } from "../../../model/fencing/waits.ts";
 import { historiesOf, isLastFailure } from "../../../model/history/entries.ts";
 import { unfencingTasks } from "../../fencer/storage-fencing.ts";
 import { unobservedOn } from "../../start-records/reported.ts";
@@ -27,6 +29,7 @@ export interface AdmissionDeps {
   readonly quorumState: () => QuorumState | undefined;
   /** With the uncommitted status. */
   readonly cib: () => Element;
+  readonly configuration: () => Configuration;
   readonly properties: () => Properties;
   readonly epochMs: () => number;
 }
@@ -104,8 +107,8 @@ export class Admission {
       const member = this.#member(id);
       if (state === undefined) return [];
 
-      const obstacle = member && obstacleTo(member);
-      const mark = obstacle && (hasFailedStop(state) || this.restartOf(id)?.fault !== undefined) ? obstacle : undefined;
+      const isDue = member !== undefined && (hasFailedStop(state) || this.restartOf(id)?.fault !== undefined);
+      const mark = isDue ? obstacleTo(member) : undefined;
       if (mark === fenceObstacleIn(state)) return [];
       return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [FENCE_WAITS]: mark ?? null } }];
     });
@@ -143,18 +146,21 @@ export class Admission {
   }
 
   #obstacles(): (member: ViewMember) => FenceObstacle | undefined {
-    const { quorumState, properties, fences, config } = this.#deps;
+    const { quorumState, properties, fences, config, cib, configuration } = this.#deps;
     if (quorumState()?.quorate !== true || !properties().fencingEnabled) return () => undefined;
 
     const alive = this.#members.filter((member) => !this.#isOff(member));
     const needed = this.#neededAmong(alive.filter((member) => !this.#isStopping(member)).map(({ id }) => id));
-    const due = alive.filter((member) => !needed.includes(member.id) && this.#faultOf(member) !== undefined);
+    const holdOn = ({ id }: ViewMember) => {
+      if (needed.includes(id)) return "quorum";
+      return isHeldByMaintenance(cib(), configuration(), `${id}`) ? "maintenance" : undefined;
+    };
+    const due = alive.filter((member) => this.#faultOf(member) !== undefined && holdOn(member) === undefined);
     const first = alive.find(({ id }) => fences.isFencing(id)) ?? due.find(({ id }) => id !== config.self) ?? due[0];
 
     return (member) => {
       if (fences.isFencing(member.id) || this.#isOff(member)) return undefined;
-      if (needed.includes(member.id)) return "quorum";
-      return first === undefined || first === member ? undefined : "turn";
+      return holdOn(member) ?? (first === undefined || first === member ? undefined : "turn");
     };
   }
 

@@ -30,6 +30,7 @@ test("a failed reading is reported once, and so is the recovery; in between it i
     },
     isNeeded: () => isNeeded,
     isOn: (name) => name === "n2",
+    isStorage: (device) => device === "disk",
     isOwn: ({ uuid }) => uuid === "one",
     read: async () => readings,
     emit: ({ code, text, severity }) => reported.push(`${severity} ${code}: ${text}`),
@@ -57,6 +58,8 @@ test("a failed reading is reported once, and so is the recovery; in between it i
     "info fence-device-works: power reads the power of n2 from n1 again.",
   ]);
   assert.match((await poll([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
+  const [lostKey] = await poll([reading("n2", { power: "off", device: "disk" })]);
+  assert.match(lostKey ?? "", /n2 has lost its registration with disk/);
   const [mixedUp] = await poll([reading("n2", { power: "on", machine: { uuid: "one" } })]);
   assert.equal(mixedUp, undefined, "it had trouble before");
   assert.match(watch.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
