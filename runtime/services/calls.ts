@@ -50,6 +50,9 @@ export type StillStarting = Extract<AgentOutcome, { isStarting: true }>;
 /** Marks the probe of a deleted resource. It has no parameters: the host remembers those of the start. */
 export const DELETED_PROBE = "systole_deleted";
 
+/** Marks a probe on a node that is back after its fence, which has ended all unfinished operations. */
+export const FENCED_PROBE = "systole_fenced";
+
 /** Marks the stop of a copy that the cluster has neither started nor found. It is no operation. */
 export const STRAY_STOP = "systole_stray";
 

@@ -2,7 +2,7 @@
 // those that it stops or demotes where they would not start again.
 
 import { baseId } from "../../model/cib/resources.ts";
-import { allNodes } from "../../model/edits/plan.ts";
+import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
 import { restartFaults } from "../../model/preflight/restarts.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
@@ -102,7 +102,7 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
       if (result.state === "not-ready")
         return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
 
-      const doubt = leaseDoubt(change.after, node);
+      const doubt = resourcePlaces(change.after).get(id)?.isFenceDevice ? undefined : leaseDoubt(change.after, node);
       if (doubt !== undefined) return `${part} may fail to start on ${node}: ${doubt} ${consequence}`;
 
       const risk = data?.risk(part, source, node);

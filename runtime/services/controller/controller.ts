@@ -274,6 +274,7 @@ export class Controller implements Machine<ControllerInput, ControllerEffect> {
       reportOperation: (event) => this.#report({ kind: "operation", ...event }),
       incarnationOf: (id) => (typeof id === "string" ? sessionEpoch(id, context) : this.#admission.incarnationOf(id)),
       restartOf: (id) => this.#admission.restartOf(id),
+      isBackAfterFence: (id) => this.#admission.isBackAfterFence(id),
       defersFence: (id) => {
         markWaitingFences(this.#admission, context);
         return this.#admission.obstacleTo(id) !== undefined;

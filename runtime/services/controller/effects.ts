@@ -94,6 +94,7 @@ export interface ControllerContext {
    */
   incarnationOf(id: NodeKey): Incarnation | undefined;
   restartOf(id: NodeId): Restart | undefined;
+  isBackAfterFence(id: NodeId): boolean;
   /** Whether the fence of a member has to wait. Brings the marks of all members up to date. */
   defersFence(id: NodeId): boolean;
   isFencingRemote(name: string): boolean;

@@ -4,7 +4,7 @@ import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withFailedReload } from "../../model/history/failed-reload.ts";
 import { isPasswordName } from "../../model/secrets.ts";
-import { DELETED_PROBE } from "../calls.ts";
+import { DELETED_PROBE, FENCED_PROBE } from "../calls.ts";
 import { exitStatusOf, isPermanentError } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import type { Attempt, Steps } from "./invocation.ts";
@@ -31,7 +31,7 @@ function* readState(job: Job): Steps {
   const as = job.asStarted();
 
   const interrupted = isProbe && !call.isPartOfStart ? job.node.records.takeInterrupted(job.id) : undefined;
-  if (interrupted !== undefined && as !== undefined) {
+  if (interrupted !== undefined && as !== undefined && !(FENCED_PROBE in call.meta)) {
     const isCurrent = !(DELETED_PROBE in call.meta) && isSame(as, configuredAs(call));
     return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), as);
   }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { unreadyTargets } from "../../../runtime/client/change/unready-targets.ts";
+import { editNodeState, withTransientAttribute } from "../../../runtime/formats/simulate/status-edit.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { addConstraint } from "../../../runtime/model/edits/constraint-add.ts";
 import { orThrow } from "../../../runtime/os/errors.ts";
@@ -27,11 +28,9 @@ test("only a move to the node without the file is warned of", async () => {
 
 test("a move to a node that has lost its shared disk is warned of", async () => {
   const constraints = location("db", "n1", 100) + location("db", "n3", "-INFINITY");
-  const cluster = settledCluster({ resources: service("db"), constraints });
-  cluster.input(2, { type: "attribute", name: "systole-unfenceable", value: "disk" });
-  cluster.run(60_000);
+  const { cib } = settledCluster({ resources: service("db"), constraints }).node(1).machine;
+  const before = editNodeState(cib, "n2", (state) => withTransientAttribute(state, "systole-unfenceable", "disk"));
 
-  const before = cluster.node(1).machine.cib;
   const edited = applyEdits(before, orThrow(addConstraint(before, ["db avoids n1 INFINITY"])).edits);
   assert.match((await unreadyTargets({ before, after: edited.cib })).join(), /^db may fail to start on n2/);
 });

@@ -7,8 +7,9 @@ import { maintenanceEdits } from "../../../runtime/model/edits/cluster.ts";
 import { LOOP_PERIOD_MS, type RestartReport } from "../../../runtime/model/fencing/restarts.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
+import { FENCED_PROBE } from "../../../runtime/services/calls.ts";
 import { logAfterCleanStop, logAfterStart, restartReportOf } from "../../../runtime/services/run-log.ts";
-import { location, type Setup, service, settledCluster } from "../client/what-if/fixtures.ts";
+import { location, lose, type Setup, service, settledCluster } from "../client/what-if/fixtures.ts";
 import { type Cluster, EPOCH_MS } from "./cluster.ts";
 import { StorageCluster } from "./storage-cluster.ts";
 
@@ -191,6 +192,26 @@ for (const node of [undefined, "n2"]) {
     assert.deepEqual([fenced(cluster), cluster.doubles], [["n2"], []]);
   });
 }
+
+test("probes disregard unfinished operations after a fence, but not after a later crash", () => {
+  const cluster = running();
+  const marks = new Set<boolean>();
+  cluster.onAgentCall = (node, { verb, intervalMs, meta, resource }) => {
+    if (node === "n2" && verb === "monitor" && intervalMs === 0 && resource.id === "web")
+      marks.add(FENCED_PROBE in meta);
+    return undefined;
+  };
+
+  lose(cluster, 2);
+  cluster.start(2);
+  cluster.view(members(cluster));
+  cluster.run(SETTLE_MS);
+  assert.ok(marks.has(true));
+
+  marks.clear();
+  restart(cluster, 2, { since: 1 });
+  assert.deepEqual([...marks], [false]);
+});
 
 test("only the third restart within ten minutes is a crash loop, and a clean stop resets the count", () => {
   const loops = (...starts: (number | "stop")[]) => {

@@ -91,6 +91,12 @@ export class Admission {
     return { stage: this.obstacleTo(id) === undefined ? "fencing" : "waiting", earlier, fault };
   }
 
+  /** This coordinator has seen the member fenced or confirmed off, and no later restart is unaccounted for. */
+  isBackAfterFence(id: NodeId): boolean {
+    const { properties, fences } = this.#deps;
+    return properties().fencingEnabled && fences.lastOff(id) !== undefined && this.restartOf(id) === undefined;
+  }
+
   /** Undefined if a fence of the node could begin now. */
   obstacleTo(id: NodeId): FenceObstacle | undefined {
     const member = this.#member(id);

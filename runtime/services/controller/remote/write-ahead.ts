@@ -5,8 +5,9 @@
 
 import type { CibEdit } from "../../../kernel/messages.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
+import { FENCED_PROBE } from "../../calls.ts";
 import { ACTIVATING, isPending, recordPending } from "../../executor/history.ts";
-import type { Operation } from "../../operation.ts";
+import { isProbeOperation, type Operation } from "../../operation.ts";
 import { DETECTION_META, EPOCH_META, isConnection } from "../../remote/messages.ts";
 import { ownerOf, remoteState, SILENCE } from "../../remote/node-state.ts";
 import { reportEdit } from "../../start-records/reported.ts";
@@ -60,6 +61,8 @@ function prepare(
   { operation, node, incarnation }: PendingOperation,
   context: ControllerContext,
 ): { readonly operation: Operation; readonly edits: readonly CibEdit[] } {
+  if (typeof node !== "string" && isProbeOperation(operation) && context.isBackAfterFence(node))
+    return { operation: { ...operation, meta: { ...operation.meta, [FENCED_PROBE]: "true" } }, edits: [] };
   if (!ACTIVATING.has(operation.action)) return { operation, edits: [] };
 
   if (isConnection(operation.resource)) {

@@ -58,15 +58,15 @@ test("a failed reading is reported once, and so is the recovery; in between it i
     "info fence-device-works: power reads the power of n2 from n1 again.",
   ]);
   assert.match((await poll([reading("n2", { power: "off" })]))[0] ?? "", /reports a running node as off/);
-  const [lostKey] = await poll([reading("n2", { power: "off", device: "disk" })]);
-  assert.match(lostKey ?? "", /n2 has lost its registration with disk/);
   const [mixedUp] = await poll([reading("n2", { power: "on", machine: { uuid: "one" } })]);
   assert.equal(mixedUp, undefined, "it had trouble before");
   assert.match(watch.problems[0] ?? "", /it would power off n1, not n2\. Correct its pcmk_host_map/);
+  await poll([reading("n2", { power: "off", device: "disk" })]);
+  assert.match(watch.problems[0] ?? "", /n2 has lost its registration with disk/);
   isNeeded = false;
   assert.deepEqual(await poll(lost), [], "nobody is fenced from here");
   assert.deepEqual(watch.problems, []);
-  assert.deepEqual(waits, [60_000, 600_000, ...Array(6).fill(60_000), 600_000]);
+  assert.deepEqual(waits, [60_000, 600_000, ...Array(7).fill(60_000), 600_000]);
 });
 
 test("a successful call triggers an immediate recheck of a failing device, but not every time", async () => {
