@@ -186,6 +186,7 @@ test("a deleted or misconfigured resource is stopped, also by the node's next in
   for (const [id, configured] of Object.entries({ deleted: {}, wrong: { file: "relative", fiel: "x" } })) {
     const parameters = { file: join(folder, id) };
     assert.deepEqual(await call("start", id, parameters), done);
+    assert.equal(await stateOf(id, parameters), "running");
     host = newIncarnation();
     assert.equal(await stateOf(id, configured), "running");
     host = newIncarnation();
@@ -269,6 +270,7 @@ test("a running resource whose code is gone does not count as stopped until the 
     );
   host = newIncarnation(directory);
   assert.deepEqual(await call("start", "left", parameters), done);
+  assert.equal(await stateOf("left", parameters), "running");
   rmSync(join(directory, "plugins/agreed"), { recursive: true });
   assert.equal(await codeAfterRestart("left"), 190);
   assert.equal(await codeAfterRestart("left", "stop"), "generic");
@@ -296,6 +298,7 @@ test("a service keeps the defaults of its start until it has stopped, under any 
 
   const first = switchTo("1");
   await perform("start", "kept", "a");
+  await call("monitor", "kept", { text: "a" }, "fluid");
 
   const second = switchTo("2");
   assert.equal(await stateOf("kept", { text: "a" }, "fluid"), "running");
@@ -306,6 +309,7 @@ test("a service keeps the defaults of its start until it has stopped, under any 
   assert.deepEqual([first, second].map(existsSync), [false, false]);
 
   await perform("start", "kept", "b");
+  await call("monitor", "kept", { text: "b" }, "fluid");
   assert.deepEqual([first, second].map(existsSync), [false, true]);
 
   // The record of an earlier release has no defaults, and gets them from a monitor.

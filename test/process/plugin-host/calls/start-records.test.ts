@@ -161,6 +161,7 @@ test("damaged pinned code does not run, and the death of its daemon is still not
   const { at, restart, call } = openSite(t, "systole");
   await restart({ plugins: ["./app.ts"] });
   await call("start");
+  await call("monitor");
   const bundles = bundleDirectory(at("state"));
   for (const file of readdirSync(bundles)) writeFileSync(join(bundles, file), "\n", { flag: "a" });
   await restart();
@@ -172,7 +173,7 @@ test("damaged pinned code does not run, and the death of its daemon is still not
 
 for (const key of ["plugins", "trustedPlugins"]) {
   test(`a plugin that was dropped from ${key} stops its service, and starts none`, async (t) => {
-    const { at, restart, call, calls } = openSite(t, "systole");
+    const { at, restart, calls } = openSite(t, "systole");
     const trust = key === "trustedPlugins" ? { systole: { fullTrust: true } } : {};
     mkdirSync(at("app"));
     writeFileSync(at("app/mod.ts"), plugin("first"));
@@ -181,7 +182,7 @@ for (const key of ["plugins", "trustedPlugins"]) {
       JSON.stringify({ name: "app", type: "module", exports: "./mod.ts", ...trust }),
     );
     await restart({ [key]: ["./app"] });
-    assert.equal(await call("start"), 0);
+    assert.deepEqual(await calls("start", "monitor"), [0, 0]);
 
     rmSync(at("app"), { recursive: true });
     const host = await restart();
@@ -219,9 +220,9 @@ test("a removed plugin stops its service with its last version and grants, after
 });
 
 test("a daemon is found after the loss of the state directory, and a stopped one is not restored", async (t) => {
-  const { at, restart, call, calls } = openSite(t, "systole");
+  const { at, restart, calls } = openSite(t, "systole");
   await restart({ plugins: ["./app.ts"] });
-  await call("start");
+  await calls("start", "monitor");
   rmSync(at("state"), { recursive: true });
   await restart({ plugins: ["./app.ts"] });
   assert.deepEqual(await calls("monitor", "stop", "monitor"), [0, 0, 7]);
