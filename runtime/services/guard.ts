@@ -34,7 +34,7 @@ import { OWN_REQUEST } from "../model/watchdog.ts";
 import { activeResources } from "./controller/status/history.ts";
 import { type ConfiguredNode, DOWN, INCARNATION, isDown, missingNodes } from "./controller/status/node-states.ts";
 import { committedVoters } from "./controller/voters.ts";
-import { isVacated, recordedFootprint } from "./footprint.ts";
+import { recordedFootprint } from "./footprint.ts";
 import { refusedDeletion } from "./remote/deletion.ts";
 import { withUnusedNodes } from "./remote/first-key.ts";
 import { ISSUED_EPOCH, OWNER, remoteState, remoteStates, SILENCE } from "./remote/node-state.ts";
@@ -154,7 +154,7 @@ function mayChangeState(id: string, previous: Element, next: Element): boolean {
   if (before === undefined) return recordedFootprint(previous, id).runs === "nothing";
   // A member is probed again if its history is deleted; an absent node cannot be.
   const leftRunning = before.attributes["in_ccm"] === "true" ? [] : activeResources(previous, id);
-  if (after === undefined) return isDown(before) && isVacated(previous, id);
+  if (after === undefined) return isDown(before) && leftRunning.length === 0;
   const stillRunning = new Set(leftRunning.length === 0 ? [] : activeResources(next, id));
   return (
     MEMBERSHIP.every((name) => before.attributes[name] === after.attributes[name]) &&
