@@ -207,7 +207,9 @@ export class Verdict {
       return fence?.state === "failed" && fence.epochMs >= this.#before.status.epochMs;
     };
     const goal = this.#goal;
-    const blocked = goal.kind === "shut-down" ? failuresIn(now).filter(({ node }) => node === goal.node) : [];
+    // A node in maintenance stops whatever is blocked there.
+    const mustVacate = goal.kind === "shut-down" && !isInMaintenance(now, goal.node);
+    const blocked = mustVacate ? failuresIn(now).filter(({ node }) => node === goal.node) : [];
     const stuck = [...all, ...blocked].find(
       ({ resource, node, operation }) =>
         operation === "stop" &&
@@ -215,7 +217,7 @@ export class Verdict {
           return (
             one.node === node &&
             one.failed &&
-            (isFenceFailed(node) || (one.blocked && !isOnlyProbed(one) && goal.kind === "shut-down"))
+            (isFenceFailed(node) || (one.blocked && !isOnlyProbed(one) && mustVacate))
           );
         }),
     );
@@ -347,4 +349,8 @@ function activeOnText({ primitives, status }: Snapshot, node: string): string {
       activities.some((one) => one.node === node && one.role !== "Stopped"),
   );
   return active.length === 0 ? "" : `Waiting for ${active.map(({ id }) => id).join(", ")}: still on ${node}.`;
+}
+
+function isInMaintenance({ status }: Snapshot, node: string): boolean {
+  return status.maintenance || status.nodes.some(({ name, maintenance }) => name === node && maintenance);
 }

@@ -246,6 +246,23 @@ test("standby fails while an unmanaged service stays on the node", () => {
   );
 });
 
+test("a blocked service fails the stop of its node, except in maintenance", () => {
+  const cluster = new FaultyCluster(promotable());
+  cluster.faults.add("stop db n1");
+  change(cluster, (cib) => metaEdits(cib, "dbs", [["target-role", "Stopped"]]));
+  cluster.run(SETTLE_MS);
+
+  const stateOfStop = () => {
+    const { cib, nowMs } = cluster;
+    const verdict = new Verdict({ kind: "shut-down", node: "n1" }, { before: cib, after: cib }, EPOCH_MS + nowMs);
+    return verdict.observe(new Snapshot(cib, clusterStatus(cib)), nowMs).state;
+  };
+  assert.equal(stateOfStop(), "failed");
+
+  change(cluster, (cib) => maintenanceEdits(cib, true));
+  assert.equal(stateOfStop(), "waiting");
+});
+
 test("after a failed stop, a repeated stop advises a cleanup, and not how to promote the resource", () => {
   const cluster = new FaultyCluster(promotable());
   cluster.faults.add("stop db n1");
