@@ -288,7 +288,7 @@ test("process is not ready beside a server that answers its URL, but beside a pr
     const parameters = { program: "sleep", arguments: "4243", readyUrl: `http://127.0.0.1:${port}/` };
     const resource = { id: "app", class: "ocf", provider: "systole", type: "process" };
     const { result } = await host.preflight({ resource, parameters, meta: {}, timeoutMs: 60_000 });
-    results.push(result === "ready" ? result : JSON.stringify(result).includes(`notReady":"node (pid ${pid})`));
+    results.push(result === "ready" ? result : JSON.stringify(result).includes(`(pid ${pid}) already answers`));
   }
   assert.deepEqual(results, [true, "ready"]);
 });
