@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type ListenOptions } from "node:net";
-import { basename, dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
 import { isolationProblems, ownNamespaces } from "../../../runtime/cli/real-service/isolation/verify.ts";
 import { shellWords } from "../../../runtime/model/command-line.ts";
@@ -17,8 +17,10 @@ import { inNamespaces } from "../../lab/namespaces.ts";
 import { requires } from "../../lab/requires.ts";
 import { ROOT } from "../../runner/suites.ts";
 
+/** With the libraries that Node.js may need. */
+const NODE_PREFIX = dirname(dirname(process.execPath));
 /** All of /srv is this test's own. Any user can reach the release and Node.js there. */
-const NODE = `/srv/bin/${basename(process.execPath)}`;
+const NODE = join("/srv/node", relative(NODE_PREFIX, process.execPath));
 const CONFORM = [NODE, "/srv/release/dist/systole.mjs", "conform", "dummy", "--real", "--json"];
 const PROJECT = "/srv/project";
 /** A writable mount besides the root, with characters that are special in mount options and in a shell. */
@@ -41,16 +43,16 @@ function prepareMachine(): void {
     "sh",
     "-ec",
     `mount -t tmpfs -o mode=755 test /srv
-    mkdir /srv/bin /srv/release ${READ_ONLY} "$2"
+    mkdir /srv/node /srv/release ${READ_ONLY} "$2"
     mount --bind "$0" /srv/release
-    mount --bind "$1" /srv/bin
+    mount --bind "$1" /srv/node
     mount -t tmpfs test "$2"
     mount --bind -o ro "$2" ${READ_ONLY}
     mknod -m 666 "$2/zero" c 1 5
     install -d -o 65534 -g 65534 ${PROJECT}
     for directory in ${PROJECT} "$2"; do echo original | install -o 65534 -g 65534 /dev/stdin "$directory/file"; done`,
     ROOT,
-    dirname(process.execPath),
+    NODE_PREFIX,
     DISK,
   ]);
 }
