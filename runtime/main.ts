@@ -10,7 +10,7 @@ import { boothAtStart, watchForBooth } from "./api/booth-access.ts";
 import type { Invitations } from "./api/invitations.ts";
 import type { RemoteInvitations } from "./api/joining/remote-invitations.ts";
 import type { JoinServer } from "./api/joining/server.ts";
-import { observeMetrics } from "./api/metrics-server.ts";
+import { observeMetrics } from "./api/observers/metrics-server.ts";
 import { type NodeApiDeps, nodeApi } from "./api/node-api.ts";
 import { attachMachineChecks, attachObservers } from "./api/observers/attach.ts";
 import { JobRunner } from "./api/observers/job-runner.ts";

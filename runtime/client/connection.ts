@@ -10,7 +10,7 @@ import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
 import { thisUser } from "./caller.ts";
-import { failsSchemaByText } from "./older-texts.ts";
+import { failsSchemaByText } from "../protocol/older-texts.ts";
 import { isLine, isResult, knownPartOf } from "./responses/check.ts";
 import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 

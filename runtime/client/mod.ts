@@ -49,10 +49,10 @@ import { createSession, type Session } from "./session.ts";
 import { tagOperations } from "./tags.ts";
 import { ticketOperations } from "./tickets.ts";
 import { checkUpgrade } from "./upgrade/check.ts";
-import { whatIf } from "./what-if/what-if.ts";
+import { whatIf } from "./diagnostics/what-if.ts";
 
-export type { ServiceAvailability } from "../model/availability/totals.ts";
-export type { Incident } from "../model/incidents/types.ts";
+export type { ServiceAvailability } from "../advice/history/availability/totals.ts";
+export type { Incident } from "../advice/history/incidents/types.ts";
 export type { QuorumMode } from "../model/records/quorum.ts";
 export type { ClusterStatus } from "../model/status/schema.ts";
 export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
@@ -78,8 +78,8 @@ export type { LogEntry, LogLine, LogOptions } from "./resources/logs.ts";
 export type { RollingPreview, RollingRestart, RollingResult } from "./resources/rolling-restart.ts";
 export type { UpdateOptions } from "./resources/update.ts";
 export type { UpgradeFinding, UpgradeReport } from "./upgrade/types.ts";
-export type { NodeLoss, WhatIfReport } from "./what-if/types.ts";
-export type { WhatIfOptions } from "./what-if/what-if.ts";
+export type { NodeLoss, WhatIfReport } from "../advice/forecast/types.ts";
+export type { WhatIfOptions } from "./diagnostics/what-if.ts";
 
 export interface ConnectOptions {
   /** The node's control socket. Default: `SYSTOLE_SOCKET`, or else the standard path. */

@@ -20,7 +20,7 @@ export async function readStatus(connection: Connection, timeoutMs = QUERY_TIMEO
   }
 
   // After a package upgrade, an older node is still running. Its overview has problems and overrides only as text.
-  const { statusOfReport } = await import("./status-of-report.ts");
+  const { statusOfReport } = await import("../advice/status/status-of-report.ts");
   return statusOfReport(await connection.call("status", {}, { timeoutMs }));
 }
 

@@ -8,7 +8,7 @@ import { agentOf, type ConfiguredResource, readParameters } from "./cib/resource
 import { commandLine } from "./command-line.ts";
 import { prerequisitesOf } from "./dependencies.ts";
 import { traitsOf, unitNameOf } from "./plugins/traits.ts";
-import { cloneOf } from "./preflight/targets.ts";
+import { cloneOf } from "./records/preflight/targets.ts";
 import { primitivesById } from "./records/preflight.ts";
 
 /** What systemd says about the unit of a resource and its parts. */

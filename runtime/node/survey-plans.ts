@@ -10,8 +10,8 @@ import { agentOf } from "../model/cib/resources.ts";
 import { nodeStates } from "../model/cib/status-section.ts";
 import { redactPasswordsInValue } from "../model/embedded-passwords.ts";
 import { traitValues } from "../model/plugins/traits.ts";
-import { type FilesRequest, type Survey, type SurveyedFiles, surveySchema } from "../model/preflight/survey.ts";
-import { declaredPaths, identityOf, type SurveyCall, surveyCall } from "../model/preflight/targets.ts";
+import { type FilesRequest, type Survey, type SurveyedFiles, surveySchema } from "../model/records/preflight/survey.ts";
+import { declaredPaths, identityOf, type SurveyCall, surveyCall } from "../model/records/preflight/targets.ts";
 import { type Definition, recordedSurvey } from "../model/records/preflight.ts";
 
 const KEY_BYTES = 32;

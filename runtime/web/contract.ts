@@ -1,8 +1,8 @@
 // The messages between the web server and the console's page. Both are of one build, so these are not a released
 // interface.
 
-import type { Health } from "../model/status/health.ts";
-import type { Problem } from "../model/status/problems/problem.ts";
+import type { Health } from "../advice/status/health.ts";
+import type { Problem } from "../model/status/problem-schema.ts";
 import type { Replication } from "../model/status/replication.ts";
 import type { ClusterStatus, StatusEvent } from "../model/status/schema.ts";
 import type { States } from "../model/status/states.ts";

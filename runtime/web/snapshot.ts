@@ -4,8 +4,8 @@
 import { statusWithActivity } from "../client/diagnostics/activity.ts";
 import type { Cluster, ClusterStatus } from "../client/mod.ts";
 import { withRedactedAttributes } from "../model/status/attributes.ts";
-import { healthOf } from "../model/status/health.ts";
-import { problemsOf } from "../model/status/problems/problems.ts";
+import { healthOf } from "../advice/status/health.ts";
+import { problemsOf } from "../advice/checks/status.ts";
 import { replicationOf } from "../model/status/replication.ts";
 import { statesOf } from "../model/status/states.ts";
 import type { Snapshot } from "./contract.ts";

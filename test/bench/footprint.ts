@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { delimiter, join, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { IDLE_ROUNDS, ROUND_MS } from "../../runtime/node/preflights.ts";
+import { IDLE_ROUNDS, ROUND_MS } from "../../runtime/advice/standbys/rounds/preflights.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, type Manager, NODES } from "../lab/testbed.ts";
 import { withScope } from "../scope.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatMetrics } from "../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../runtime/advice/metrics/metrics.ts";
 import { connectApi } from "../../runtime/client/connection.ts";
 import { FakeNode } from "../unit/cli/fake-node.ts";
 import { readPage } from "./pages.ts";

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { compareFiles } from "../../runtime/client/diagnostics/compare.ts";
 import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
 import { readStatus } from "../../runtime/client/read-status.ts";
-import { whatIf } from "../../runtime/client/what-if/what-if.ts";
+import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
 import { eventually } from "../eventually.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";

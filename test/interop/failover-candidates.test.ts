@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { WhatIfReport } from "../../runtime/client/what-if/types.ts";
+import type { WhatIfReport } from "../../runtime/advice/forecast/types.ts";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";

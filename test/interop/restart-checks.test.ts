@@ -6,7 +6,7 @@ import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
 import { planDrill } from "../../runtime/client/drill/drill.ts";
 import { restartResources } from "../../runtime/client/resources/control.ts";
 import { moveResource } from "../../runtime/client/resources/move.ts";
-import { whatIf } from "../../runtime/client/what-if/what-if.ts";
+import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
 import { eventually } from "../eventually.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { change, runsOn } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch, type NodeReport } from "../../runtime/cli/demo/watch.ts";
 import type { Connection } from "../../runtime/client/connection.ts";
-import { statusOfReport } from "../../runtime/client/status-of-report.ts";
+import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../runtime/model/status/schema.ts";
 import { createKeyFile } from "../../runtime/node/config/key.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { statusOfReport } from "../../runtime/client/status-of-report.ts";
+import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { ticketsOf } from "../../runtime/model/edits/ticket.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode, configuration } from "../lab/cluster.ts";

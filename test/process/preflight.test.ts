@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
-import { whatIf } from "../../runtime/client/what-if/what-if.ts";
+import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
 import { preflightOf } from "../../runtime/model/records/preflight.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
 import { eventually } from "../eventually.ts";

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { verifyCib } from "../../runtime/client/cib/verify.ts";
-import { localTimeoutProblems } from "../../runtime/client/findings/watchdog-timeout.ts";
+import { localTimeoutProblems } from "../../runtime/advice/checks/configuration/watchdog-timeout.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import { Cluster } from "../lab/cluster.ts";
 

@@ -1,6 +1,6 @@
 // The status and the events for a user who may read only a part of the CIB.
 
-import { stepsOfReport } from "../../client/status-of-report.ts";
+import { stepsOfReport } from "../../advice/status/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
 import { withHiddenHistory } from "../../model/acl/histories.ts";
 import { Privileges } from "../../model/acl/privileges.ts";
@@ -25,7 +25,7 @@ export async function limitedStatus(
   if (obscured !== undefined)
     throw denial(name, privileges, `read the status: it needs read access to the operation history of ${obscured}`);
 
-  const { filterStatus } = await import("../../model/acl/status-filter.ts");
+  const { filterStatus } = await import("../../advice/status/status-filter.ts");
   const wholeStatus = await runInSlices(stepsOfReport(report));
   const visibleStatus = await runInSlices(stepsOfReport(visible));
   return { ...visible, overview: await runInSlices(filterStatus(wholeStatus, visibleStatus, privileges)) };

@@ -1,7 +1,7 @@
 // The interactive demo: a live status screen with keys that inject faults, and the web console. Without a terminal it
 // prints events as lines.
 
-import { statusOfReport } from "../../client/status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoAction, DemoNodeState } from "../../web/contract.ts";

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Connection } from "../../client/connection.ts";
-import { statusOfReport } from "../../client/status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { parseXml } from "../../formats/xml.ts";
 import { coordinatorOf } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

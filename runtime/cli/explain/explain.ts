@@ -3,7 +3,7 @@
 
 import { explanationLines, reportOn } from "../../client/explain.ts";
 import { queryReport } from "../../client/session.ts";
-import { statusOfReport } from "../../client/status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { makePatchset } from "../../kernel/cib/patchset.ts";

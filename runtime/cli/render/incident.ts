@@ -10,8 +10,8 @@ import {
   OUTCOME_LABELS,
   PHASE_NAMES,
   resourceOutcome,
-} from "../../model/incidents/format.ts";
-import type { Incident, Step } from "../../model/incidents/types.ts";
+} from "../../advice/history/incidents/format.ts";
+import type { Incident, Step } from "../../advice/history/incidents/types.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { columns, displayWidth, line, type RenderOptions, span, wrap } from "./text.ts";
 

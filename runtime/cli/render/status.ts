@@ -18,9 +18,9 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
-import { clusterRemarks } from "../../model/status/problems/cluster.ts";
-import { readinessLines } from "../../model/status/readiness.ts";
-import { evidenceLines } from "../../model/status/readiness-evidence.ts";
+import { clusterRemarks } from "../../advice/checks/cluster.ts";
+import { readinessLines } from "../../advice/forecast/readiness.ts";
+import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
 import {
   degradations,
   degradationText,

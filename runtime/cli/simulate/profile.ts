@@ -5,7 +5,7 @@
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { scheduleOptionsAt } from "../../client/schedule-options.ts";
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { parseDate } from "../../client/simulate/simulation.ts";
 import { assignmentText } from "../../formats/simulate/assignment-text.ts";
 import type { Element } from "../../kernel/cib/element.ts";

@@ -12,7 +12,7 @@ import { newCycle } from "../../model/order-cycles.ts";
 import { withActivations } from "../../model/records/activation.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
-import { commandWarnings, type Format, fileWarnings } from "../findings/warnings.ts";
+import { commandWarnings, type Format, fileWarnings } from "./configuration-warnings.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError, confirmUnchanged } from "./commit.ts";

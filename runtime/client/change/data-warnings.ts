@@ -16,7 +16,7 @@ import { findNodeState } from "../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { allNodes } from "../../model/edits/plan.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
-import { isPromotable, presencesIn, surveyCall } from "../../model/preflight/targets.ts";
+import { isPromotable, presencesIn, surveyCall } from "../../model/records/preflight/targets.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Connection } from "../connection.ts";
@@ -66,7 +66,7 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
   if (nodes.length === 0) return [];
 
   // Its schemas are slow to load.
-  const { LocalData } = await import("../../model/preflight/local-data.ts");
+  const { LocalData } = await import("../../advice/standbys/local-data.ts");
   const surveysOn = new Map(nodes.map(({ node, surveys }) => [node, surveys]));
   const data = new LocalData(
     after,

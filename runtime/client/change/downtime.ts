@@ -20,7 +20,7 @@ export async function estimateDowntime(
   if (ids.size === 0) return [];
 
   // The scheduler is large.
-  const { interruptionsOf } = await import("../what-if/interruptions.ts");
+  const { interruptionsOf } = await import("./interruptions.ts");
   return (await interruptionsOf(connection, change)).filter(({ resource }) => ids.has(baseId(resource)));
 }
 

@@ -22,7 +22,7 @@ import { isProbe } from "../../services/controller/transition/operations.ts";
 import { type PlannedAction, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { withoutEnded } from "../left-running.ts";
-import { scheduleOptionsAt } from "../schedule-options.ts";
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { causedRollouts } from "./rollouts.ts";
 import type { CibPair, Plan } from "./types.ts";

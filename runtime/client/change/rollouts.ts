@@ -2,7 +2,7 @@
 
 import { type Element, sameElement } from "../../kernel/cib/element.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
-import type { Rollout } from "../../model/status/problems/rollouts.ts";
+import type { Rollout } from "../../model/records/rollouts.ts";
 
 interface Planned {
   readonly cib: Element;

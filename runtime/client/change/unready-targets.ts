@@ -3,12 +3,12 @@
 
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
-import { restartFaults } from "../../model/preflight/restarts.ts";
+import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { leaseDoubt } from "../lease-doubt.ts";
+import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";
@@ -36,7 +36,7 @@ function arrivals(snapshot: Snapshot, id: string): { part: string; node: string;
 async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
   if (!nodes.some((node) => hasSurveys(after, node))) return undefined;
 
-  const { LocalData } = await import("../../model/preflight/local-data.ts");
+  const { LocalData } = await import("../../advice/standbys/local-data.ts");
   const data = new LocalData(after, momentNow());
   return runToCompletion(data.faults(nodes, 1)).length > 0 ? data : undefined;
 }
@@ -45,7 +45,7 @@ async function dataAtRisk({ after }: CibPair, nodes: readonly string[]) {
 async function missingFiles({ before }: CibPair, nodes: readonly string[]) {
   if (!nodes.some((node) => hasSurveys(before, node))) return [];
 
-  const { Comparisons, fileFaults } = await import("../../model/preflight/comparisons.ts");
+  const { Comparisons, fileFaults } = await import("../../advice/standbys/comparisons.ts");
   const comparisons = runToCompletion(new Comparisons(before, momentNow(), nodes).all());
   return comparisons.flatMap((pair) => fileFaults([pair]).map((fault) => ({ ...fault, resource: pair.resource })));
 }

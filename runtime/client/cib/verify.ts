@@ -9,9 +9,9 @@ import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
-import { configurationFindings, type Finding } from "../findings/list.ts";
-import { type Exists, missingPrograms } from "../findings/programs.ts";
-import { localTimeoutProblems } from "../findings/watchdog-timeout.ts";
+import { configurationFindings, type Finding } from "../../advice/checks/configuration/list.ts";
+import { type Exists, missingPrograms } from "../../advice/checks/configuration/programs.ts";
+import { localTimeoutProblems } from "../../advice/checks/configuration/watchdog-timeout.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */

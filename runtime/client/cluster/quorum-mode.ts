@@ -15,8 +15,8 @@ import type { Binder } from "../binding/binder.ts";
 import { disruptions } from "../change/plan.ts";
 import { usage } from "../errors.ts";
 import { queryReport, type Session } from "../session.ts";
-import { fenceProspect } from "../what-if/fencing.ts";
-import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../what-if/survivors.ts";
+import { fenceProspect } from "../../advice/forecast/fencing.ts";
+import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../../advice/forecast/survivors.ts";
 
 /** Covers the node's own timeouts for all stages, and for a return to the previous mode. */
 const CHANGE_TIMEOUT_MS = 150_000;

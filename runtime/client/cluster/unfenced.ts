@@ -8,7 +8,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import { admitUnfenced } from "../../services/unfenced.ts";
 import { Change } from "../change/change.ts";
 import { queryReport, type Session } from "../session.ts";
-import { quorumConfigOf } from "../what-if/survivors.ts";
+import { quorumConfigOf } from "../../advice/forecast/survivors.ts";
 
 export interface UnfencedOptions {
   /** The mode takes resources that are not stateless, also later. */

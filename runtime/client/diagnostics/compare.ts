@@ -7,9 +7,9 @@ import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { allNodes, type EditResult, findResource, joinPlans, plan, planInTurn } from "../../model/edits/plan.ts";
-import { COMPARE_ACCEPT, COMPARE_IGNORE, type Comparison, Comparisons } from "../../model/preflight/comparisons.ts";
-import { isAnyWithin } from "../../model/preflight/suppliers.ts";
-import { declaredPaths } from "../../model/preflight/targets.ts";
+import { COMPARE_ACCEPT, COMPARE_IGNORE, type Comparison, Comparisons } from "../../advice/standbys/comparisons.ts";
+import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
+import { declaredPaths } from "../../model/records/preflight/targets.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
 import { orThrow } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
@@ -18,9 +18,9 @@ import { Change } from "../change/change.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import type { Session } from "../session.ts";
-import { connectedRemotes } from "../what-if/remote-nodes.ts";
-import { membersOf } from "../what-if/survivors.ts";
-import { joinedReport, renewChecks } from "../what-if/what-if.ts";
+import { connectedRemotes } from "../../advice/forecast/remote-nodes.ts";
+import { membersOf } from "../../advice/forecast/survivors.ts";
+import { joinedReport, renewChecks } from "./what-if.ts";
 
 export interface ComparisonReport {
   /** One for each primitive and online standby. */

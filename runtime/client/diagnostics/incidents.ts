@@ -1,10 +1,10 @@
 // Reads the incidents from the availability record. The event history of all members supplies their steps, and the
 // incidents before the record began.
 
-import { incidentsOf as incidentsOfEvents } from "../../model/incidents/from-events/incidents.ts";
-import { findIncident, parseIncidentId } from "../../model/incidents/ids.ts";
-import { incidentsOf } from "../../model/incidents/incidents.ts";
-import type { HistoryEvent, Incident, IncidentSummary } from "../../model/incidents/types.ts";
+import { incidentsOf as incidentsOfEvents } from "../../advice/history/incidents/from-events/incidents.ts";
+import { findIncident, parseIncidentId } from "../../advice/history/incidents/ids.ts";
+import { incidentsOf } from "../../advice/history/incidents/incidents.ts";
+import type { HistoryEvent, Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";

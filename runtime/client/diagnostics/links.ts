@@ -5,7 +5,7 @@ import { hasCode } from "../../os/errors.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
-import { LOST_LINK_MS } from "../status-of-report.ts";
+import { LOST_LINK_MS } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 /** On other backends, the links belong to their own daemon, and Systole sees none of them. */

@@ -11,7 +11,7 @@ import { usage } from "../errors.ts";
 import { requireUpgraded } from "../older-nodes.ts";
 import { queryCib, type Session } from "../session.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
-import { renewChecks } from "../what-if/what-if.ts";
+import { renewChecks } from "../diagnostics/what-if.ts";
 import { takeBaseline } from "./checks.ts";
 import { urlOf } from "./endpoints.ts";
 import { Run } from "./run.ts";

@@ -13,12 +13,12 @@ import { INCARNATION } from "../../services/controller/status/node-states.ts";
 import { fenceTargets, usableLevels } from "../../services/fence-coverage.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
-import { hasTieBreakerByText } from "../older-texts.ts";
+import { hasTieBreakerByText } from "../../protocol/older-texts.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
-import { observationsOf } from "../what-if/observations.ts";
-import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../what-if/survivors.ts";
-import type { Finding } from "../what-if/types.ts";
-import { someNames } from "../what-if/wording.ts";
+import { observationsOf } from "../diagnostics/observations.ts";
+import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../../advice/forecast/survivors.ts";
+import type { Finding } from "../../advice/forecast/types.ts";
+import { someNames } from "../../advice/forecast/wording.ts";
 
 /** The members that have announced their stop, by a transient attribute. */
 export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusReport["nodes"] {

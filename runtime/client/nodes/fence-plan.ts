@@ -7,8 +7,8 @@ import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, queryReport } from "../session.ts";
-import { type Effect, type Finding, isOutage } from "../what-if/types.ts";
-import { whatIf } from "../what-if/what-if.ts";
+import { type Effect, type Finding, isOutage } from "../../advice/forecast/types.ts";
+import { whatIf } from "../diagnostics/what-if.ts";
 import { departureDangers, quorumInputOf } from "./departure.ts";
 
 export interface FencePlan {

@@ -8,7 +8,7 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { isLeftOn, leftRunning } from "../left-running.ts";
-import { membersOf, type NamedNode, startsAlone, survivorsOf } from "../what-if/survivors.ts";
+import { membersOf, type NamedNode, startsAlone, survivorsOf } from "../../advice/forecast/survivors.ts";
 import { quorumInputOf, stoppingNodes } from "./departure.ts";
 
 /**

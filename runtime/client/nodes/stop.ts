@@ -18,7 +18,7 @@ import { leftRunning } from "../left-running.ts";
 import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
 import { restartDangers } from "../remote/unseen.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
-import { statusOfReport } from "../status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";

@@ -9,7 +9,7 @@ import { connectApi } from "../connection.ts";
 import { quorumInputOf } from "../nodes/departure.ts";
 import type { Obstacle } from "../resources/rolling-steps.ts";
 import { createSession, pendingParams, type Session } from "../session.ts";
-import { statusOfReport } from "../status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 import { type State, temporary } from "./obstacles.ts";

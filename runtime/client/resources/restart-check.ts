@@ -2,13 +2,13 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
-import { restartFaults } from "../../model/preflight/restarts.ts";
+import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import type { Check } from "../change/types.ts";
-import { hasFailedReloadByText, unstartableByText } from "../older-texts.ts";
+import { hasFailedReloadByText, unstartableByText } from "../../protocol/older-texts.ts";
 import { queryCib, type Session } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 
@@ -80,7 +80,7 @@ async function refuseFailedCheck(session: Session, after: Snapshot, id: string, 
   if (restartFaults(after.cib, after.moment, nodes, [id]).length === 0) return;
 
   // The file may have just been repaired.
-  const { renewChecks } = await import("../what-if/what-if.ts");
+  const { renewChecks } = await import("../diagnostics/what-if.ts");
   await renewChecks(session);
 
   const [fault] = restartFaults((await queryCib(session)).cib, after.moment, nodes, [id]);

@@ -15,9 +15,9 @@ import { define } from "../../services/scheduler/read.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";
-import { scheduleOptionsAt } from "../schedule-options.ts";
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { queryReport } from "../session.ts";
-import { statusOfReport } from "../status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { type Readings, resourceDetails, withMembers } from "./details.ts";
 
 /** Without an id, all resources or all devices. */

@@ -7,7 +7,7 @@ import { releaseVersion } from "../../os/version.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
-import { statusOfReport } from "../status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { absenceFindings, stateFindings } from "./cluster.ts";
 import { planFindings, verifyFindings } from "./configuration.ts";

@@ -9,7 +9,7 @@ import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { problemsOf } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
-import { missingServices } from "../findings/programs.ts";
+import { missingServices } from "../../advice/checks/configuration/programs.ts";
 import { activeServices, isLeftOn } from "../left-running.ts";
 import { blocker, type UpgradeFinding, warning } from "./types.ts";
 

@@ -5,7 +5,7 @@ import { isPartialView } from "../../model/acl/partial.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
-import { scheduleOptionsAt } from "../schedule-options.ts";
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";

@@ -18,7 +18,7 @@ import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
 import { isConnection, isObserved } from "../../model/status/kinds.ts";
-import { publishedRollouts, type Rollout } from "../../model/status/problems/rollouts.ts";
+import { publishedRollouts, type Rollout } from "../../model/records/rollouts.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -29,7 +29,7 @@ import {
   type Schedule,
   schedule,
 } from "../../services/scheduler/mod.ts";
-import { scheduleOptionsAt } from "../schedule-options.ts";
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 
 /** Whether plans assume that it runs there: it has not failed, and its node is not unclean. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;

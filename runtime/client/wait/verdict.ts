@@ -5,7 +5,7 @@ import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { isObserved } from "../../model/status/kinds.ts";
-import { failedFences } from "../../model/status/problems/nodes.ts";
+import { failedFences } from "../../advice/checks/nodes.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { GraphAction } from "../../services/transition.ts";

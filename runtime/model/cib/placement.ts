@@ -7,7 +7,7 @@ import { partnersOf } from "../dependencies.ts";
 import { defaultTimeouts } from "../edits/advised-timeouts.ts";
 import { DEFAULT_TIMEOUT_MS } from "../operations.ts";
 import { traitsOf } from "../plugins/traits.ts";
-import { isOnOneNode, runnableOn } from "../preflight/targets.ts";
+import { isOnOneNode, runnableOn } from "../records/preflight/targets.ts";
 import { primitivesById } from "../records/preflight.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { literalValue } from "./attribute-sets.ts";

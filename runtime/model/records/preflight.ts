@@ -27,7 +27,7 @@ import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf } from "../plugins/traits.ts";
-import type { Survey } from "../preflight/survey.ts";
+import type { Survey } from "./preflight/survey.ts";
 import { isSecretName } from "../values/secret-name.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
 

@@ -3,7 +3,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { ProblemSchema } from "./problems/problem.ts";
+import { ProblemSchema } from "./problem-schema.ts";
 import { ReadinessSchema } from "./readiness-schema.ts";
 
 /** `unclean`: unreachable, but possibly still running resources until it is fenced. */

@@ -5,7 +5,7 @@ import { unitProperty } from "../../../sdk/systemd/properties.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { unitNameOf } from "../../model/plugins/traits.ts";
-import { runnableOn } from "../../model/preflight/targets.ts";
+import { runnableOn } from "../../model/records/preflight/targets.ts";
 import { type Definition, definitionOn, primitivesById } from "../../model/records/preflight.ts";
 import { untiedUnits } from "../../model/unit-dependencies.ts";
 import { parseBoolean } from "../../model/values/text.ts";

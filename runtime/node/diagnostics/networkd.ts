@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Binding, bindingOn, isVirtualIpPlugin, virtualIpsOf } from "../../model/cib/virtual-ips.ts";
-import { runnableOn } from "../../model/preflight/targets.ts";
+import { runnableOn } from "../../model/records/preflight/targets.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode } from "../config/config.ts";

@@ -6,7 +6,7 @@ import type { LinkMethod, LinkParams, LinkResult } from "../../protocol/remote/m
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import type { Link } from "./link.ts";
-import type { CheckedNode } from "./preflights.ts";
+import type { CheckedNode } from "../../advice/standbys/rounds/remote-preflights.ts";
 import type { RemoteSession, SessionDeps } from "./session.ts";
 
 export interface RemoteLinksDeps extends SessionDeps {

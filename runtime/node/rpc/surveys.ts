@@ -1,6 +1,6 @@
 // Surveys and checks resources that are not configured yet, on the members, for the warnings of a command.
 
-import type { SurveyCall } from "../../model/preflight/targets.ts";
+import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { nowMs } from "../../os/clock.ts";
 import { resultWithin } from "../../os/deadline.ts";

@@ -3,7 +3,7 @@
 //
 // Source: proc_pid_mountinfo(5), sysfs(5), makedev(3).
 
-import type { DataLocation } from "../../model/preflight/survey.ts";
+import type { DataLocation } from "../../model/records/preflight/survey.ts";
 import { md5Hex } from "../md5.ts";
 import { innermost, type Mount } from "./mounts.ts";
 import { majorMinor } from "./native-calls.ts";

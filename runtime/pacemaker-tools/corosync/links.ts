@@ -1,6 +1,6 @@
 // The state of the cluster's links in the forms of corosync-cfgtool.
 
-import { isLinkLost } from "../../client/status-of-report.ts";
+import { isLinkLost } from "../../advice/status/status-of-report.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 
 type Peer = StatusReport["transport"]["peers"][number];

@@ -2,7 +2,7 @@
 // succeeds. So the advice that only Systole gives is printed from -VVV on, and never fails the check.
 
 import { scheduleNow } from "../../client/change/plan.ts";
-import { namesCloneMember, OF_STATE } from "../../client/cib/scheduler-problems.ts";
+import { namesCloneMember, OF_STATE } from "../../advice/checks/configuration/scheduler-problems.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";

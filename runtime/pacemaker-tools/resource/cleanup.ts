@@ -2,7 +2,7 @@
 // for what has failed.
 
 import { requireUpgraded } from "../../client/older-nodes.ts";
-import { skippedByText } from "../../client/older-texts.ts";
+import { skippedByText } from "../../protocol/older-texts.ts";
 import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
 import { findNode } from "../../formats/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";

@@ -7,7 +7,7 @@
 import { cleanupResources } from "../../client/resources/control.ts";
 import { checkDebugStart } from "../../client/resources/debug.ts";
 import { queryReport, type Session, sendRequest } from "../../client/session.ts";
-import { statusOfReport } from "../../client/status-of-report.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { failuresIn, failureText } from "../../client/wait/failures.ts";
 import { awaitIdle } from "../../client/wait/idle.ts";

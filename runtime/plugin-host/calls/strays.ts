@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { isAgentError } from "../../../sdk/errors.ts";
 import { parseMonitorResult } from "../../../sdk/monitor-result.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { MAX_STRAY_REASON_CHARACTERS, type StrayFinding } from "../../model/preflight/strays.ts";
+import { MAX_STRAY_REASON_CHARACTERS, type StrayFinding } from "../../model/records/preflight/strays.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { ownFacts } from "../../os/files/resource-files.ts";

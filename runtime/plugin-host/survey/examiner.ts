@@ -2,8 +2,8 @@
 
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
-import { isAnyWithin } from "../../model/preflight/suppliers.ts";
-import type { FilesRequest, SurveyedFile } from "../../model/preflight/survey.ts";
+import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
+import type { FilesRequest, SurveyedFile } from "../../model/records/preflight/survey.ts";
 import { compareText } from "../../model/values/text.ts";
 import { systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";

@@ -6,7 +6,7 @@ import {
   MAX_SURVEYED_FILES,
   type SurveyedFile,
   type SurveyedFiles,
-} from "../../model/preflight/survey.ts";
+} from "../../model/records/preflight/survey.ts";
 import { compareText } from "../../model/values/text.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";

@@ -7,7 +7,7 @@ import { isInputPath } from "../../../sdk/daemon/paths.ts";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { listProperty, unitProperty } from "../../../sdk/systemd/properties.ts";
 import { unitOf } from "../../model/agent-names.ts";
-import type { FilesRequest } from "../../model/preflight/survey.ts";
+import type { FilesRequest } from "../../model/records/preflight/survey.ts";
 import { fileCall, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findInstalled } from "../../os/programs/find-program.ts";

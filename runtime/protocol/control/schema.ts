@@ -10,7 +10,7 @@
 import type { Static } from "typebox";
 import * as Type from "typebox";
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
-import { recordSchema } from "../../model/availability/record.ts";
+import { recordSchema } from "../../model/records/availability/record.ts";
 import { Revocation, TokenRecord } from "../../model/records/web-tokens.ts";
 import { type ClusterStatus, ClusterStatusSchema } from "../../model/status/schema.ts";
 import { closed, type Immutable } from "../../model/values/schema.ts";

@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { surveySchema } from "../../model/preflight/survey.ts";
+import { surveySchema } from "../../model/records/preflight/survey.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import { cibName, type Infer, parameters, value } from "../../services/wire/fields.ts";

@@ -8,7 +8,7 @@
 import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
 import { isRecord } from "../../kernel/objects.ts";
-import { markSchema } from "../../model/availability/marks.ts";
+import { markSchema } from "../../model/records/availability/marks.ts";
 import { closed } from "../../model/values/schema.ts";
 import { cibName, type Infer, message } from "../../services/wire/fields.ts";
 import { eventSchema, peerRequestOutcomeSchema } from "../../services/wire/requests.ts";

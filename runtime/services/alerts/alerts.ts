@@ -19,7 +19,7 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { isBookkeeping } from "../../model/passive-attributes.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
-import { PlannedWork } from "../availability/planned-work.ts";
+import { PlannedWork } from "./planned-work.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { OutageQuery, OutagesFound } from "../messages.ts";

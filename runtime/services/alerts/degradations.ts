@@ -14,7 +14,7 @@ import { REFUSED_PREFIX, readRefusedWrites, refusalText } from "../../model/reco
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
-import type { PlannedWork } from "../availability/planned-work.ts";
+import type { PlannedWork } from "./planned-work.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 
 /**

@@ -3,7 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { nodeState } from "../../model/cib/status-section.ts";
-import { straysIn } from "../../model/preflight/strays.ts";
+import { straysIn } from "../../model/records/preflight/strays.ts";
 import type { Stray } from "../../model/records/preflight.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
 

@@ -1,7 +1,7 @@
 // The scheduler's input and output types: options, the plan, and its optional explanation.
 
 import type { EventCode } from "../../kernel/event-codes.ts";
-import type { Rollout } from "../../model/status/problems/rollouts.ts";
+import type { Rollout } from "../../model/records/rollouts.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { Cause, TransitionGraph } from "../transition.ts";
 

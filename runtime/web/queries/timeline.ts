@@ -3,7 +3,7 @@
 import * as Type from "typebox";
 import { missingNodes, openIncidents as readOpenIncidents } from "../../client/diagnostics/incidents.ts";
 import { given } from "../../kernel/objects.ts";
-import { formatAvailability, formatTotal, STATE_LABELS } from "../../model/availability/format.ts";
+import { formatAvailability, formatTotal, STATE_LABELS } from "../../advice/history/availability/format.ts";
 import {
   formatDowntime,
   formatMissing,
@@ -12,9 +12,9 @@ import {
   OUTCOME_LABELS,
   PHASE_NAMES,
   resourceOutcome,
-} from "../../model/incidents/format.ts";
-import { union } from "../../model/incidents/periods.ts";
-import type { HistoryEvent, Incident, IncidentSummary } from "../../model/incidents/types.ts";
+} from "../../advice/history/incidents/format.ts";
+import { union } from "../../advice/history/incidents/periods.ts";
+import type { HistoryEvent, Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
 import { closed } from "../../model/values/schema.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { shownEvent } from "../shown-event.ts";

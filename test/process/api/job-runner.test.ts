@@ -7,10 +7,10 @@ import { JobRunner } from "../../../runtime/api/observers/job-runner.ts";
 import { type Job, runJob } from "../../../runtime/api/observers/jobs.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { BUILD } from "../../../runtime/node/planner/plans.ts";
-import { Statistics } from "../../../runtime/node/statistics.ts";
+import { Statistics } from "../../../runtime/advice/metrics/statistics.ts";
 import { startOrdinaryWorker } from "../../../runtime/os/threads.ts";
 import { scaleCib } from "../../bench/scale-cib.ts";
-import { observedSnapshot, service, settledCluster } from "../../unit/client/what-if/fixtures.ts";
+import { observedSnapshot, service, settledCluster } from "../../unit/advice/forecast/fixtures.ts";
 
 const LARGE = parseXml(scaleCib(3, 420));
 const {

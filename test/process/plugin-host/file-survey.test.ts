@@ -6,7 +6,7 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, w
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type FilesRequest, MAX_SURVEYED_FILES } from "../../../runtime/model/preflight/survey.ts";
+import { type FilesRequest, MAX_SURVEYED_FILES } from "../../../runtime/model/records/preflight/survey.ts";
 import { MAX_LISTED_FILES, MAX_TREE_ENTRIES } from "../../../runtime/plugin-host/survey/examiner.ts";
 import { surveyFiles } from "../../../runtime/plugin-host/survey/files.ts";
 import { checkUnitFiles, unitFiles } from "../../../runtime/plugin-host/survey/units.ts";

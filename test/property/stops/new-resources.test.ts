@@ -6,7 +6,7 @@ import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { neverRun, withNewResources } from "../../../runtime/model/records/never-run.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
-import { resourceProblems } from "../../../runtime/model/status/problems/resources.ts";
+import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
 import { DELISTING_DELAY_MS } from "../../../runtime/services/controller/planning/new-resources.ts";
 import { Cluster } from "../../unit/services/cluster.ts";
 import { Site } from "./site.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as wait } from "node:timers/promises";
 import { ClusterWatch, type NodeReport } from "../../../runtime/cli/demo/watch.ts";
-import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { EXIT } from "../../../runtime/os/errors.ts";
 import { eventually } from "../../eventually.ts";
 import type { Cluster, ClusterNode } from "../../lab/cluster.ts";

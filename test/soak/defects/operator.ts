@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { ComparisonReport } from "../../../runtime/client/diagnostics/compare.ts";
 import type { Checkup } from "../../../runtime/client/diagnostics/doctor.ts";
 import type { DrillResult } from "../../../runtime/client/drill/types.ts";
-import type { NodeLoss, WhatIfReport } from "../../../runtime/client/what-if/types.ts";
+import type { NodeLoss, WhatIfReport } from "../../../runtime/advice/forecast/types.ts";
 import { eventually } from "../../eventually.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";
 import type { Site } from "./site.ts";

@@ -1,7 +1,7 @@
 // Compares the availability record with the outages that a client saw.
 
 import { given } from "../../../runtime/kernel/objects.ts";
-import type { Outage } from "../../../runtime/model/availability/record.ts";
+import type { Outage } from "../../../runtime/model/records/availability/record.ts";
 
 const TOLERANCE_MS = 1_000;
 

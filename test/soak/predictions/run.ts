@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AvailabilityReport } from "../../../runtime/client/diagnostics/availability.ts";
-import type { WhatIfReport } from "../../../runtime/client/what-if/types.ts";
-import type { Outage } from "../../../runtime/model/availability/record.ts";
+import type { WhatIfReport } from "../../../runtime/advice/forecast/types.ts";
+import type { Outage } from "../../../runtime/model/records/availability/record.ts";
 import type { Verdict } from "../../../runtime/model/status/readiness-schema.ts";
 import { eventually } from "../../eventually.ts";
 import type { Scope } from "../../scope.ts";

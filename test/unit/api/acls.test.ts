@@ -13,7 +13,7 @@ import { setProperty } from "../../../runtime/client/options.ts";
 import { restartResources, stopResources } from "../../../runtime/client/resources/control.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
-import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { test } from "node:test";
-import { openMetricsServer } from "../../../runtime/api/metrics-server.ts";
+import { openMetricsServer } from "../../../runtime/api/observers/metrics-server.ts";
 import { ObserverScope } from "../../../runtime/node/observers.ts";
 import { realTimers } from "../../../runtime/os/timers.ts";
 import { freePort } from "../../free-port.ts";

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
-import { MarkSet } from "../../../runtime/model/availability/mark-set.ts";
-import { Replayer } from "../../../runtime/model/availability/replayer.ts";
-import type { HistoryEvent } from "../../../runtime/model/incidents/types.ts";
+import { MarkSet } from "../../../runtime/advice/history/availability/mark-set.ts";
+import { Replayer } from "../../../runtime/advice/history/availability/replayer.ts";
+import type { HistoryEvent } from "../../../runtime/advice/history/incidents/types.ts";
 import { allPages } from "../../docs/pages.ts";
-import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../model/incidents/histories.ts";
+import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../advice/history/incidents/histories.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const options = { timeout: 120_000 };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { formatMetrics } from "../../../runtime/api/metrics.ts";
+import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { DISK_LOW_ATTRIBUTE } from "../../../runtime/model/status/disk.ts";

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { quorumInputOf } from "../../../runtime/client/nodes/departure.ts";
 import { FakeNode } from "../cli/fake-node.ts";
-import { service, settledCluster, snapshotOf } from "./what-if/fixtures.ts";
+import { service, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 
 /** How the problem `two-nodes` begins at feature level 5. */
 const RELEASED = {

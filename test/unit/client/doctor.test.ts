@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
-import { NOT_ASSESSED } from "../../../runtime/model/status/readiness.ts";
-import { location, service, settledCluster, snapshotOf } from "./what-if/fixtures.ts";
+import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
+import { location, service, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 
 const LOCAL_VERSION = "1.2.3+1a2b3c4";
 const { report } = snapshotOf(settledCluster({ resources: "" }));

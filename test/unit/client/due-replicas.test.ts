@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { dueReplicas } from "../../../runtime/client/diagnostics/due-replicas.ts";
+import { dueReplicas } from "../../../runtime/advice/checks/due-replicas.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
-import { findingsOf } from "../../../runtime/model/status/check.ts";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 

@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { stateFindings } from "../../../runtime/client/upgrade/cluster.ts";
 import { planFindings, verifyFindings } from "../../../runtime/client/upgrade/configuration.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
 import { pairs } from "../../lab/configuration.ts";
 import type { Cluster } from "../services/cluster.ts";
-import { location, lose, service, setAttribute, setPair, settledCluster, snapshotOf } from "./what-if/fixtures.ts";
+import { location, lose, service, setAttribute, setPair, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 
 const cibOf = (lines: string) => cibFromLines(lines.replaceAll(";", "\n"));
 const codesOf = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);

@@ -7,7 +7,7 @@ import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
-import { findingsOf } from "../../../runtime/model/status/check.ts";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { nodeLabel } from "../../../runtime/model/status/format.ts";
 import { degradations } from "../../../runtime/model/status/reports.ts";
 import { resourceLabel } from "../../../runtime/model/status/resource-label.ts";

@@ -10,14 +10,14 @@ import { setImmediate } from "node:timers/promises";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
-import { MarkSet } from "../../../runtime/model/availability/mark-set.ts";
-import { Replayer } from "../../../runtime/model/availability/replayer.ts";
+import { MarkSet } from "../../../runtime/advice/history/availability/mark-set.ts";
+import { Replayer } from "../../../runtime/advice/history/availability/replayer.ts";
 import { KnownSecrets } from "../../../runtime/node/diagnostics/known-secrets.ts";
 import { ReportPublisher } from "../../../runtime/plugin-host/calls/report-publisher.ts";
 import { openStartRecords } from "../../../runtime/plugin-host/calls/started.ts";
 import { openLimits } from "../../../runtime/plugin-host/capabilities/limits.ts";
 import { openStateStore } from "../../../runtime/plugin-host/capabilities/state.ts";
-import { Witness } from "../../../runtime/services/availability/witness.ts";
+import { Witness } from "../../../runtime/advice/history/witness/witness.ts";
 import type { OperationResult } from "../../../runtime/services/operation.ts";
 import { retainedBytes } from "../../property/memory.ts";
 

@@ -6,7 +6,7 @@ import { carrierAttribute } from "../../../runtime/model/records/carrier.ts";
 import { definitionOn } from "../../../runtime/model/records/preflight.ts";
 import { unfencedEdits } from "../../../runtime/model/unfenced.ts";
 import { planSurvey } from "../../../runtime/node/survey-plans.ts";
-import { configured, LOCAL, MOMENT, riskOf, severityOfEdit } from "../model/preflight/fixtures.ts";
+import { configured, LOCAL, MOMENT, riskOf, severityOfEdit } from "../advice/standbys/fixtures.ts";
 import { clone, pairs, prefers, service, type Values } from "./configuration.ts";
 import { GUEST_SCENARIOS } from "./guest-scenarios.ts";
 import { Machines } from "./machines.ts";

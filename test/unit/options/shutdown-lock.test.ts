@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutIdleHistory } from "../../../runtime/client/what-if/lean-cib.ts";
+import { withoutIdleHistory } from "../../../runtime/advice/forecast/lean-cib.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
 import { UNFENCED } from "../../../runtime/model/cib/unfenced-mode.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verifyCib } from "../../../runtime/client/cib/verify.ts";
-import { commandWarnings, fileWarnings } from "../../../runtime/client/findings/warnings.ts";
+import { commandWarnings, fileWarnings } from "../../../runtime/client/change/configuration-warnings.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { cibOf, FORMED } from "./machines.ts";

@@ -9,7 +9,7 @@ import { clusterStatus } from "../../../runtime/model/status.ts";
 import { transientAttribute } from "../../../runtime/services/attributes/edits.ts";
 import { FENCED_PROBE } from "../../../runtime/services/calls.ts";
 import { logAfterCleanStop, logAfterStart, restartReportOf } from "../../../runtime/services/run-log.ts";
-import { location, lose, type Setup, service, settledCluster } from "../client/what-if/fixtures.ts";
+import { location, lose, type Setup, service, settledCluster } from "../advice/forecast/fixtures.ts";
 import { type Cluster, EPOCH_MS } from "./cluster.ts";
 import { StorageCluster } from "./storage-cluster.ts";
 

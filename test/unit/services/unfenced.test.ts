@@ -11,7 +11,7 @@ import { evaluateView } from "../../../runtime/kernel/quorum/unfenced.ts";
 import { lastWritten } from "../../../runtime/model/cib/moment.ts";
 import { propertiesOf } from "../../../runtime/model/cib/properties.ts";
 import { keepSafetyState } from "../../../runtime/model/records/safety-state.ts";
-import { clusterRemarks } from "../../../runtime/model/status/problems/cluster.ts";
+import { clusterRemarks } from "../../../runtime/advice/checks/cluster.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { twoNodesProblems, UNFENCED_COMMAND } from "../../../runtime/model/two-nodes.ts";
 import { statefulResources, unfencedEdits, unfencedMode } from "../../../runtime/model/unfenced.ts";

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { releasedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
-import { statusOfReport } from "../../../runtime/client/status-of-report.ts";
-import { problemsOf } from "../../../runtime/model/status/problems/problems.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
+import { problemsOf } from "../../../runtime/advice/checks/status.ts";
 import {
   clone,
   location,
@@ -13,7 +13,7 @@ import {
   setPair,
   settledCluster,
   snapshotOf,
-} from "../client/what-if/fixtures.ts";
+} from "../advice/forecast/fixtures.ts";
 import type { Cluster } from "./cluster.ts";
 
 const SETTLE_MS = 60_000;

@@ -7,7 +7,7 @@ import {
   type IntendedDifferences,
 } from "../../../client/diagnostics/compare.ts";
 import { commandLine } from "../../../model/command-line.ts";
-import type { Comparison } from "../../../model/preflight/comparisons.ts";
+import type { Comparison } from "../../../advice/standbys/comparisons.ts";
 import { abridged, counted } from "../../../model/values/wording.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";

@@ -6,10 +6,10 @@ import {
   isOutage,
   type NodeLoss,
   type WhatIfReport,
-} from "../../../client/what-if/types.ts";
-import { whatIf } from "../../../client/what-if/what-if.ts";
-import { someNames } from "../../../client/what-if/wording.ts";
-import { evidenceLines } from "../../../model/status/readiness-evidence.ts";
+} from "../../../advice/forecast/types.ts";
+import { whatIf } from "../../../client/diagnostics/what-if.ts";
+import { someNames } from "../../../advice/forecast/wording.ts";
+import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";

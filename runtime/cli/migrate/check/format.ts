@@ -1,6 +1,6 @@
 // Renders the report of `systole migrate check`.
 
-import { someNames } from "../../../client/what-if/wording.ts";
+import { someNames } from "../../../advice/forecast/wording.ts";
 import { type RenderOptions, type Tone, wrap } from "../../render/text.ts";
 import type { FailoverMode, Finding } from "../types.ts";
 import type { CheckReport, LossReport, PlanComparison } from "./check.ts";

@@ -4,8 +4,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";
 import { readStatus } from "../../../client/read-status.ts";
-import type { NodeLoss } from "../../../client/what-if/types.ts";
-import { whatIfAssuming } from "../../../client/what-if/what-if.ts";
+import type { NodeLoss } from "../../../advice/forecast/types.ts";
+import { whatIfAssuming } from "../../../client/diagnostics/what-if.ts";
 import { applyEdits } from "../../../kernel/cib/edits.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";

@@ -1,7 +1,7 @@
 // The fencing readiness board. It reads real devices: when it opens, and on request.
 
 import { useMemo } from "preact/hooks";
-import type { NodeReadiness, ReadingGroup } from "../../../client/diagnostics/fencing-readiness.ts";
+import type { NodeReadiness, ReadingGroup } from "../../../advice/forecast/fencing-readiness.ts";
 import type { Snapshot } from "../../../web/contract.ts";
 import { type QueryState, useQuery } from "../../data/queries.ts";
 import { freshness } from "../../data/state.ts";

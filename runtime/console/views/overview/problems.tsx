@@ -1,7 +1,7 @@
 // The problems of the cluster, each with its cause and its fix.
 
 import { useEffect, useState } from "preact/hooks";
-import type { Problem } from "../../../model/status/problems/problem.ts";
+import type { Problem } from "../../../model/status/problem-schema.ts";
 import { CleanupButton, CreateFenceDeviceButton } from "../../actions/buttons.tsx";
 import { isClusterBusy } from "../../data/live.ts";
 import { useQuery } from "../../data/queries.ts";

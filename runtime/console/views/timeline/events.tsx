@@ -1,7 +1,7 @@
 // The events of all nodes, with their filters. A link can preset these: `#/timeline?resource=web`.
 
 import { useEffect, useState } from "preact/hooks";
-import type { HistoryEvent } from "../../../model/incidents/types.ts";
+import type { HistoryEvent } from "../../../advice/history/incidents/types.ts";
 import type { ClusterStatus } from "../../../model/status/schema.ts";
 import type { QueryParams, QueryResult } from "../../../web/queries/table.ts";
 import { allResources } from "../../actions/resources.ts";

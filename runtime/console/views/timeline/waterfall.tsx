@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { Period, StepKind } from "../../../model/incidents/types.ts";
+import type { Period, StepKind } from "../../../advice/history/incidents/types.ts";
 import type { ShownIncident as Incident } from "../../../web/queries/timeline.ts";
 import { duration } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";

@@ -1,7 +1,7 @@
 // A filterable list of what happens to services.
 
 import { useState } from "preact/hooks";
-import type { Effect } from "../../../client/what-if/types.ts";
+import type { Effect } from "../../../advice/forecast/types.ts";
 import { href } from "../../data/route.ts";
 import { SearchBox, usePaged } from "../../ui/controls.tsx";
 import { Card } from "../../ui/layout.tsx";

@@ -1,7 +1,7 @@
 // The tones and short words for the codes of a prediction.
 
 import type { ComponentChildren } from "preact";
-import type { EffectKind, Finding, NodeLoss } from "../../../client/what-if/types.ts";
+import type { EffectKind, Finding, NodeLoss } from "../../../advice/forecast/types.ts";
 import { counted, thousands } from "../../ui/format.tsx";
 import { Icon, type IconName } from "../../ui/icon.tsx";
 import { Badge, Callout, type Tone } from "../../ui/status.tsx";

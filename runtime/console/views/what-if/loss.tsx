@@ -1,6 +1,6 @@
 // The loss of one node in detail: the conditions, the chain of the longest downtime, and each affected service.
 
-import type { Downtime, NodeLoss, Step, WhatIfReport } from "../../../client/what-if/types.ts";
+import type { Downtime, NodeLoss, Step, WhatIfReport } from "../../../advice/forecast/types.ts";
 import { href } from "../../data/route.ts";
 import { usePaged } from "../../ui/controls.tsx";
 import { duration } from "../../ui/format.tsx";

@@ -1,7 +1,7 @@
 // The verdict for the whole cluster, and a card for the loss of each node.
 
 import { useId, useMemo } from "preact/hooks";
-import type { NodeLoss, WhatIfReport } from "../../../client/what-if/types.ts";
+import type { NodeLoss, WhatIfReport } from "../../../advice/forecast/types.ts";
 import { href } from "../../data/route.ts";
 import { NodeLink, ResourceLink } from "../../ui/controls.tsx";
 import { Card, Facts } from "../../ui/layout.tsx";

@@ -3,7 +3,7 @@
 
 import { signal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
-import type { WhatIfReport } from "../../../client/what-if/types.ts";
+import type { WhatIfReport } from "../../../advice/forecast/types.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import type { ApiFailure } from "../../../web/contract.ts";
 import { failureOf } from "../../data/http.ts";

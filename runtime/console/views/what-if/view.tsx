@@ -1,6 +1,6 @@
 // The view "What if": whether the cluster survives the loss of each node, or of one in detail.
 
-import type { WhatIfReport } from "../../../client/what-if/types.ts";
+import type { WhatIfReport } from "../../../advice/forecast/types.ts";
 import { href } from "../../data/route.ts";
 import { freshness } from "../../data/state.ts";
 import { Command } from "../../ui/controls.tsx";

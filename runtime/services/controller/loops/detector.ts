@@ -6,8 +6,8 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibPath } from "../../../kernel/messages.ts";
 import { named } from "../../../model/status/format.ts";
-import { LOOP_ATTRIBUTE } from "../../../model/status/problems/loop.ts";
-import { problem, problemLine } from "../../../model/status/problems/table.ts";
+import { LOOP_ATTRIBUTE } from "../../../model/records/transition-loop.ts";
+import { problem, problemLine } from "../../../advice/table.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { attributeEdit } from "../../attributes/edits.ts";
 import { isFailure } from "../../executor/history.ts";

@@ -20,7 +20,7 @@ import {
   recordNamed,
   safetyRecords,
 } from "../../../model/records/safety-state.ts";
-import type { Rollout } from "../../../model/status/problems/rollouts.ts";
+import type { Rollout } from "../../../model/records/rollouts.ts";
 import type { Plan } from "../../messages.ts";
 import type { Primitive } from "../../scheduler/mod.ts";
 import { changeOf, define } from "../../scheduler/read.ts";

@@ -1,6 +1,6 @@
 // Publishes the rollouts of the last plan, for the status and the log.
 
-import { ROLLOUT_ATTRIBUTE, rolloutAttribute } from "../../../model/status/problems/rollouts.ts";
+import { ROLLOUT_ATTRIBUTE, rolloutAttribute } from "../../../model/records/rollouts.ts";
 import { attributeEdit, transientAttribute, transientPairs } from "../../attributes/edits.ts";
 import type { Plan } from "../../messages.ts";
 import type { ControllerContext } from "../effects.ts";

@@ -4,7 +4,7 @@
 // one. Nothing is remembered, so a new coordinator, a cleanup and an undo need no rule of their own.
 
 import { named } from "../../../model/status/format.ts";
-import type { Rollout } from "../../../model/status/problems/rollouts.ts";
+import type { Rollout } from "../../../model/records/rollouts.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isOutdated } from "../observe/outdated-replicas.ts";
 import { containerOf, hasFailed } from "../observe/queries.ts";

@@ -18,7 +18,7 @@ import {
 } from "../../../../runtime/model/edits/plugin.ts";
 import { undoEdits } from "../../../../runtime/model/edits/undo.ts";
 import { traitsOf } from "../../../../runtime/model/plugins/traits.ts";
-import { qualified } from "../../../../runtime/model/preflight/suppliers.ts";
+import { qualified } from "../../../../runtime/model/records/preflight/suppliers.ts";
 import { definitionOn, primitivesById } from "../../../../runtime/model/records/preflight.ts";
 import { keepSafetyState, safetyRecords } from "../../../../runtime/model/records/safety-state.ts";
 import { statefulResources, unfencedEdits, unfencedObstacle } from "../../../../runtime/model/unfenced.ts";

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assess } from "../../../../runtime/client/what-if/assess.ts";
+import { assess } from "../../../../runtime/advice/forecast/assess.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
-import { INTERVAL_MS, RETRY_MS, StandingVetoes } from "../../../../runtime/node/diagnostics/standing-vetoes.ts";
+import { INTERVAL_MS, RETRY_MS, StandingVetoes } from "../../../../runtime/advice/standbys/rounds/standing-vetoes.ts";
 import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
 import type { AgentRequest, RequestOutcome } from "../../../../runtime/services/messages.ts";
-import { clone, observedSnapshot, setAttribute, settledCluster } from "../../client/what-if/fixtures.ts";
+import { clone, observedSnapshot, setAttribute, settledCluster } from "../../advice/forecast/fixtures.ts";
 
 const SNAPSHOT = observedSnapshot(
   settledCluster({

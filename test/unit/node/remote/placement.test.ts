@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { targetsOn } from "../../../../runtime/model/preflight/targets.ts";
+import { targetsOn } from "../../../../runtime/model/records/preflight/targets.ts";
 import { nodesFor, resourcesAllowedOn } from "../../../../runtime/node/remote/placement.ts";
 import { momentNow } from "../../../../runtime/os/time-zone.ts";
 import { BUNDLE, member, R1, remote, remoteCib, resource } from "../../model/status/remote-cibs.ts";

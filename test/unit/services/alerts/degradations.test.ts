@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { RECOVERY_DELAY_MS } from "../../../../runtime/services/alerts/degradations.ts";
-import { CATCH_UP_MS } from "../../../../runtime/services/availability/planned-work.ts";
+import { CATCH_UP_MS } from "../../../../runtime/services/alerts/planned-work.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster } from "../cluster.ts";
 

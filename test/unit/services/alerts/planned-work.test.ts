@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MarkSet } from "../../../../runtime/model/availability/mark-set.ts";
-import { Replayer } from "../../../../runtime/model/availability/replayer.ts";
+import { MarkSet } from "../../../../runtime/advice/history/availability/mark-set.ts";
+import { Replayer } from "../../../../runtime/advice/history/availability/replayer.ts";
 import { PATCH_PROPERTY, type PatchTurn } from "../../../../runtime/model/records/patch-turn.ts";
 import { PLANNED_PREFIX, SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
-import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
+import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
-import { watchSlowOperations } from "../../../../runtime/node/availability/slow-operations.ts";
-import { CATCH_UP_MS, INTERRUPTION_MS, SLOW_MS } from "../../../../runtime/services/availability/planned-work.ts";
-import { Witness } from "../../../../runtime/services/availability/witness.ts";
+import { watchSlowOperations } from "../../../../runtime/advice/history/recorder/slow-operations.ts";
+import { CATCH_UP_MS, INTERRUPTION_MS, SLOW_MS } from "../../../../runtime/services/alerts/planned-work.ts";
+import { Witness } from "../../../../runtime/advice/history/witness/witness.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { Cluster, EPOCH_MS } from "../cluster.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasFailedReloadByText } from "../../../../runtime/client/older-texts.ts";
+import { hasFailedReloadByText } from "../../../../runtime/protocol/older-texts.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";

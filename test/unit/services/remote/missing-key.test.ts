@@ -7,7 +7,7 @@ import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { stopEdits } from "../../../../runtime/model/edits/resource.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
-import { nodeProblems } from "../../../../runtime/model/status/problems/nodes.ts";
+import { nodeProblems } from "../../../../runtime/advice/checks/nodes.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
 import { pairs } from "../../model/status/remote-cibs.ts";

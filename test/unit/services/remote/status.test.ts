@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reportAttribute } from "../../../../runtime/model/records/resource-report.ts";
-import { problemsOf } from "../../../../runtime/model/status/problems/problems.ts";
+import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
 import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 

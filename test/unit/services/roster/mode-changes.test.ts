@@ -20,7 +20,7 @@ import {
   withoutExpectedVotes,
 } from "../../../../runtime/model/records/quorum.ts";
 import { type Roster, rosterEdit, rosterOf } from "../../../../runtime/model/records/roster.ts";
-import { quorumRuleProblems } from "../../../../runtime/model/status/problems/quorum-rules.ts";
+import { quorumRuleProblems } from "../../../../runtime/advice/checks/quorum-rules.ts";
 import { unfencedEdits } from "../../../../runtime/model/unfenced.ts";
 import {
   arbiterEdit,

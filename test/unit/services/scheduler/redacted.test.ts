@@ -16,7 +16,7 @@ import {
   service,
   setAttribute,
   settledCluster,
-} from "../../client/what-if/fixtures.ts";
+} from "../../advice/forecast/fixtures.ts";
 import { type Cluster, EPOCH_MS } from "../cluster.ts";
 
 const failStarts = (cluster: Cluster): void => {

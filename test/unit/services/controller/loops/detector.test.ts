@@ -7,7 +7,7 @@ import { withAttributes } from "../../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../../runtime/kernel/messages.ts";
 import { NODES } from "../../../../../runtime/model/cib/sections.ts";
 import { TICKETS } from "../../../../../runtime/model/cib/status-section.ts";
-import { problemsOf } from "../../../../../runtime/model/status/problems/problems.ts";
+import { problemsOf } from "../../../../../runtime/advice/checks/status.ts";
 import { clusterStatus } from "../../../../../runtime/model/status.ts";
 import { attributeEdit } from "../../../../../runtime/services/attributes/edits.ts";
 import { LOOP_ROUNDS } from "../../../../../runtime/services/controller/loops/detector.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { schedulerProblems } from "../../../../../runtime/client/cib/scheduler-problems.ts";
+import { schedulerProblems } from "../../../../../runtime/advice/checks/configuration/scheduler-problems.ts";
 import { simulate } from "../../../../../runtime/formats/simulate/report.ts";
 import type { Element } from "../../../../../runtime/kernel/cib/element.ts";
 import { md5Hex } from "../../../../../runtime/os/md5.ts";

@@ -1,0 +1,73 @@
+// Finds the problems of the cluster as a whole: quorum, maintenance and fencing. `systole status` prints them below its
+// headline.
+
+import { UNFENCED_REMARK } from "../../model/two-nodes.ts";
+import type { StyledText } from "../../model/status/format.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { type Arbiter, arbiterText } from "../table/phrases.ts";
+import type { Problem } from "../../model/status/problem-schema.ts";
+import { problem, problemLine } from "../table.ts";
+
+/** The problems, and what is worth knowing but is none. `isFull` gives the whole reason for a missing quorum. */
+export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
+  const { waitingFor: _, ...quorum } = status.quorum;
+  const styled = (found: Problem): StyledText => ({
+    text: problemLine(found),
+    tone: found.code === "no-fence-device" ? "bad" : "warn",
+  });
+
+  const remarks = clusterProblems(isFull ? { ...status, quorum } : status).map(styled);
+  if (status.patch) remarks.push({ text: status.patch.text, tone: "warn" });
+  if (status.fencing.unfenced) remarks.push({ text: UNFENCED_REMARK, tone: "dim" });
+  if (quorum.arbiter && isVoting(quorum.arbiter)) remarks.push({ text: arbiterText(quorum.arbiter), tone: "dim" });
+  return [...remarks, ...voteProblems(status).map(styled)];
+}
+
+export function clusterProblems(status: ClusterStatus): Problem[] {
+  return [...quorumProblems(status), ...(status.maintenance ? [problem("override")] : []), ...fencingProblems(status)];
+}
+
+/** The problem `no-quorum`. It stands for those of lost nodes and of resources: another partition may run them. */
+export function lacksQuorum({ quorum }: ClusterStatus): boolean {
+  return quorum.established && !quorum.quorate && !quorum.unfenced;
+}
+
+function quorumProblems(status: ClusterStatus): Problem[] {
+  const { quorum, nodes, localNode = "This node" } = status;
+  if (quorum.quorate && quorum.primary && quorum.established) return [];
+  if (!lacksQuorum(status)) return [problem("not-primary", status, localNode)];
+
+  const absent = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
+  const missing = absent.filter((node) => !isKnownToRun(status, node)).map(({ name }) => name);
+  return [problem("no-quorum", status, localNode, quorum.waitingFor ?? missing)];
+}
+
+/** The node is no member, but it must not be advised to start: it answers, or is heard. */
+export function isKnownToRun(
+  { localNode, reportedProblems = [] }: ClusterStatus,
+  { name }: { readonly name: string },
+): boolean {
+  return name === localNode || reportedProblems.some(({ code, node }) => code === "node-too-old" && node === name);
+}
+
+function fencingProblems({ fencing, quorum }: ClusterStatus): Problem[] {
+  // The unfenced mode is a choice, not a fault.
+  if (fencing.unfenced) return [];
+  if (fencing.enabled) return fencing.devices > 0 ? [] : [problem("no-fence-device")];
+
+  // Without fencing, only a majority takes a lost node to be off, and one of two is none.
+  const isPair = quorum.expectedVotes === 2 && quorum.arbiter === undefined && !quorum.acceptsLoss;
+  return [isPair ? problem("unfenced-pair") : problem("fencing-disabled", fencing.devices > 0)];
+}
+
+/** What weakens a quorum that exists. */
+export function voteProblems({ quorum: { arbiter, acceptsLoss } }: ClusterStatus): Problem[] {
+  return [
+    ...(arbiter && !isVoting(arbiter) ? [problem("arbiter-unavailable", arbiter)] : []),
+    ...(acceptsLoss ? [problem("loss-accepted")] : []),
+  ];
+}
+
+function isVoting({ votes, reachable }: Arbiter): boolean {
+  return votes && reachable !== false;
+}

@@ -1,0 +1,83 @@
+// Applies the rules by which single commands refuse their input to a whole configuration. There they are warnings, so
+// that a file stays valid.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { ProblemCode } from "../../../kernel/error-codes.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import type { Moment } from "../../../model/cib/moment.ts";
+import { sharedAddresses } from "../../../model/cib/virtual-ips.ts";
+import { unknownNodes, unpromotable } from "../../../model/edits/constraint-add.ts";
+import { operationFault } from "../../../model/edits/operations.ts";
+import { allNodes } from "../../../model/edits/plan.ts";
+import { didYouMean, nearest } from "../../../model/nearest.ts";
+import { canBePromoted } from "../../../model/order-graph.ts";
+import { primitivesById } from "../../../model/records/preflight.ts";
+import { topOf } from "../../../model/status/resources.ts";
+import { optionsOf } from "../../../model/validate/options.ts";
+import { type Problem, Problems } from "../../../model/validate/problem.ts";
+import { type Found, foundNamed, surveyCib } from "../../../model/validate/structure.ts";
+import { sameText } from "../../../model/values/text.ts";
+import { levelGap } from "../../../services/fence-coverage.ts";
+
+type Rule = (found: Found, cib: Element, moment: Moment) => string | readonly string[] | undefined;
+
+const RULES: readonly (readonly [element: string, ProblemCode, Rule])[] = [
+  ["op", "operation", ineffectiveOperation],
+  ["rsc_order", "not-promotable", ({ element }, cib) => unpromotable(cib, element)?.refused],
+  ["rsc_location", "unknown-node", ({ element }, cib) => (hasNodes(cib) ? unknownNodes(cib, element) : [])],
+  ["nvpair", "unknown-node", unknownHosts],
+  ["fencing-level", "level", unusableLevel],
+  ["configuration", "address-shared", (_, cib, moment) => sharedAddresses(configurationAt(cib, moment))],
+];
+
+export function mistakesIn(cib: Element, moment: Moment): Problem[] {
+  const survey = surveyCib(cib);
+  const problems = new Problems();
+  for (const [element, code, rule] of RULES) {
+    for (const found of foundNamed(survey, element))
+      for (const text of [rule(found, cib, moment) ?? []].flat()) problems.add("warning", code, found.place, text);
+  }
+  return problems.list();
+}
+
+/** A file may leave the nodes to the cluster. */
+function hasNodes(cib: Element): boolean {
+  return allNodes(cib).length > 0;
+}
+
+function ineffectiveOperation({ element, parent }: Found, cib: Element, moment: Moment): string | undefined {
+  const id = parent?.parent?.place.id ?? "";
+  const resource = primitivesById(configurationAt(cib, moment)).get(id);
+  // The scheduler runs such a monitor, although no command writes one.
+  if (resource === undefined || sameText(element.attributes["role"], "Stopped")) return undefined;
+  return operationFault(element, { id, isPromotable: canBePromoted(topOf(resource)) });
+}
+
+function unknownHosts({ element: { attributes } }: Found, cib: Element): string[] {
+  if (attributes["name"] !== "pcmk_host_list" || !hasNodes(cib)) return [];
+
+  const nodes = allNodes(cib).map(({ name }) => name);
+  return (attributes["value"]?.match(/[^\s,;]+/g) ?? [])
+    .filter((host) => !nodes.some((node) => sameText(node, host)))
+    .map((host) => `pcmk_host_list names "${host}", but there is no such node.${didYouMean(host, nodes)}`);
+}
+
+function unusableLevel({ element }: Found, cib: Element, moment: Moment): string | undefined {
+  const { target, devices = "" } = element.attributes;
+  return target && levelGap(cib, target, devices.split(","), moment)?.text;
+}
+
+/** The validation reports only names that resemble a known one, because agents and sites have options of their own. */
+export function unknownOptions(cib: Element): Problem[] {
+  const problems = new Problems();
+  for (const { element, place, parent } of foundNamed(surveyCib(cib), "nvpair")) {
+    const { name } = element.attributes;
+    const known = parent && optionsOf(parent);
+    if (name === undefined || known === undefined || Object.hasOwn(known, name) || name.startsWith("systole-"))
+      continue;
+
+    if (nearest(name, Object.keys(known)) === undefined)
+      problems.add("warning", "unknown-option", place, `The option "${name}" is unknown, so the cluster ignores it.`);
+  }
+  return problems.list();
+}

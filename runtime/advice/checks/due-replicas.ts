@@ -1,0 +1,24 @@
+// Finds replicas that the cluster is about to probe, start or monitor for the first time.
+// The status alone cannot tell them from replicas that a constraint bans.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { type Finding, silentSlots } from "../status/check.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { md5Hex } from "../../os/md5.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { schedule } from "../../services/scheduler/mod.ts";
+
+export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
+  if (isPartialView(cib)) return [];
+
+  const nowEpochSeconds = Math.floor(status.epochMs / 1_000);
+  const { graph } = schedule(cib, { nowEpochSeconds, md5Hex, timeZoneOffsetMinutes: localZone, secretsRemoved: true });
+  const actions = graph.synapses.map(({ action }) => action);
+  return silentSlots(status)
+    .filter(({ resource, node }) =>
+      actions.some((one) => one.node === node && baseId(one.primitive?.id ?? "") === resource),
+    )
+    .map(({ resource, node }) => ({ level: 1, text: `${resource} is starting on ${node}` }));
+}

@@ -1,0 +1,121 @@
+// Finds the problems of nodes: lost, not fenced, offline, impossible to fence, or short of disk space.
+
+import { readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../model/records/unfenceable.ts";
+import { isDisabledNode, isRemote, withMembers } from "../../model/status/kinds.ts";
+import { needsFence } from "../../model/status/nodes.ts";
+import type { ClusterStatus, FenceAdvice, FencingRecord, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { isKnownToRun, lacksQuorum } from "./cluster.ts";
+import { newestFirst } from "../table/phrases.ts";
+import type { Problem } from "../../model/status/problem-schema.ts";
+import { failedFenceMessage, problem } from "../table.ts";
+
+export function nodeProblems(status: ClusterStatus): Problem[] {
+  const nodes = status.nodes.filter(({ kind }) => kind !== "ping");
+  return [
+    ...nodes.flatMap((node) => stateProblems(status, node)),
+    ...unfenceableProblems(status),
+    ...nodes.flatMap(sharedDiskProblems),
+    ...nodes.flatMap(diskProblems),
+  ];
+}
+
+export function diskProblems({ name, diskFreeBelowMiB }: NodeStatus): Problem[] {
+  return diskFreeBelowMiB === undefined ? [] : [problem("disk-low", name, diskFreeBelowMiB)];
+}
+
+/** A node without a watchdog promise is among the unfenceable ones. */
+function sharedDiskProblems({ name, state, attributes, fenceAdvice }: NodeStatus): Problem[] {
+  const isLost = state === "online" && readFencingLoss(attributes[UNFENCEABLE_ATTRIBUTE]) === "disk";
+  return isLost && fenceAdvice === undefined ? [problem("shared-disk-lost", name)] : [];
+}
+
+function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
+  const { state, leftRunning, connection, waitingFence } = node;
+  const isGuest = connection?.host !== undefined;
+  // A guest returns with the member that has left it, which has its own problem.
+  const isLeftByHost = isGuest && status.nodes.some((other) => other.kind === "member" && other.leftRunning);
+  if (leftRunning !== undefined) return isLeftByHost ? [] : [problem("node-left-running", node, leftRunning)];
+  if (waitingFence !== undefined)
+    return [problem("fence-waits", node.name, waitingFence), ...restrictions(status, node)];
+  if (state === "online") return restrictions(status, node);
+
+  const unknown = isRemote(node) && !lacksQuorum(status) ? unknownOn(status.resources, node.name) : [];
+  if (unknown.length > 0) return [problem("remote-unobserved", node, unknown)];
+  if (state === "pending" && needsFence(node) && !lacksQuorum(status)) return [uncleanProblem(status, node)];
+  if (state === "pending" || state === "shutting-down") return [problem("node-changing", node)];
+
+  // The problem of the quorum names the missing nodes, and nobody here can fence them.
+  if (lacksQuorum(status)) return [];
+  if (connection?.lacksKey) return [problem("remote-key-missing", node, waitingFor(status.resources, node.name))];
+  if (state === "unclean") return [isGuest ? problem("node-unclean", node, []) : uncleanProblem(status, node)];
+  return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
+}
+
+function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {
+  const modes = [...(node.standby ? ["standby"] : []), ...(node.maintenance && !maintenance ? ["maintenance"] : [])];
+  return modes.map((mode) => {
+    const isConfigured = leftBehind.some((override) => override.node === node.name && override.kind === mode);
+    return problem(isConfigured ? "node-override" : "node-restricted", node.name, mode);
+  });
+}
+
+function offlineProblems(status: ClusterStatus, { name, connection }: NodeStatus): Problem[] {
+  const fence = status.fencingHistory.findLast(
+    ({ target, state, action }) => target === name && state === "done" && action !== "on",
+  );
+  if (connection === undefined) return [problem("node-offline", name, fence)];
+
+  const { state, host, bundle } = connection;
+  if (state === "not-joined") return [problem("remote-not-joined", name)];
+  if (state === "fenced") return [problem("remote-fenced", name, fence)];
+  // A guest that does not run is a problem of its machine.
+  if (state === "stopped") return host && !bundle ? [] : [problem("remote-stopped", name, connection)];
+
+  const [failure] = newestFirst(status.failedOperations.filter(({ resource }) => resource === name));
+  return [problem("node-unreachable", name, connection, failure)];
+}
+
+function uncleanProblem(status: ClusterStatus, node: NodeStatus): Problem {
+  const held = waitingFor(status.resources, node.name);
+  const fence = failedFence(status, node.name);
+  return fence || node.fenceAdvice ? problem("fence-failed", node, held, fence) : problem("node-unclean", node, held);
+}
+
+/** The last completed fence of a node, if it failed: however old it is, and during retries. */
+function failedFence({ fencingHistory }: ClusterStatus, node: string): FencingRecord | undefined {
+  const last = fencingHistory.findLast(({ target, state }) => target === node && state !== "pending");
+  return last?.state === "failed" ? last : undefined;
+}
+
+export function failedFences(status: ClusterStatus): string[] {
+  const unclean = status.nodes.filter(needsFence);
+  return unclean.flatMap(({ name }) => failedFence(status, name) ?? []).map(failedFenceMessage);
+}
+
+/** What may be active on a node that is not fenced yet, and is meant to run. */
+function waitingFor(resources: readonly ResourceStatus[], node: string): string[] {
+  return resources.flatMap(({ id, disabled, activities, unprobedOn, members }) => {
+    if (disabled) return [];
+    const isHeld = unprobedOn === node || activities.some((one) => one.node === node && one.unclean);
+    return [...(isHeld ? [id] : []), ...waitingFor(members, node)];
+  });
+}
+
+function unknownOn(resources: readonly ResourceStatus[], node: string): string[] {
+  return resources
+    .flatMap(withMembers)
+    .filter(({ activities }) => activities.some((activity) => activity.node === node && activity.unknown))
+    .map(({ id }) => id);
+}
+
+/** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */
+function unfenceableProblems(status: ClusterStatus): Problem[] {
+  const byGap = new Map<string, { readonly advice: FenceAdvice; readonly names: readonly string[] }>();
+  for (const node of status.fencing.devices === 0 ? [] : status.nodes) {
+    const { name, fenceAdvice: advice } = node;
+    if (advice === undefined || (needsFence(node) && !lacksQuorum(status))) continue;
+    const key = JSON.stringify(advice);
+    byGap.set(key, { advice, names: [...(byGap.get(key)?.names ?? []), name] });
+  }
+  return [...byGap.values()].map(({ advice, names }) => problem("unfenceable", names, advice));
+}

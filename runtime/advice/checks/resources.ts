@@ -1,0 +1,153 @@
+// Finds the problems of resources: failed, stopped or degraded. Those on an unclean node belong to that node's problem.
+
+import { groupBy } from "../../kernel/objects.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { isUncallable } from "../../model/history/stop-rules.ts";
+import { INFINITY } from "../../model/values/score.ts";
+import { isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
+import { needsFence } from "../../model/status/nodes.ts";
+import { degradations, instanceWarnings } from "../../model/status/reports.ts";
+import type { ClusterStatus, Failure, ResourceStatus } from "../../model/status/schema.ts";
+import { lacksQuorum } from "./cluster.ts";
+import { type FailureHistory, MAX_SINGLE_STOPPED, newestFirst, type Recovery } from "../table/phrases.ts";
+import type { Problem } from "../../model/status/problem-schema.ts";
+import { type Obstacle, problem } from "../table.ts";
+
+interface Primitive {
+  readonly resource: ResourceStatus;
+  /** It is enabled, and no instance runs or is about to. */
+  readonly isDown: boolean;
+  /** The id of its outermost group or clone, or its own. */
+  readonly top: string;
+}
+
+export function resourceProblems(status: ClusterStatus): Problem[] {
+  if (lacksQuorum(status)) return [];
+
+  const primitives = status.resources.flatMap((resource) => primitivesOf(resource, resource.id, false));
+  const failures = groupBy(status.failures, ({ resource }) => baseId(resource));
+  // The problem of a node that is not connected includes the failures of its connection.
+  for (const { name, state, connection } of status.nodes) if (connection && state !== "online") failures.delete(name);
+  const operations = groupBy(newestFirst(status.failedOperations), ({ resource }) => baseId(resource));
+  const history = (id: string) => ({ id, failures: failures.get(id) ?? [], operations: operations.get(id) ?? [] });
+  const unfenced = status.nodes
+    .filter((node) => node.kind !== "guest" && node.leftRunning === undefined && needsFence(node))
+    .map(({ name }) => name);
+
+  const found: Problem[] = [];
+  const stopped: Primitive[] = [];
+  for (const primitive of primitives) {
+    const { id, failed, unprobedOn = "" } = primitive.resource;
+    if (failed || failures.has(id) || (primitive.isDown && operations.has(id)))
+      found.push(failureProblem(status, primitive, history(id), unfenced));
+    else if (primitive.isDown && !unfenced.includes(unprobedOn)) stopped.push(primitive);
+    failures.delete(id);
+  }
+
+  // Fail counts outlive a deleted resource. Those of connections are left, too.
+  for (const id of failures.keys()) found.push(problem("resource-failures", history(id)));
+
+  const unpromoted = status.maintenance ? [] : status.resources.filter(lacksPromotedInstance);
+  const planned = new Set(commonObstacle(status) ? [] : status.plannedWork?.interrupted);
+  const isPlanned = (resource: ResourceStatus) => withMembers(resource).some(({ id }) => planned.has(id));
+  const interrupted = [...stopped.map(({ resource }) => resource), ...unpromoted].filter(isPlanned).map(({ id }) => id);
+  const unplanned = stopped.filter(({ resource }) => !isPlanned(resource));
+
+  return [
+    ...found,
+    ...stoppedProblems(status, unplanned),
+    ...unpromoted.filter((resource) => !isPlanned(resource)).map(({ id }) => problem("no-primary", id)),
+    ...(interrupted.length === 0 ? [] : [problem("planned-interruption", interrupted)]),
+    ...roleChanges(status),
+    ...degradations(status.resources).map((facts) => {
+      const id = baseId(facts.resource);
+      if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
+      return problem("resource-degraded", id, planned.has(id) ? { ...facts, isOutage: false } : facts);
+    }),
+    ...instanceWarnings(status.resources).map((facts) => problem("resource-warning", baseId(facts.resource), facts)),
+  ];
+}
+
+function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: boolean): Primitive[] {
+  const isDisabled = isDisabledAbove || resource.disabled;
+  if (!isLeaf(resource)) return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
+  if (isConnection(resource)) return [];
+  const isUp = resource.activities.some(
+    ({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed),
+  );
+  return [{ resource, top, isDown: !isUp && !isDisabled }];
+}
+
+function failureProblem(
+  status: ClusterStatus,
+  { resource, isDown }: Primitive,
+  history: FailureHistory,
+  unfenced: readonly string[],
+): Problem {
+  const blockedOn = resource.activities.find(({ blocked }) => blocked)?.node;
+  // A probe alone blocks only while a fence waits, which is a problem of the node.
+  const hasFailedStop = history.operations.some(({ operation }) => operation !== "probe");
+  const isWaiting = status.nodes.some(({ name, waitingFence }) => name === blockedOn && waitingFence !== undefined);
+  if (blockedOn !== undefined && (hasFailedStop || !isWaiting)) return problem("resource-blocked", history, blockedOn);
+
+  const failedOn = resource.activities.filter(({ failed }) => failed).map(({ node }) => node);
+  if (!isDown && failedOn.length === 0) return problem("resource-failures", history);
+
+  const isManaged = resource.managed && !resource.maintenance && !status.maintenance;
+  const prospect = isDown && isManaged ? recoveryProspect(status, history.failures) : undefined;
+  return problem("resource-failed", history, failedOn, isDown, { unfenced, prospect });
+}
+
+/** The status does not show a start that is under way, so only the bans tell whether the cluster still tries. */
+function recoveryProspect({ nodes }: ClusterStatus, failures: readonly Failure[]): Recovery["prospect"] {
+  const banned = new Set(failures.filter(isBan).map(({ node }) => node));
+  if (banned.size === 0) return "restart";
+  return nodes.some(({ name, state }) => state === "online" && !banned.has(name)) ? "move" : "banned";
+}
+
+function isBan({ count, threshold = 0 }: Failure): boolean {
+  return count >= INFINITY || (threshold > 0 && count >= threshold);
+}
+
+function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Problem[] {
+  const ids = (primitives: readonly Primitive[]) => primitives.map(({ resource }) => resource.id);
+  const unprobed = all.filter(({ resource }) => resource.unprobedOn !== undefined);
+  const nodes = [...new Set(unprobed.flatMap(({ resource }) => resource.unprobedOn ?? []))];
+  const found = unprobed.length === 0 ? [] : [problem("resources-unprobed", ids(unprobed), nodes)];
+
+  const stopped = all.filter(({ resource }) => resource.unprobedOn === undefined);
+  const obstacle = commonObstacle(status);
+  if (obstacle && stopped.length > 0) return [...found, problem("resources-waiting", ids(stopped), obstacle)];
+
+  // Within a group, the first member that does not run keeps the later ones stopped.
+  const groups = [...groupBy(stopped, ({ top }) => top).values()];
+  for (const group of groups.length > MAX_SINGLE_STOPPED ? [stopped] : groups)
+    if (group[0] !== undefined) found.push(problem("resource-stopped", ids(group), group[0].resource));
+  return found;
+}
+
+function commonObstacle({ fencing, maintenance, leftBehind }: ClusterStatus): Obstacle | undefined {
+  if (leftBehind.some(({ kind }) => kind === "stopped")) return "stopped";
+  if (maintenance) return "maintenance";
+  return fencing.enabled && fencing.devices === 0 ? "no-fence-device" : undefined;
+}
+
+/**
+ * True for a promotable clone that runs and should have a promoted instance, but neither has one nor is getting one.
+ */
+function lacksPromotedInstance(resource: ResourceStatus): boolean {
+  const instances = promotablePrimitives([resource])
+    .filter((one) => one.managed && !one.maintenance && !one.disabled && !one.keptUnpromoted)
+    .flatMap(({ activities }) => activities);
+  const runs = instances.some(({ role, failed }) => role !== "Stopped" && !failed);
+  return runs && !instances.some(({ role, pending }) => role === "Promoted" || pending === "promoting");
+}
+
+/** Replication is incomplete while an instance starts, stops or changes its role. */
+function roleChanges({ resources }: ClusterStatus): Problem[] {
+  return promotablePrimitives(resources).flatMap(({ id, activities }) =>
+    activities.flatMap(({ node, pending }) =>
+      pending === undefined ? [] : problem("role-changing", id, node, pending),
+    ),
+  );
+}

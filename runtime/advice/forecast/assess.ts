@@ -1,0 +1,159 @@
+// The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
+//
+// A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does
+// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is what the
+// status reports anyway, such as a node that is offline.
+
+import { given, groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { failedDrills } from "../standbys/evidence.ts";
+import { LocalData } from "../standbys/local-data.ts";
+import { straysIn } from "../../model/records/preflight/strays.ts";
+import { patchFailure } from "../../model/records/patch-turn.ts";
+import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import {
+  type Fault,
+  MAX_FAULTS,
+  MAX_LOSSES,
+  MAX_READINESS_CHARACTERS,
+  type Readiness,
+} from "../../model/status/readiness-schema.ts";
+import type { Steps } from "../../model/steps.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { vetoFaults } from "./candidates.ts";
+import { clockFaults } from "./clocks.ts";
+import { outageCaveats } from "./fence-risks.ts";
+import { predict, type Snapshot } from "./predict.ts";
+import { connectedRemotes } from "./remote-nodes.ts";
+import { UNCHECKED } from "./starts.ts";
+import { membersOf } from "./survivors.ts";
+import { isOutage, type NodeLoss, overallVerdict } from "./types.ts";
+import { reportSummary, someNames } from "./wording.ts";
+
+/** By the code of a reason for an outage. */
+const OUTAGE_FAULTS: ReadonlyMap<string, string> = new Map([
+  ["utilization", "capacity"],
+  ["out-of-sync", "replication"],
+  ["followers-absent", "replication"],
+  ["no-candidate", "replication"],
+]);
+const DEVICE_WARNINGS: ReadonlySet<string> = new Set(["level-failing", "device-partly-failing"]);
+
+/** The losses that are left when `hasTime` turns false are unknown. */
+export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Readiness> {
+  const predicted = yield* predict(snapshot, undefined, hasTime);
+  const byNode = new Map(predicted.losses.map((loss) => [loss.node, loss]));
+  const losses = [...membersOf(snapshot.report), ...connectedRemotes(snapshot.report.cib)].map(({ name }) => {
+    const loss = byNode.get(name);
+    const text = loss?.summary ?? 'The cluster is too large to plan every loss. "systole what-if NODE" plans one.';
+    return { node: name, verdict: loss?.verdict ?? "unknown", text };
+  });
+
+  // While services start or stop, a lack of capacity or of replicas may be gone in a moment.
+  const isBusy = predicted.notes.some(({ code }) => code === "busy");
+  const faults = [
+    ...quorumFaults(snapshot),
+    ...patchFaults(snapshot),
+    ...predicted.losses.flatMap(deviceFaults),
+    ...vetoFaults(snapshot.report.cib),
+    ...(yield* preflightFaults(snapshot)),
+    ...(predicted.restartFaults ?? []),
+    ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
+    ...(snapshot.observations ?? []).flatMap((one) =>
+      clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
+    ),
+    ...(yield* dataFaults(snapshot)),
+    ...(predicted.missingFiles ?? []),
+    ...failedDrills(snapshot.report.cib, momentAt(predicted.epochMs, localZone)).map(({ fault }) => fault),
+  ];
+  const down = isBusy ? [] : predicted.alreadyDown;
+  const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
+  const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
+  const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
+  const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
+  const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
+  return {
+    verdict: overallVerdict(losses),
+    text: [reportSummary(losses), ...uncovered, ...alreadyDown, ...caveat].join(" "),
+    isCurrent: true,
+    losses: losses.slice(0, MAX_LOSSES),
+    faults: distinct.slice(0, MAX_FAULTS),
+    ...given({ evidence: predicted.evidence }),
+  };
+}
+
+function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
+  const faults: Fault[] = [];
+  if (report.standing.view.backendVotes?.device === 0) {
+    const text = "The quorum device of Corosync gives no vote. Check corosync-qdevice on each node, and its server.";
+    faults.push({ code: "quorum-device", text, command: "corosync-quorumtool -s" });
+  }
+
+  const cutOff = observations.filter(({ reachesArbiter }) => reachesArbiter === false).map(({ node }) => node);
+  if (cutOff.length > 0) {
+    const text = `The arbiter cannot be reached from ${someNames(cutOff)}, so it cannot decide a tie. Check its server, and the network.`;
+    faults.push({ code: "arbiter", text, command: commandLine("quorum") });
+  }
+  return faults;
+}
+
+function patchFaults({ report }: Snapshot): Fault[] {
+  const text = patchFailure(report.cib, report.epochMs);
+  return text === undefined ? [] : [{ code: "patch-halted", text, command: commandLine("patch", "--status") }];
+}
+
+function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {
+  const findings =
+    fencing.code === "device-failing" ? [fencing] : warnings.filter(({ code }) => DEVICE_WARNINGS.has(code));
+  return findings.map(({ text }) => ({ code: "fence-device", node, text, command: commandLine("fencing") }));
+}
+
+/** One for each node and reason, whether or not a single loss would move the resource there. */
+function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
+  const moment = momentAt(report.epochMs, localZone);
+  const ids = [...primitivesById(configurationAt(report.cib, moment)).keys()];
+  const faults: Fault[] = [];
+  for (const { name: node } of [...membersOf(report), ...remoteNodes(report.cib).values()]) {
+    // A stray copy is a problem of its own, and usually what the preflight objects to.
+    const strays = straysIn(findNodeState(report.cib, node)).map(({ instance }) => baseId(instance));
+    const unready = ids.flatMap((id) => {
+      const result = preflightOf(report.cib, id, node, moment);
+      return result.state === "not-ready" && !strays.includes(id) ? [{ id, reason: result.reason }] : [];
+    });
+    for (const [reason, group] of groupBy(unready, (one) => one.reason)) {
+      const text = `${someNames(group.map(({ id }) => id))} would fail to start on ${node}: ${reason}`;
+      faults.push({ code: "preflight", node, text, command: commandLine("what-if") });
+    }
+    yield;
+  }
+  return faults;
+}
+
+/** One for each running service, whether or not a single loss would move it. */
+function* dataFaults({ report }: Snapshot): Steps<Fault[]> {
+  const nodes = [...membersOf(report), ...connectedRemotes(report.cib)].map(({ name }) => name);
+  const faults = yield* new LocalData(report.cib, momentAt(report.epochMs, localZone)).faults(nodes, MAX_FAULTS);
+  return faults.map(({ command, ...fault }) => ({
+    ...fault,
+    command: command !== undefined && command.length <= MAX_READINESS_CHARACTERS ? command : commandLine("what-if"),
+  }));
+}
+
+function outageFaults({ node, effects }: NodeLoss): Fault[] {
+  const causes = effects.filter(isOutage).flatMap(({ resource, reasons }) =>
+    reasons.flatMap(({ code, text }) => {
+      const fault = OUTAGE_FAULTS.get(code);
+      return fault === undefined ? [] : [{ fault, resource, text }];
+    }),
+  );
+  return [...groupBy(causes, ({ fault }) => fault)].map(([code, group]) => {
+    const names = someNames([...new Set(group.map(({ resource }) => resource))]);
+    const text = `If ${node} is lost, ${names} cannot fail over: ${group[0]?.text}.`;
+    return { code, node, text, command: commandLine("what-if", node) };
+  });
+}

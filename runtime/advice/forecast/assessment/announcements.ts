@@ -1,0 +1,44 @@
+// Decides which changes of the assessment are worth an event and an alert: a new fault, and the end of the last one.
+
+import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
+import type { RiskChange } from "../../../services/alerts/events.ts";
+
+/** Further simultaneous faults are only counted. */
+const MAX_NAMED = 3;
+/** The faults that a drained node or a restarted replica causes. */
+const EXPECTED: ReadonlySet<string> = new Set(["replication", "capacity"]);
+
+export class Announcements {
+  /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */
+  #announced: ReadonlyMap<string, boolean> = new Map();
+
+  /** `isComplete`: every member has contributed. Otherwise a fault that is missing may only be unseen. */
+  next({ isCurrent, faults, text }: Readiness, isComplete: boolean, hasPlannedWork = false): RiskChange | undefined {
+    if (!isCurrent) return undefined;
+    const before = this.#announced;
+    const isPlanned = (fault: Fault) =>
+      hasPlannedWork && EXPECTED.has(fault.code) && before.get(keyOf(fault)) !== false;
+    const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
+    // A halt is read from the CIB, so it is never unseen. If it were kept, the next one would not alert.
+    const unseen = isComplete ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
+    this.#announced = new Map([...unseen, ...present]);
+
+    const added = faults.filter((fault) => before.get(keyOf(fault)) !== isPlanned(fault));
+    if (added.length === 0) {
+      const isOver = before.size > 0 && this.#announced.size === 0;
+      return isOver ? { atRisk: false, text: `No fault endangers a failover any more. ${text}` } : undefined;
+    }
+    const named = added.slice(0, MAX_NAMED).map((fault) => fault.text);
+    const more = added.length > MAX_NAMED ? [`Further faults: ${added.length - MAX_NAMED}.`] : [];
+    return {
+      atRisk: true,
+      isPlanned: added.every(isPlanned),
+      text: ["A failover is at risk.", ...named, ...more].join(" "),
+    };
+  }
+}
+
+/** Without the text, which may quote a measurement. */
+function keyOf({ code, node = "" }: Pick<Fault, "code" | "node">): string {
+  return `${code} ${node}`;
+}

@@ -1,0 +1,130 @@
+// Keeps the assessment current, on one node of the view. It works only while the cluster is quiet, and gives up at the
+// next change, so no failover waits for it.
+//
+// The members are polled for what only they know. While that and the CIB stay the same, the result is published again
+// without planning. Nothing is stored.
+
+import { isSkewed } from "../clocks.ts";
+import type { Snapshot } from "../predict.ts";
+import type { Timers } from "../../../kernel/driver.ts";
+import { isLarge } from "../../../model/capacity.ts";
+import { subtree } from "../../../model/cib/elements.ts";
+import { configSection } from "../../../model/cib/sections.ts";
+import { patchFailure } from "../../../model/records/patch-turn.ts";
+import { NOT_ASSESSED } from "../readiness.ts";
+import type { Readiness } from "../../../model/status/readiness-schema.ts";
+import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
+import { aged, type ClusterState } from "./board.ts";
+
+export const QUIET_MS = 1_000;
+export const LARGE_QUIET_MS = 30_000;
+export const POLL_MS = 10_000;
+/** The responses grow with the square of the number of members. */
+const POLL_MS_PER_MEMBER = 1_000;
+/** A publication outlasts this many polls. */
+const VALID_POLLS = 3;
+/** A date rule can change a plan without any change of the CIB. */
+const DATE_RULES_MS = 300_000;
+
+export interface AssessorDeps {
+  readonly cluster: ClusterState;
+  readonly timers: Pick<Timers, "after" | "nowMs">;
+  /** Whether this node is the one that assesses. */
+  readonly isResponsible: () => boolean;
+  /** Whether actions of a transition are running. */
+  readonly isBusy: () => boolean;
+  readonly basis: () => Basis;
+  readonly snapshot: () => Promise<Snapshot | undefined>;
+  readonly assess: (snapshot: Snapshot, signal: AbortSignal) => Promise<Readiness>;
+  readonly publish: (publication: Publication, snapshot: Snapshot) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Assessor {
+  readonly #deps: AssessorDeps;
+  /** Ends the wait for a round, or the round. */
+  #cancel: () => void = () => undefined;
+  /** The result for the present CIB and view, and what else it depends on. */
+  #last: { readonly key: string; readonly readiness: Readiness } | undefined;
+  /** The last round is over, and the next is a mere poll. */
+  #isIdle = false;
+  #isPollWanted = false;
+  #isStopped = false;
+
+  constructor(deps: AssessorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call when a change outdates the assessment. */
+  outdated(): void {
+    this.#last = undefined;
+    this.#isIdle = false;
+    this.#schedule(this.#deps.isResponsible() && isLarge(this.#deps.cluster.cib) ? LARGE_QUIET_MS : QUIET_MS);
+  }
+
+  /** The members have read their fence devices. */
+  pollSoon(): void {
+    if (this.#isIdle) this.#schedule(0);
+    else this.#isPollWanted = true;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel();
+  }
+
+  #schedule(delayMs: number): void {
+    this.#cancel();
+    if (this.#isStopped || !this.#deps.isResponsible()) return;
+    this.#cancel = this.#deps.timers.after(delayMs, () => this.#poll());
+  }
+
+  async #poll(): Promise<void> {
+    const { isBusy, cluster, onError } = this.#deps;
+    if (isBusy()) return this.#schedule(QUIET_MS);
+
+    const round = new AbortController();
+    this.#cancel = () => round.abort();
+    this.#isIdle = false;
+    this.#isPollWanted = false;
+    const pollMs = Math.max(POLL_MS, (cluster.standing?.view.members.length ?? 0) * POLL_MS_PER_MEMBER);
+    await this.#round(VALID_POLLS * pollMs, round.signal).catch((error) => round.signal.aborted || onError(error));
+    if (round.signal.aborted) return;
+
+    this.#isIdle = true;
+    this.#schedule(this.#isPollWanted ? 0 : pollMs);
+  }
+
+  async #round(validForMs: number, signal: AbortSignal): Promise<void> {
+    const { basis, assess, publish, timers } = this.#deps;
+    const polledMs = timers.nowMs();
+    const snapshot = await this.#deps.snapshot();
+    if (snapshot === undefined || signal.aborted) return;
+
+    const key = keyOf(snapshot, timers.nowMs());
+    if (this.#last?.key !== key) {
+      if (this.#last !== undefined) publish({ basis: basis(), validForMs, readiness: NOT_ASSESSED }, snapshot);
+      // If it throws, this stays until the next change, instead of failing again at every poll.
+      this.#last = { key, readiness: NOT_ASSESSED };
+      const readiness = await assess(snapshot, signal);
+      if (signal.aborted) return;
+      this.#last = { key, readiness };
+    }
+
+    const oldestMs = Math.max(0, ...(snapshot.observations ?? []).map(({ ageMs = 0 }) => ageMs));
+    const readiness = aged(this.#last.readiness, oldestMs + timers.nowMs() - polledMs);
+    publish({ basis: basis(), validForMs, readiness }, snapshot);
+  }
+}
+
+/** All that an assessment depends on besides the CIB and the view, without the jitter of measurements. */
+function keyOf({ report, observations = [], board }: Snapshot, nowMs: number): string {
+  const hasDateRule = subtree(configSection(report.cib, "constraints")).some(({ name }) => name === "date_expression");
+  const period = hasDateRule ? Math.floor(nowMs / DATE_RULES_MS) : 0;
+  const members = observations.map(({ clockAheadMs, ageMs: _, ...rest }) => [rest, isSkewed(clockAheadMs)]);
+  // A turn becomes overdue without any change.
+  const patch = patchFailure(report.cib, report.epochMs);
+  return JSON.stringify([period, patch, members, board, report.arbiter?.votes], (name, value: unknown) =>
+    name === "tookMs" ? undefined : value,
+  );
+}

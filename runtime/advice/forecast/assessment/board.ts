@@ -1,0 +1,69 @@
+// The latest assessment on one node. Each node decides for itself whether that is still current, so a lost or slow
+// assessor leaves no stale verdict.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
+import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
+import { NOT_ASSESSED } from "../readiness.ts";
+import type { Readiness } from "../../../model/status/readiness-schema.ts";
+import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
+import { differsForAssessment, viewKey } from "./basis.ts";
+
+export interface ClusterState {
+  readonly cib: Element;
+  readonly standing: QuorumState | undefined;
+}
+
+export function aged(readiness: Readiness, elapsedMs: number): Readiness {
+  return readiness.isCurrent ? { ...readiness, ageMs: Math.round((readiness.ageMs ?? 0) + elapsedMs) } : readiness;
+}
+
+export class ReadinessBoard {
+  readonly #cluster: ClusterState;
+  readonly #nowMs: () => number;
+  #cib: Element;
+  #view: string;
+  /** Of the last change that matters. */
+  #since: CibVersion;
+  #latest: (Publication & { readonly receivedMs: number }) | undefined;
+
+  constructor(cluster: ClusterState, nowMs: () => number) {
+    this.#cluster = cluster;
+    this.#nowMs = nowMs;
+    this.#cib = cluster.cib;
+    this.#view = viewKey(cluster.standing);
+    this.#since = versionOf(cluster.cib);
+  }
+
+  /** Call on every change of the cluster. True if it outdates the assessment. */
+  track(): boolean {
+    const { cib, standing } = this.#cluster;
+    const view = viewKey(standing);
+    const version = versionOf(cib);
+    // A node that joins may adopt a lower version.
+    const matters =
+      view !== this.#view || compareVersions(version, this.#since) < 0 || differsForAssessment(this.#cib, cib);
+
+    this.#cib = cib;
+    this.#view = view;
+    if (matters) this.#since = version;
+    return matters;
+  }
+
+  get basis(): Basis {
+    return { view: this.#view, version: versionOf(this.#cib) };
+  }
+
+  receive(publication: Publication): void {
+    this.#latest = { ...publication, receivedMs: this.#nowMs() };
+  }
+
+  get readiness(): Readiness {
+    if (this.#latest === undefined) return NOT_ASSESSED;
+    const { basis, readiness, receivedMs, validForMs } = this.#latest;
+    const elapsedMs = this.#nowMs() - receivedMs;
+    const isCurrent =
+      basis.view === this.#view && compareVersions(basis.version, this.#since) >= 0 && elapsedMs <= validForMs;
+    return isCurrent ? aged(readiness, elapsedMs) : NOT_ASSESSED;
+  }
+}

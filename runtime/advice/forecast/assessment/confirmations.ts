@@ -1,0 +1,52 @@
+// Holds a missing file back from the faults until it is confirmed, so that an edit that reaches the nodes one after the
+// other pages nobody.
+//
+// Time alone confirms nothing, because the lists of the nodes differ in age. All nodes must have looked again.
+
+import { type Fault, MISSING_FILE, type Readiness } from "../../../model/status/readiness-schema.ts";
+
+/** How long an edit may take to reach all nodes. */
+export const ROLLOUT_MS = 60_000;
+
+export class Confirmations {
+  readonly #nowMs: () => number;
+  readonly #renew: () => Promise<unknown>;
+  /** For each unconfirmed fault: from when a renewal confirms it. */
+  #dueMs: ReadonlyMap<string, number> = new Map();
+  /** When the last finished renewal began. */
+  #renewedMs = Number.NEGATIVE_INFINITY;
+
+  /** `renew` makes all nodes list their files again. */
+  constructor(nowMs: () => number, renew: () => Promise<unknown>) {
+    this.#nowMs = nowMs;
+    this.#renew = renew;
+  }
+
+  /** Call before the inputs of an assessment are read. */
+  async renewIfDue(): Promise<void> {
+    const nowMs = this.#nowMs();
+    if (![...this.#dueMs.values()].some((dueMs) => dueMs > this.#renewedMs && dueMs <= nowMs)) return;
+
+    await this.#renew();
+    this.#renewedMs = Math.max(this.#renewedMs, nowMs);
+  }
+
+  /** `published`: the faults of the last assessment, which an earlier coordinator may have confirmed. */
+  sorted(readiness: Readiness, published: readonly Fault[]): Readiness {
+    if (!readiness.isCurrent) return readiness;
+
+    const confirmed = new Set(published.map(keyOf));
+    const suspects = readiness.faults.filter((fault) => fault.code === MISSING_FILE && !confirmed.has(keyOf(fault)));
+    const dueMs = (fault: Fault): number => this.#dueMs.get(keyOf(fault)) ?? this.#nowMs() + ROLLOUT_MS;
+    this.#dueMs = new Map(suspects.map((fault) => [keyOf(fault), dueMs(fault)]));
+
+    const unconfirmed = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
+    if (unconfirmed.length === 0) return readiness;
+    return { ...readiness, faults: readiness.faults.filter((fault) => !unconfirmed.includes(fault)), unconfirmed };
+  }
+}
+
+/** The command names the resource. */
+function keyOf({ node, command }: Fault): string {
+  return `${node} ${command}`;
+}

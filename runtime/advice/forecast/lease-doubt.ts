@@ -1,0 +1,12 @@
+// Tells whether a start on a node may fail for want of a watchdog lease. The node publishes its loss, but not its lease.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { allNodes } from "../../model/edits/plan.ts";
+import { fencingLossText, readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../model/records/unfenceable.ts";
+import { transientAttribute } from "../../services/attributes/edits.ts";
+
+export function leaseDoubt(cib: Element, node: string): string | undefined {
+  const id = allNodes(cib).find(({ name }) => name === node)?.id ?? node;
+  const loss = readFencingLoss(transientAttribute(cib, id, UNFENCEABLE_ATTRIBUTE));
+  return loss && `${node} ${fencingLossText(loss)}, so it may lack the lease that a start needs.`;
+}

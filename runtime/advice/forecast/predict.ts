@@ -1,0 +1,390 @@
+// Predicts the outcome of the loss of each node from one snapshot of the cluster. Does no I/O.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import { isConnected } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import { Comparisons, fileFaults, isEqual, LATE_RENEWAL } from "../standbys/comparisons.ts";
+import { evidenceOf, type FailedDrill, failedDrills } from "../standbys/evidence.ts";
+import { LocalData } from "../standbys/local-data.ts";
+import { restartFaults } from "../standbys/restarts.ts";
+import { preflightOf } from "../../model/records/preflight.ts";
+import { BLOT } from "../../model/secrets.ts";
+import { withMembers } from "../../model/status/kinds.ts";
+import type { Evidence } from "../../model/status/readiness-schema.ts";
+import type { StatusEvent } from "../../model/status/schema.ts";
+import { statusSteps } from "../../model/status.ts";
+import type { Steps } from "../../model/steps.ts";
+import { localZone } from "../../os/time-zone.ts";
+import { type InstanceExplanation, mergedReasons, type Reason, scheduleCluster } from "../../services/scheduler/mod.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
+import {
+  isStalledBy,
+  type Replicated,
+  refusalOf,
+  replicaDoubts,
+  replicatedServices,
+  scoreEdits,
+  vetoDoubts,
+} from "./candidates.ts";
+import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
+import { Durations } from "./durations.ts";
+import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
+import { type FenceInput, fenceProspect } from "./fencing.ts";
+import { withoutIdleHistory } from "./lean-cib.ts";
+import { connectedRemotes, fencedRemotes } from "./remote-nodes.ts";
+import { readServices, type Service } from "./services.ts";
+import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
+import { type LostNode, membersOf, survivorsOf } from "./survivors.ts";
+import { chainTo, layOut } from "./timeline.ts";
+import {
+  type Downtime,
+  type Effect,
+  type EffectKind,
+  type Finding,
+  isOutage,
+  type NodeLoss,
+  overallVerdict,
+  type WhatIfReport,
+} from "./types.ts";
+import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
+
+const MAX_REASONS = 6;
+const ABSENCE: ReadonlySet<string> = new Set(["node-offline", "node-unclean"]);
+
+export interface Snapshot extends Omit<FenceInput, "moment"> {
+  /** Oldest first. */
+  readonly events: readonly StatusEvent[];
+  /** See `renewChecks`. */
+  readonly isRenewalLate?: boolean;
+}
+
+interface Baseline extends Situation {
+  readonly replicated: readonly Replicated[];
+  readonly data: LocalData;
+  readonly files: Comparisons;
+  readonly evidence: Evidence;
+  readonly failedDrills: readonly FailedDrill[];
+  /** What the cluster is about to do anyway, by service. */
+  readonly pending: ReadonlyMap<string, ServiceChange>;
+  /** Unclean nodes whose fence has failed. Every start waits for them. */
+  readonly unfenced: readonly string[];
+  /** The cluster is starting, stopping or fencing. */
+  readonly isBusy: boolean;
+}
+
+const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
+const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
+
+const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
+const BUSY: Finding = {
+  code: "busy",
+  text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
+};
+
+/** For one node, or else for each member and remote node, as long as `hasTime`. */
+export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => true): Steps<WhatIfReport> {
+  const { report } = snapshot;
+  const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
+  const members = membersOf(report);
+  const cluster = readCluster(report.cib, scheduleOptions(input));
+  const services = readServices(cluster);
+  const hasFailed = (name: string): boolean =>
+    report.fencingHistory.findLast(({ target, state }) => target === name && state !== "pending")?.state === "failed";
+  const unfenced = [...cluster.distrusted.keys()].map(({ name }) => name).filter(hasFailed);
+  const { graph } = scheduleCluster(cluster);
+  yield;
+
+  const online = [...members, ...connectedRemotes(report.cib)];
+  const names = online.map(({ name }) => name);
+  const files = new Comparisons(report.cib, input.moment, names, snapshot.isRenewalLate);
+  const comparisons = yield* files.all();
+
+  const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
+  const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
+  const baseline: Baseline = {
+    ...input,
+    leanCib: withoutIdleHistory(report.cib, cluster),
+    cluster,
+    services,
+    unfenced,
+    isBusy: graph.synapses.some(
+      ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
+    ),
+    durations: new Durations(report, input.moment, snapshot.events),
+    replicated: replicatedServices(report.cib, services.values(), members),
+    data: new LocalData(report.cib, input.moment),
+    files,
+    evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
+    failedDrills: failedDrills(report.cib, input.moment),
+    pending: new Map(serviceChanges(services, planned).map((change) => [change.service.id, change])),
+  };
+
+  const losses: NodeLoss[] = [];
+  for (const node of only === undefined ? online : [only]) {
+    if (hasTime()) losses.push(yield* predictLoss(baseline, node));
+  }
+
+  return {
+    epochMs: report.epochMs,
+    verdict: overallVerdict(losses),
+    isSurvived: losses.every(({ isSurvived }) => isSurvived),
+    summary: reportSummary(losses),
+    losses,
+    offlineNodes: [
+      ...report.nodes.filter((node) => !members.includes(node)),
+      ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
+    ].map(({ name }) => name),
+    alreadyDown: yield* servicesKnownDown(baseline),
+    notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
+    evidence: baseline.evidence,
+    missingFiles: fileFaults(comparisons),
+    restartFaults: restartFaults(
+      report.cib,
+      input.moment,
+      online.map(({ name }) => name),
+    ),
+  };
+}
+
+/** A service that a node has yet to probe may be running there. */
+function* servicesKnownDown({ services, report: { cib, standing, nodes, epochMs } }: Baseline): Steps<string[]> {
+  const down = [...services.values()].filter(isDown).map(({ id }) => id);
+  if (down.length === 0) return down;
+
+  const { resources } = yield* statusSteps(cib, standing, { nodes, epochMs, zoneMinutes: localZone });
+  const unprobed = new Set(resources.flatMap(withMembers).flatMap(({ id, unprobedOn }) => (unprobedOn ? id : [])));
+  return down.filter((id) => !unprobed.has(baseId(id)));
+}
+
+function isDown({ wanted, running, promoted }: Service): boolean {
+  return wanted !== "stopped" && (wanted === "promoted" ? promoted : running).size === 0;
+}
+
+function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
+  const { report, replicated } = baseline;
+  const survivors = survivorsOf(baseline, node);
+  const fence = fenceProspect(baseline, node, survivors);
+  const { code } = fence.outlook;
+  const canAct = survivors.standing.quorate && (code === "ready" || (code === "disabled" && !survivors.needsFence));
+  const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
+  const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
+  const canRecover = canAct && blockage === undefined;
+
+  const orphaned = replicated.filter(({ primary }) => primary === node.name);
+  const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
+  const failover = yield* playFailover(baseline, { node, survivors, fence, canRecover, agentEdits });
+
+  const caused = failover.changes.filter((change) => !isPending(baseline, change));
+  const changes = caused
+    .filter((change) => !endsDisabled(change))
+    .map((change) => withStall(replicated, change))
+    .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
+
+  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
+    if (kind === "stalled") return [{ code: "no-standby", text: "too few replicas are left to confirm them" }];
+    if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
+    if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
+    const unready = failover.unready.filter(({ service }) => service === id);
+    if (unready.length > 0) return unready.map(unreadyReason);
+    const refusal = orphaned.filter(({ service }) => service.id === id).map(refusalOf)[0];
+    return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
+  };
+  const effects = changes.map((change) => ({
+    ...effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []),
+    ...given({ basis: basisOf(baseline, change) }),
+  }));
+
+  const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
+  const isSurvived = canRecover && !effects.some(isOutage);
+  const doubts = isSurvived
+    ? [
+        ...(baseline.isBusy ? [BUSY] : []),
+        ...dataDoubts(baseline.data, changes),
+        ...changes.flatMap((change) => targetDoubts(baseline, change)),
+        ...survivors.doubts,
+        ...fence.doubts,
+        ...startDoubts(failover),
+        ...replicationDoubts(replicated, changes, node.name),
+        ...vetoDoubts(report.cib, changes),
+      ]
+    : [];
+  const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
+
+  return {
+    node: node.name,
+    verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
+    isSurvived,
+    doubts: [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()],
+    summary: [lossSummary(outlooks, canRecover, blockage), ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
+    ...outlooks,
+    ...given({ downtime: longestDowntime(changes) }),
+    warnings: [
+      ...fence.warnings,
+      ...fence.risks,
+      ...(isSurvived ? startWarnings(failover) : []),
+      ...dataLossWarnings(orphaned, changes),
+      ...caused.filter(endsDisabled).map(disabledWarning),
+    ],
+  };
+}
+
+/** Whether the same, or an outage, would happen without the loss. */
+function isPending({ pending }: Baseline, change: ServiceChange): boolean {
+  const anyway = pending.get(change.service.id);
+  if (anyway === undefined) return false;
+  const keyOf = ({ kind, from, to }: ServiceChange): string => JSON.stringify([kind, from, to]);
+  return anyway.kind === "down" || keyOf(anyway) === keyOf(change);
+}
+
+/** Maintenance can keep a disabled service running. Nobody expects it to be recovered. */
+function endsDisabled(change: ServiceChange): boolean {
+  return change.service.wanted === "stopped" && isOutage(change);
+}
+
+function disabledWarning({ service: { id }, from }: ServiceChange): Finding {
+  const text = `${id} is disabled, but still runs on ${someNames(from)}. It would stop there, and stay stopped.`;
+  return { code: "disabled-but-running", text };
+}
+
+function withStall(replicated: readonly Replicated[], change: ServiceChange): ServiceChange {
+  const { interruption: _, ...rest } = change;
+  const isStalled = replicated.some((one) => one.service === change.service && isStalledBy(one, change));
+  return isStalled ? { ...rest, kind: "stalled" } : change;
+}
+
+function replicationDoubts(replicated: readonly Replicated[], changes: readonly ServiceChange[], lost: string) {
+  return replicated.flatMap((one) => {
+    const change = changes.find(({ service }) => service === one.service);
+    return change === undefined ? [] : replicaDoubts(one, change, lost);
+  });
+}
+
+/** Not an outage: the service starts, and something outside the cluster may copy its data. */
+function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding[] {
+  return changes
+    .filter(({ kind, service }) => kind === (service.promoted.size > 0 ? "promoted" : "moved"))
+    .flatMap(({ service, from, to }) =>
+      from.flatMap((source) => to.flatMap((target) => data.risk(service.id, source, target) ?? [])),
+    )
+    .map(({ code, text }) => ({ code, text }));
+}
+
+/** Not an outage either: only a start would tell whether the service needs a missing file, or fails again. */
+function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Finding[] {
+  // The remaining instances of a plain clone take over the work of the lost one.
+  const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
+  const nodes = kind === "restarted" ? from : [...to, ...remaining];
+  const drills = baseline.failedDrills.filter(({ primitives }) => primitives.includes(baseId(service.id)));
+  return [...fileFaults(baseline.files.of(service.id)), ...drills.map(({ fault }) => fault)]
+    .filter(({ node }) => nodes.includes(node))
+    .map(({ code, text }) => ({ code, text }));
+}
+
+function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
+  const { report, moment, files, evidence } = baseline;
+  const { service, to } = change;
+  if (to.length === 0 || targetDoubts(baseline, change).length > 0) return undefined;
+
+  const proven = evidence.proofs.filter(({ resource }) => resource === baseId(service.id)).map(({ node }) => node);
+  if (to.every((node) => proven.includes(node))) return "proven";
+
+  const equal = files.of(service.id).filter(isEqual);
+  if (to.every((node) => equal.some(({ standby }) => standby === node))) return "compared";
+  return to.every((node) => preflightOf(report.cib, service.id, node, moment).state === "ready")
+    ? "checked"
+    : undefined;
+}
+
+function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
+  if (quorum === "kept") return { code: "not-fenced", text: `${lost} cannot be fenced` };
+  return { code: "no-quorum", text: quorum === "last-node" ? "no node is left" : "the other nodes have no quorum" };
+}
+
+function effectOf(change: ServiceChange, lost: string, reasons: readonly Finding[]): Effect {
+  const { service, kind, from, to, interruption } = change;
+  const downtime =
+    interruption && estimate(interruption.end.endMs - interruption.sinceMs, interruption.end.isLowerBound);
+  return { resource: service.id, kind, from, to, text: effectText(change, lost), reasons, ...given({ downtime }) };
+}
+
+function longestDowntime(changes: readonly ServiceChange[]): Downtime | undefined {
+  const all = changes.flatMap(({ service, interruption }) =>
+    interruption === undefined
+      ? []
+      : [{ service, ...interruption, durationMs: interruption.end.endMs - interruption.sinceMs }],
+  );
+  const [longest] = all.toSorted((one, other) => other.durationMs - one.durationMs);
+  if (longest === undefined) return undefined;
+  // A service without a record may take longest.
+  const isLowerBound = all.some(({ end }) => end.isLowerBound);
+  return { ...estimate(longest.durationMs, isLowerBound), resource: longest.service.id, steps: chainTo(longest.end) };
+}
+
+function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Finding[] {
+  return orphaned
+    .filter(
+      ({ service, failover }) =>
+        failover?.isAsynchronous === true && changes.some((one) => one.service === service && one.kind === "promoted"),
+    )
+    .map(({ service: { id } }) => ({
+      code: "asynchronous",
+      text: `${id} replicates asynchronously, so its last writes can be lost.`,
+    }));
+}
+
+function notesOf({ report, board, isBusy, cluster }: Baseline): Finding[] {
+  const notes: Finding[] = isBusy ? [BUSY] : [];
+  if (board === undefined && cluster.canFence)
+    notes.push({
+      code: "devices-unread",
+      text: "The fence devices were not read, so only their configuration counts.",
+    });
+  const hidden = new Set(
+    cluster.nodes.flatMap(({ attributes }) =>
+      [...attributes].filter(([, value]) => value === BLOT).map(([name]) => name),
+    ),
+  );
+  const used = attributesUsedIn(configSection(report.cib, "constraints")).filter((name) => hidden.has(name));
+  if (used.length > 0) {
+    const text = `Constraints use node attributes that are redacted for you: ${someNames([...new Set(used)])}. The placement may differ.`;
+    notes.push({ code: "redacted-attribute", text });
+  }
+  return notes;
+}
+
+function attributesUsedIn(part: Element | undefined): string[] {
+  if (part === undefined) return [];
+  const own = ["attribute", "score-attribute", "node-attribute"].flatMap((name) => part.attributes[name] ?? []);
+  return [...own, ...part.children.flatMap(attributesUsedIn)];
+}
+
+/**
+ * Selects from the scheduler's explanation why a service does not come back.
+ * `instances`: those of one service. The loss itself is no news, so it is left out.
+ */
+function outageReasons(instances: readonly InstanceExplanation[], lost: string): Finding[] {
+  const relevant = (reasons: readonly Reason[]): Reason[] =>
+    mergedReasons(reasons.filter(({ code, node }) => node !== lost || !ABSENCE.has(code)));
+  const sentence = ({ text, because = [] }: Reason): string => {
+    const causes = relevant(because).map(sentence);
+    return causes.length === 0 ? text : `${text}: ${someNames(causes)}`;
+  };
+  const placed = instances.filter(({ node }) => node !== undefined);
+  const all = (placed.length > 0 ? placed : instances).flatMap(obstacles);
+  const findings = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
+  const list = [...findings].map(([text, code]) => ({ code, text }));
+  if (list.length === 0) return [{ code: "no-node", text: "no other node may run it" }];
+  if (list.length <= MAX_REASONS) return list;
+  return [...list.slice(0, MAX_REASONS - 1), { code: "more", text: `${list.length - MAX_REASONS + 1} more reasons` }];
+}
+
+function obstacles({ role, because, actions }: InstanceExplanation): readonly Reason[] {
+  const blocked = actions.filter(({ state }) => state === "blocked");
+  const awaited = blocked.find(({ operation }) => operation === "start" || operation === "promote") ?? blocked[0];
+  if (awaited !== undefined) return awaited.because;
+  const ofPromotion = because.filter(({ code }) => code.includes("promot") && code !== "promotion-score");
+  return role === "Unpromoted" && ofPromotion.length > 0 ? ofPromotion : because;
+}

@@ -1,0 +1,94 @@
+// Judges the starts of a failover by the preflight results of their nodes.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { preflightOf } from "../../model/records/preflight.ts";
+import type { GraphAction } from "../../services/transition.ts";
+import { leaseDoubt } from "./lease-doubt.ts";
+import { type Services, serviceId } from "./services.ts";
+import type { Finding } from "./types.ts";
+import { someNames } from "./wording.ts";
+
+export const UNCHECKED = "preflight-unavailable";
+const IN_REPLICA = "It runs in a container that does not exist yet.";
+
+/** A start that is not known to work. */
+export interface RiskyStart {
+  readonly action: GraphAction;
+  readonly service: string;
+  readonly node: string;
+  /** `unchecked`: no preflight exists for it, so waiting would not tell. */
+  readonly state: "not-ready" | "unknown" | "unchecked";
+  readonly reason: string;
+  /** It fails, and all that follows from that is known. */
+  readonly isContained?: boolean;
+}
+
+export interface StartRisks {
+  /** The starts that would fail. */
+  readonly unready: readonly RiskyStart[];
+  readonly unverified: readonly RiskyStart[];
+}
+
+/** Undefined for a start that is ready, and for any other action. */
+export function startRisk(
+  cib: Element,
+  moment: Moment,
+  services: Services,
+  action: GraphAction,
+): RiskyStart | undefined {
+  const { kind, operation, primitive, node } = action;
+  if (kind !== "resource" || operation !== "start" || primitive === undefined || node === undefined) return undefined;
+  const service = serviceId(services, primitive.longId ?? primitive.id);
+  // A service that is down already is not counted, and a fence device is no service.
+  if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
+
+  const result = preflightOf(cib, primitive.id, node, moment);
+  const doubt = result.state === "not-ready" ? undefined : leaseDoubt(cib, node);
+  if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
+
+  if (result.state === "ready")
+    return result.reason === undefined
+      ? undefined
+      : { action, service, node, state: "not-ready", reason: result.reason };
+
+  const isInReplica = result.state === "unknown" && remoteNodes(cib).get(node)?.kind === "bundle";
+  return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };
+}
+
+export function unreadyReason({ node, reason }: RiskyStart): Finding {
+  return { code: "preflight", text: `it cannot start on ${node}: ${reason.replace(/\.$/, "")}` };
+}
+
+/** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
+export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
+  return findingsOf([
+    ...unready.filter(({ isContained }) => !isContained),
+    ...unverified.filter(({ state }) => state === "unknown"),
+  ]);
+}
+
+/** The failed starts that only delay the recovery, and the starts that cannot be checked. */
+export function startWarnings({ unready, unverified }: StartRisks): Finding[] {
+  return findingsOf([
+    ...unready.filter(({ isContained }) => isContained),
+    ...unverified.filter(({ state }) => state === "unchecked"),
+  ]);
+}
+
+function findingsOf(starts: readonly RiskyStart[]): Finding[] {
+  const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
+  return [...groups.values()].flatMap((group) => {
+    const names = someNames([...new Set(group.map(({ service }) => service))]);
+    return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
+      if (state === "unchecked")
+        return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
+      if (state === "unknown")
+        return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
+      const delay = isContained ? ", which delays the recovery" : "";
+      return { code: "preflight", text: `${names} would first fail to start on ${node}${delay}: ${reason}` };
+    });
+  });
+}

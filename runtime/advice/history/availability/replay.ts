@@ -1,0 +1,413 @@
+// Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of
+// its own unless it is a consequence of an earlier one.
+
+import { incidentId } from "../incidents/ids.ts";
+import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
+import { type Ending, Outages } from "./outages.ts";
+import type { GrowingIncident, RecordedFault } from "../../../model/records/availability/record.ts";
+
+/**
+ * Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not
+ * recovered.
+ */
+const SAME_FAULT_MS = 2_000;
+/** The longest pause between two steps of one reaction. */
+const NEXT_STEP_MS = 5_000;
+/** The same while a service is down: a fence or a promotion may take this long before the next step. */
+const REACTION_MS = 90_000;
+
+const OPERATION_NAMES: Readonly<Record<string, string>> = {
+  start: "Start",
+  stop: "Stop",
+  promote: "Promotion",
+  demote: "Demotion",
+  migrate_to: "Migration",
+  migrate_from: "Migration",
+  monitor: "Monitor",
+  reload: "Reload",
+  "reload-agent": "Reload",
+};
+
+/** The latest absence of a node. */
+interface Absence {
+  readonly incident: GrowingIncident;
+  readonly noticedEpochMs: number;
+  /** When it was confirmed off, or came back from a reboot. */
+  offEpochMs?: number;
+  isOver?: boolean;
+}
+
+export class Replay {
+  readonly outages = new Outages();
+  readonly incidents = new Map<string, GrowingIncident>();
+  readonly absences = new Map<string, Absence>();
+  /** The latest incident in which each resource has failed. */
+  readonly #failures = new Map<string, GrowingIncident>();
+  /** For each resource, the latest failure of one that depends on it. */
+  readonly #symptoms = new Map<string, MarkOf<"down">>();
+  /** The incident in which a rule has moved services off each node, until one of them is back. */
+  readonly #evictions = new Map<string, GrowingIncident>();
+  /** The resources that each incident has taken down. */
+  readonly #affected = new Map<GrowingIncident, Set<string>>();
+  /** Those of `#affected` that have not been found to be back. */
+  readonly #unrecovered = new Map<GrowingIncident, Set<string>>();
+  /** When each resource last began to serve, and the incident whose outage that ended. */
+  readonly #starts = new Map<string, { readonly epochMs: number; readonly incident: GrowingIncident | undefined }>();
+  /** The planned stops of enabled services that have not started again yet, as in a move. */
+  readonly #moves = new Map<string, MarkOf<"down">>();
+  /** The latest incident that blocked writes have opened. */
+  #blockage: GrowingIncident | undefined;
+  #latest: GrowingIncident | undefined;
+  /** Some node ran until then, and would have recorded a loss. */
+  #watchedEpochMs = 0;
+
+  read(mark: Mark): void {
+    if (mark.kind === "up") this.#up(mark);
+    else if (mark.kind === "down") this.#down(mark);
+    else if (mark.kind === "disabled") this.outages.disable(mark);
+    else if (mark.kind === "lost") this.#lost(mark);
+    else if (mark.kind === "fence") this.#fence(mark);
+    else if (mark.kind === "started") this.#started(mark);
+    else this.#joined(mark);
+  }
+
+  // --- incidents ---
+
+  /** Adds the fault to `known`, or opens an incident. A fault that repeats is listed once. */
+  #add(fault: RecordedFault, known: GrowingIncident | undefined): GrowingIncident {
+    const id = known?.id ?? this.#newId(fault);
+    const incident = this.incidents.get(id) ?? { id, faults: [], lastEpochMs: fault.epochMs, unaccounted: [] };
+    this.incidents.set(id, incident);
+    if (!incident.faults.some(({ title }) => title === fault.title)) incident.faults.push(fault);
+    this.#touch(incident, fault);
+    return incident;
+  }
+
+  /** An id has whole seconds. Another fault of the same subject in that second takes the next one. */
+  #newId(fault: RecordedFault): string {
+    for (let epochMs = fault.epochMs; ; epochMs += 1_000) {
+      const id = incidentId({ ...fault, epochMs });
+      if (this.incidents.get(id)?.faults.some(({ kind }) => kind === fault.kind) ?? true) return id;
+    }
+  }
+
+  #touch(incident: GrowingIncident | undefined, { epochMs }: { readonly epochMs: number }): void {
+    if (incident === undefined) return;
+    incident.lastEpochMs = Math.max(incident.lastEpochMs, epochMs);
+    this.#latest = incident;
+  }
+
+  #blame(incident: GrowingIncident, resource: string): string {
+    for (const resources of [this.#affected, this.#unrecovered])
+      resources.set(incident, (resources.get(incident) ?? new Set<string>()).add(resource));
+    return incident.id;
+  }
+
+  #hasOpenOutage(incident: GrowingIncident): boolean {
+    const resources = this.#unrecovered.get(incident) ?? new Set<string>();
+    for (const resource of resources) {
+      if (this.outages.open(resource)?.incident === incident.id) return true;
+      resources.delete(resource);
+    }
+    return false;
+  }
+
+  /** The incident to which the cluster was still reacting at that time. */
+  #reacting(epochMs: number): GrowingIncident | undefined {
+    const latest = this.#latest;
+    if (latest === undefined) return undefined;
+    const pauseMs = epochMs - latest.lastEpochMs;
+    return pauseMs < NEXT_STEP_MS || (pauseMs < REACTION_MS && this.#hasOpenOutage(latest)) ? latest : undefined;
+  }
+
+  #openIncident(resource: string): GrowingIncident | undefined {
+    return this.incidents.get(this.outages.open(resource)?.incident ?? "");
+  }
+
+  // --- resources ---
+
+  #up(mark: MarkOf<"up">): void {
+    const incident = this.incidents.get(this.outages.up(mark)?.incident ?? "");
+    this.#touch(incident, mark);
+    this.#moves.delete(mark.resource);
+    if (this.#evictionOf(mark.resource, mark.node)) this.#evictions.delete(mark.node);
+    if (!mark.isFound) this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
+  }
+
+  #down(mark: MarkOf<"down">): void {
+    const { resource, node, cause, earliestEpochMs, epochMs } = mark;
+    const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs };
+    // An instance that is stopped only after its node has returned has run all the time.
+    if (cause === "requested" && this.absences.get(node)?.isOver && this.outages.isPresumed(resource, node))
+      this.#up({ kind: "up", resource, node, earliestEpochMs, epochMs: earliestEpochMs, isFound: true });
+
+    if (cause === "failed") {
+      const incident = this.#failed(mark);
+      if (!mark.isDevice) this.outages.down(mark, { ...ending, incident: () => this.#blame(incident, resource) });
+      if (mark.guest !== undefined) this.#endServices(mark.guest, epochMs, incident, ending);
+      for (const address of mark.addresses ?? []) {
+        const blame = () => this.#blame(incident, address);
+        this.outages.down({ resource: address, node, epochMs }, { ...ending, incident: blame });
+      }
+    } else if (cause === "blocked") {
+      this.#blocked(mark);
+    } else if (this.outages.serves(resource, node)) {
+      const incident = (): string | undefined => {
+        const found = this.#causeOfStop(mark);
+        if (found === undefined && cause === "requested") this.#moves.set(resource, mark);
+        if (found !== undefined && cause === "rule" && !mark.improvedNode) this.#evictions.set(node, found);
+        return found && this.#blame(found, resource);
+      };
+      this.outages.down(mark, { ...ending, incident });
+    } else if (this.#openIncident(resource) !== undefined || this.outages.isPresumed(resource, node)) {
+      // It was presumed down with its node, and this is the node's own account.
+      this.outages.down(mark, { ...ending, incident: () => undefined });
+    }
+  }
+
+  #failed(mark: MarkOf<"down">): GrowingIncident {
+    const { resource, node, operation = "monitor", text, epochMs, earliestEpochMs } = mark;
+    const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
+    const fault = { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource } as const;
+
+    const known = this.#openIncident(resource) ?? this.#causeOfFailure(mark) ?? this.#incidentOfDependency(mark);
+    const incident = this.#add(fault, known);
+    for (const id of mark.prerequisites ?? []) this.#symptoms.set(id, mark);
+    this.#failures.set(resource, incident);
+    return incident;
+  }
+
+  /** The incident from which the failure of an instance follows, although its service is not down. */
+  #causeOfFailure(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, operation = "monitor", epochMs, earliestEpochMs } = mark;
+    const absence = this.absences.get(node);
+    if (absence?.incident.unaccounted.includes(node) && epochMs - absence.noticedEpochMs < REACTION_MS)
+      return absence.incident;
+
+    const last = this.#failures.get(resource);
+    const lastEpochMs = last?.lastEpochMs ?? 0;
+    if (operation !== "monitor") {
+      // The stop before a restart may be slow, and leaves no mark.
+      const isRestart = last?.faults.at(-1)?.node === node && (this.#starts.get(resource)?.epochMs ?? 0) < lastEpochMs;
+      return earliestEpochMs - lastEpochMs < (isRestart ? REACTION_MS : NEXT_STEP_MS) ? last : undefined;
+    }
+    if (last !== undefined && epochMs - lastEpochMs < SAME_FAULT_MS) return last;
+
+    // A repeated failure: no monitor has seen the restart last, however late this one comes.
+    const uptimeMs = earliestEpochMs - (this.#starts.get(resource)?.epochMs ?? 0);
+    if (last && uptimeMs >= 0 && uptimeMs < SAME_FAULT_MS && epochMs - lastEpochMs < REACTION_MS) return last;
+
+    // A primary may miss its replica, and go on without it, before the replica's own monitor fails.
+    const blockage = this.#blockage?.faults.at(-1);
+    const isMissed = blockage?.kind === "blocked" && blockage.resource === resource && blockage.node !== node;
+    return isMissed && epochMs - blockage.epochMs < REACTION_MS ? this.#blockage : undefined;
+  }
+
+  /** A resource fails with what it depends on, and the monitor of either may be the first to notice. */
+  #incidentOfDependency(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, prerequisites = [] } = mark;
+    const sinceEpochMs = Math.max(mark.earliestEpochMs, mark.epochMs - REACTION_MS);
+
+    for (const id of prerequisites) {
+      const ongoing = this.#openIncident(id);
+      if (ongoing !== undefined && mark.epochMs - ongoing.lastEpochMs < REACTION_MS) return ongoing;
+      const start = this.#starts.get(id);
+      if (start?.incident !== undefined && start.epochMs > sinceEpochMs) return start.incident;
+
+      // A clone has no outage when only the instance on this node fails.
+      const fault = this.#failures.get(id)?.faults.findLast((fault) => fault.resource === id);
+      if (fault?.node === node && fault.epochMs > sinceEpochMs) return this.#failures.get(id);
+    }
+
+    const symptom = this.#symptoms.get(resource);
+    if (symptom === undefined || symptom.epochMs < sinceEpochMs || !this.outages.serves(resource, node))
+      return undefined;
+    return this.outages.serves(symptom.resource, symptom.node) ? undefined : this.#failures.get(symptom.resource);
+  }
+
+  #evictionOf(resource: string, node: string): GrowingIncident | undefined {
+    const incident = this.#evictions.get(node);
+    return incident && this.#affected.get(incident)?.has(resource) ? incident : undefined;
+  }
+
+  /** Commits hang from the loss of a replica on, although monitors may pass until the primary notices it. */
+  #blocked(mark: MarkOf<"down">): void {
+    const { resource, node, text, epochMs, earliestEpochMs } = mark;
+    const losses = [...this.absences.values()].filter(({ isOver }) => !isOver).map(({ incident }) => incident);
+    const replica = [this.#failures.get(resource), ...losses].find(
+      (one) => one !== undefined && earliestEpochMs - (one.faults[0]?.epochMs ?? 0) < REACTION_MS && mark.isPromotable,
+    );
+    const lastGoodEpochMs = Math.min(earliestEpochMs, replica?.faults[0]?.earliestEpochMs ?? epochMs);
+
+    // A new primary that waits for its first replica has not served yet, so this has the cause of its start.
+    const start = this.#starts.get(resource);
+    const isFirstMonitor = start !== undefined && earliestEpochMs <= start.epochMs;
+    const known = this.#openIncident(resource) ?? replica ?? (isFirstMonitor ? start.incident : undefined);
+    if (known === undefined && !mark.isOverdue && (isFirstMonitor || !this.outages.serves(resource, node))) {
+      this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => undefined });
+      return;
+    }
+
+    const title = `${resource} did not serve on ${node}`;
+    const incident = this.#add({ kind: "blocked", epochMs, earliestEpochMs, title, text, node, resource }, known);
+    if (known === undefined && mark.isPromotable) this.#blockage = incident;
+    this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => this.#blame(incident, resource) });
+  }
+
+  /** Undefined if the stop was planned. */
+  #causeOfStop(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, cause, text, epochMs, earliestEpochMs, triggerEpochMs = 0 } = mark;
+    if (cause === "disabled") return undefined;
+    if (cause === "restarted") return this.#add(restartFault(node, mark), this.#restartIncident(mark));
+
+    const reacting = this.#reacting(earliestEpochMs);
+    if (cause === "no-quorum")
+      return this.#loseQuorum(node, mark, reacting?.faults.some(isAboutNodes) ? reacting : undefined);
+
+    // A fault after the last change explains the stop better than that change.
+    const isConsequence = reacting?.faults.some((fault) => fault.epochMs >= triggerEpochMs) === true;
+    if (isConsequence) this.#touch(reacting, mark);
+    if (isConsequence || cause === "requested") return isConsequence ? reacting : undefined;
+    if (mark.improvedNode !== undefined) return this.#evictionOf(resource, mark.improvedNode);
+
+    const title = `The cluster stopped ${resource} on ${node}`;
+    return this.#add({ kind: "rule", epochMs, earliestEpochMs, title, text, node, resource }, undefined);
+  }
+
+  // --- nodes ---
+
+  /** A service that is on its way to another node cannot start there now. */
+  #loseQuorum(side: string, mark: Mark, known: GrowingIncident | undefined): GrowingIncident {
+    const { epochMs } = mark;
+    const incident = this.#add(quorumFault(side, mark), known);
+
+    for (const [resource, stop] of this.#moves) {
+      if (epochMs - stop.epochMs >= REACTION_MS) continue;
+      const ending = {
+        lastGoodEpochMs: epochMs,
+        downEpochMs: epochMs,
+        incident: () => this.#blame(incident, resource),
+      };
+      this.outages.down({ ...stop, epochMs }, ending);
+    }
+    this.#moves.clear();
+    return incident;
+  }
+
+  #endServices(node: string, epochMs: number, incident: GrowingIncident, ending: Omit<Ending, "incident">): void {
+    for (const resource of this.outages.on(node))
+      this.outages.down({ resource, node, epochMs }, { ...ending, incident: () => this.#blame(incident, resource) });
+    if (!ending.isPresumed) this.outages.confirmNode(node, epochMs);
+  }
+
+  #lost(mark: MarkOf<"lost">): void {
+    const { node, by, text, epochMs, earliestEpochMs, overdueEpochMs } = mark;
+    const known = this.absences.get(node);
+    if (known !== undefined && earliestEpochMs <= (known.offEpochMs ?? 0)) {
+      // The fence or the reboot was on record first.
+      this.outages.heardAt(node, known.incident.id, earliestEpochMs);
+      return;
+    }
+
+    const isKnown = known !== undefined && !known.isOver && known.offEpochMs === undefined;
+    const together = [...this.absences.values()].find(({ incident: { faults } }) =>
+      faults.some((one) => one.kind === "node-lost" && Math.abs(one.earliestEpochMs - earliestEpochMs) < SAME_FAULT_MS),
+    );
+    const fault = { kind: "node-lost", epochMs, earliestEpochMs, title: `${node} was lost`, text, node } as const;
+    // A primary may miss its replica before the cluster misses that node.
+    const blockage = (this.#blockage?.faults[0]?.epochMs ?? 0) > earliestEpochMs ? this.#blockage : undefined;
+    // The services of a node that has lost its network may fail before that, too.
+    const [first] = this.#latest?.faults ?? [];
+    const isSymptom = first?.resource !== undefined && first.node === node && first.epochMs > earliestEpochMs;
+    const symptom = blockage ?? (isSymptom ? this.#latest : undefined);
+    const incident = this.#add(fault, (isKnown ? known : together)?.incident ?? symptom);
+    if (!mark.isQuorate) this.#loseQuorum(by, mark, incident);
+    if (isKnown) return;
+
+    this.absences.set(node, { incident, noticedEpochMs: epochMs });
+    incident.unaccounted.push(node);
+    const ending = { lastGoodEpochMs: earliestEpochMs, downEpochMs: overdueEpochMs, isPresumed: true };
+    this.#endServices(node, epochMs, incident, ending);
+  }
+
+  #fence(mark: MarkOf<"fence">): void {
+    const { node, cause, text, epochMs, earliestEpochMs } = mark;
+    const last = this.absences.get(node);
+    // A node that has restarted is a member again before it is fenced for its absence.
+    const isCurrent =
+      last !== undefined && (!last.isOver || last.incident.lastEpochMs > earliestEpochMs - NEXT_STEP_MS);
+    const isSame = isCurrent && (cause === "lost" || (!last.isOver && last.offEpochMs === undefined));
+    const isUnseen = !isSame && cause === "lost";
+    const earlier = isSame ? last.incident : cause === "failure" ? this.#reacting(earliestEpochMs) : undefined;
+
+    if (mark.isFailed) {
+      const title = `Fencing of ${node} failed`;
+      this.#add({ kind: "fence-failed", epochMs, earliestEpochMs, title, text, node }, earlier);
+      return;
+    }
+
+    const lastGoodEpochMs = isUnseen ? Math.min(earliestEpochMs, this.#watchedEpochMs) : earliestEpochMs;
+    const title = `${node} had to be fenced`;
+    const fault = {
+      kind: "node-fenced",
+      epochMs: earliestEpochMs,
+      earliestEpochMs: lastGoodEpochMs,
+      title,
+      text,
+      node,
+    } as const;
+    const incident = isSame ? last.incident : this.#add(fault, isUnseen ? this.#restartIncident(fault) : earlier);
+    // The node fell silent because it was being fenced.
+    if (isSame && cause !== "lost" && last.noticedEpochMs >= earliestEpochMs)
+      incident.faults = incident.faults.map((one) => (one.kind === "node-lost" && one.node === node ? fault : one));
+
+    this.#touch(incident, mark);
+    this.#account(node);
+    this.absences.set(node, { incident, noticedEpochMs: epochMs, offEpochMs: epochMs });
+    this.#endServices(node, epochMs, incident, { lastGoodEpochMs, downEpochMs: epochMs });
+  }
+
+  #started(mark: MarkOf<"started">): void {
+    const { node, epochMs, earliestEpochMs } = mark;
+    this.#watchedEpochMs = Math.max(this.#watchedEpochMs, earliestEpochMs);
+    if (!mark.isReboot) return;
+
+    this.outages.confirmNode(node, epochMs);
+    if (this.outages.on(node).length === 0) return;
+    const incident = this.#add(restartFault(node, mark), this.#restartIncident(mark));
+    this.absences.set(node, { incident, noticedEpochMs: epochMs, offEpochMs: epochMs });
+    this.#endServices(node, epochMs, incident, { lastGoodEpochMs: earliestEpochMs, downEpochMs: epochMs });
+  }
+
+  /** Nodes that were all gone at the same time, with nobody left to notice, have one fault in common. */
+  #restartIncident({ earliestEpochMs }: { readonly earliestEpochMs: number }): GrowingIncident | undefined {
+    const [cause] = this.#latest?.faults ?? [];
+    const isUnseen = cause?.kind === "node-restarted" || cause?.kind === "node-fenced";
+    return isUnseen && cause.epochMs > earliestEpochMs ? this.#latest : undefined;
+  }
+
+  #joined({ node }: MarkOf<"joined">): void {
+    const absence = this.absences.get(node);
+    if (absence !== undefined) absence.isOver = true;
+    this.#account(node);
+  }
+
+  #account(node: string): void {
+    const incident = this.absences.get(node)?.incident;
+    if (incident !== undefined) incident.unaccounted = incident.unaccounted.filter((other) => other !== node);
+  }
+}
+
+function isAboutNodes({ kind }: RecordedFault): boolean {
+  return kind === "node-lost" || kind === "quorum-lost";
+}
+
+function quorumFault(side: string, { epochMs }: Mark): RecordedFault {
+  const text = `The partition of ${side} had too few votes. Nothing is started without quorum`;
+  return { kind: "quorum-lost", epochMs, earliestEpochMs: epochMs, title: "Quorum was lost", text };
+}
+
+function restartFault(node: string, { epochMs, earliestEpochMs }: Mark): RecordedFault {
+  const text = `${node} came back without its services. No node has seen when they ended`;
+  return { kind: "node-restarted", epochMs, earliestEpochMs, title: `${node} went down unseen`, text, node };
+}

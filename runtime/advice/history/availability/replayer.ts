@@ -1,0 +1,109 @@
+// Keeps the replay of a set of marks up to date. A node asks for it after every change, and replaying a full record
+// each time would leave megabytes of garbage. So the replay continues where it was, unless a new mark alters the past.
+
+import { ITEMS_PER_STEP, runToCompletion, type Steps } from "../../../model/steps.ts";
+import type { MarkSet } from "./mark-set.ts";
+import type { Mark } from "../../../model/records/availability/marks.ts";
+import { isAboutPartitions, withoutOverruledLosses } from "./partitions.ts";
+import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
+import { Replay } from "./replay.ts";
+
+interface Progress {
+  readonly replay: Replay;
+  /** The list of the set, of which the replay has been given `count` marks, up to `last`. */
+  readonly marks: readonly Mark[];
+  readonly count: number;
+  readonly last: Mark | undefined;
+  /** Those that it has yet to read. */
+  readonly unread: Mark[];
+  /** The record shares its objects with the replay, which therefore cannot continue once that is requested. */
+  isSealed?: true;
+  record?: AvailabilityRecord;
+}
+
+export class Replayer {
+  readonly #set: MarkSet;
+  #progress: Progress | undefined;
+
+  constructor(set: MarkSet) {
+    this.#set = set;
+  }
+
+  /** Later marks do not change the result. */
+  get record(): AvailabilityRecord {
+    return runToCompletion(this.readRecord());
+  }
+
+  /** The record as it is at the first step. */
+  *readRecord(): Steps<AvailabilityRecord> {
+    const { sinceEpochMs = 0 } = this.#set.retained;
+    const progress = this.#takeNewMarks();
+    progress.isSealed = true;
+    yield* readUnread(progress);
+
+    const { outages, incidents } = progress.replay;
+    progress.record ??= { sinceEpochMs, services: outages.services, incidents: [...incidents.values()] };
+    return progress.record;
+  }
+
+  /** The keys of the instances that serve. */
+  get servingInstances(): ReadonlySet<string> {
+    return this.#catchUp().replay.outages.servingInstances;
+  }
+
+  /** The services whose unplanned outage lasts. */
+  get failedServices(): string[] {
+    return this.#catchUp().replay.outages.failedServices;
+  }
+
+  serves(resource: string, node: string): boolean {
+    return this.#catchUp().replay.outages.serves(resource, node);
+  }
+
+  /** When the node was last counted as lost. */
+  lostEpochMs(node: string): number {
+    return this.#catchUp().replay.absences.get(node)?.noticedEpochMs ?? 0;
+  }
+
+  /** Otherwise the next question may replay the whole record at once. */
+  get isCurrent(): boolean {
+    const { marks, count, unread } = this.#progress ?? {};
+    return marks === this.#set.sorted && count === marks.length && unread?.length === 0;
+  }
+
+  /** Reads the marks that the set has now. Questions and new marks may come between the steps. */
+  *readAhead(): Steps<void> {
+    yield* readUnread(this.#takeNewMarks());
+  }
+
+  #catchUp(): Progress {
+    const progress = this.#takeNewMarks();
+    runToCompletion(readUnread(progress));
+    return progress;
+  }
+
+  #takeNewMarks(): Progress {
+    const marks = this.#set.sorted;
+    const previous = this.#progress;
+    if (previous?.marks === marks && previous.count === marks.length) return previous;
+
+    const continues = previous !== undefined && canContinue(previous, marks);
+    const { replay, unread } = continues ? previous : { replay: new Replay(), unread: withoutOverruledLosses(marks) };
+    if (continues) for (const mark of marks.slice(previous.count)) unread.push(mark);
+
+    this.#progress = { replay, unread, marks, count: marks.length, last: marks.at(-1) };
+    return this.#progress;
+  }
+}
+
+function* readUnread({ replay, unread }: Progress): Steps<void> {
+  while (unread.length > 0) {
+    for (const mark of unread.splice(0, ITEMS_PER_STEP)) replay.read(mark);
+    yield;
+  }
+}
+
+function canContinue(progress: Progress, marks: readonly Mark[]): boolean {
+  const isAppended = progress.marks === marks && marks[progress.count - 1] === progress.last;
+  return isAppended && !progress.isSealed && !marks.slice(progress.count).some(isAboutPartitions);
+}

@@ -1,0 +1,170 @@
+// Presents the incidents of the availability record. The current status decides nothing but whether the cluster is
+// still reacting.
+
+import { given, groupBy } from "../../../kernel/objects.ts";
+import type { AvailabilityRecord, Outage, RecordedIncident, ServiceRecord } from "../../../model/records/availability/record.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { needsFence } from "../../../model/status/nodes.ts";
+import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
+import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "./parts.ts";
+import { coveredMs, endOf } from "./periods.ts";
+import { StepFinder } from "./steps.ts";
+import type { AffectedResource, Downtime, HistoryEvent, Incident, Period, Step } from "./types.ts";
+
+/** With a service down, the cluster counts as reacting for this long after its last step. */
+const NEXT_STEP_MS = 5_000;
+/** The recovery of a replica leaves no mark. Its steps are looked for this long after the fault. */
+const AFTERMATH_MS = 30_000;
+
+type Status = Pick<ClusterStatus, "epochMs" | "fencingHistory" | "nodes" | "quorum" | "resources">;
+
+interface Present {
+  readonly epochMs: number;
+  readonly isQuorate: boolean;
+  readonly unclean: ReadonlySet<string>;
+  /** The resources with an operation under way. */
+  readonly busy: ReadonlySet<string>;
+  readonly steps: StepFinder;
+}
+
+interface Affected {
+  readonly service: ServiceRecord;
+  readonly outage: Outage;
+}
+
+/** Newest first. `events`: oldest first. */
+export function incidentsOf(record: AvailabilityRecord, events: readonly HistoryEvent[], status: Status): Incident[] {
+  const present = {
+    epochMs: status.epochMs,
+    isQuorate: status.quorum.quorate,
+    unclean: new Set(status.nodes.filter(needsFence).map(({ name }) => name)),
+    busy: new Set(status.resources.flatMap(busyIds)),
+    steps: new StepFinder(events, status.fencingHistory, status.epochMs),
+  };
+  const all = record.services.flatMap((service) => service.outages.map((outage) => ({ service, outage })));
+  const affected = groupBy(all, ({ outage }) => outage.incident);
+
+  return record.incidents
+    .map((incident, at) => incidentOf(incident, affected.get(incident.id) ?? [], record.incidents[at + 1], present))
+    .reverse();
+}
+
+function busyIds({ id, activities, members }: ResourceStatus): string[] {
+  return [...(activities.some(({ pending }) => pending !== undefined) ? [id] : []), ...members.flatMap(busyIds)];
+}
+
+function incidentOf(
+  recorded: RecordedIncident,
+  affected: readonly Affected[],
+  next: RecordedIncident | undefined,
+  present: Present,
+): Incident {
+  const { id, faults, lastEpochMs } = recorded;
+  const resources = [...groupBy(affected, ({ service }) => service)]
+    .map(([service, entries]) => resourceOf(service, entries, present.epochMs))
+    .sort(bySeverity);
+  const involved = new Set([...resources.map((one) => one.id), ...faults.flatMap(({ resource }) => resource ?? [])]);
+
+  const isDown = resources.some(({ outcome }) => outcome === "down");
+  const aftermathEpochMs = Math.min(lastEpochMs + AFTERMATH_MS, next?.faults[0]?.epochMs ?? present.epochMs);
+  const untilEpochMs = isDown ? present.epochMs : resources.length > 0 ? lastEpochMs : aftermathEpochMs;
+  const found = present.steps.of({ faults, resources: involved, untilEpochMs });
+
+  const unfenced = recorded.unaccounted.filter((node) => present.unclean.has(node));
+  const lacksQuorum = !present.isQuorate && next === undefined && (isDown || recorded.unaccounted.length > 0);
+  const isBlocked =
+    lacksQuorum || faults.some(({ kind, node = "" }) => kind === "fence-failed" && unfenced.includes(node));
+  const lastStepEpochMs = found.reduce(
+    (last, step) => (step.outcome === "pending" ? last : Math.max(last, endOf(step))),
+    lastEpochMs,
+  );
+  const isBusy = untilEpochMs === present.epochMs && [...involved].some((one) => present.busy.has(baseId(one)));
+  const isRecovering = unfenced.length > 0 || isBusy || (isDown && present.epochMs - lastStepEpochMs < NEXT_STEP_MS);
+  const isOpen = isBlocked || isRecovering || isDown;
+
+  const periods = resources.flatMap((resource) => resource.periods);
+  const certain = affected.map(({ outage }) => certainPeriod(outage, present.epochMs));
+  const steps = withWaits(isOpen ? found : found.map(withoutPending), certain, present.epochMs);
+  const all = [...faults.map(({ epochMs }) => ({ startEpochMs: epochMs })), ...steps, ...periods];
+  const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), lastEpochMs);
+  const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : lastEpochMs);
+  const isUnseen = faults.some(({ kind }) => kind === "node-restarted");
+
+  return {
+    id,
+    title: titleOf(faults),
+    state: isOpen ? "open" : "closed",
+    outcome: isBlocked ? "blocked" : isRecovering ? "recovering" : worstOutcome(resources),
+    startEpochMs,
+    durationMs: endMs - startEpochMs,
+    downtime: downtimeOf(periods, certain, isDown ? "ongoing" : isUnseen ? "at-least" : "measured"),
+    affected: resources.length,
+    faults,
+    steps,
+    phases: phasesOf(steps),
+    ...given({ longestStep: longestOf(steps) }),
+    resources,
+    notes: notesOf(recorded, resources, unfenced, lacksQuorum),
+  };
+}
+
+function withoutPending(step: Step): Step {
+  const { durationMs: _, ...untimed } = step;
+  return step.outcome === "pending" ? { ...untimed, outcome: "unknown" } : step;
+}
+
+/** The time in which the service was down for sure. */
+function certainPeriod({ downEpochMs, lastDownEpochMs }: Outage, nowEpochMs: number): Period {
+  return { startEpochMs: downEpochMs, durationMs: Math.max(0, (lastDownEpochMs ?? nowEpochMs) - downEpochMs) };
+}
+
+function resourceOf({ id, role }: ServiceRecord, entries: readonly Affected[], nowEpochMs: number): AffectedResource {
+  const outages = entries.map(({ outage }) => outage);
+  const periods = outages.map(({ lastGoodEpochMs, endEpochMs = nowEpochMs }) => ({
+    startEpochMs: lastGoodEpochMs,
+    durationMs: Math.max(0, endEpochMs - lastGoodEpochMs),
+  }));
+  const minMs = coveredMs(outages.map((outage) => certainPeriod(outage, nowEpochMs)));
+  const range = { minMs, maxMs: coveredMs(periods) };
+
+  const { end, toNode } = outages.at(-1) ?? {};
+  const outcome = end === undefined ? "down" : end === "disabled" ? end : end === "found" ? "unknown" : "recovered";
+  const nodes = given({ fromNode: outages[0]?.fromNode, toNode });
+  return { id, role, outcome, ...nodes, periods, downtimeMs: range.maxMs, range, outages };
+}
+
+function downtimeOf(
+  periods: readonly Period[],
+  certain: readonly Period[],
+  kind: "measured" | "ongoing" | "at-least",
+): Downtime {
+  if (periods.length === 0) return { kind: "none" };
+  const range = { minMs: coveredMs(certain), maxMs: coveredMs(periods) };
+  return { kind, durationMs: kind === "at-least" ? range.minMs : range.maxMs, range };
+}
+
+function notesOf(
+  { faults }: RecordedIncident,
+  resources: readonly AffectedResource[],
+  unfenced: readonly string[],
+  lacksQuorum: boolean,
+): string[] {
+  const cause = resources.length === 0 ? undefined : faults[0]?.kind;
+  const notes: [applies: boolean, text: string][] = [
+    [unfenced.length > 0, `Not confirmed off: ${unfenced.join(", ")}. Resources may still run there.`],
+    [lacksQuorum, "This node has no quorum. If another partition has it, the resources may run there."],
+    [
+      cause === "node-lost",
+      "The longer downtime counts from the node's last message. If it was only cut off, its resources may have run until it stopped them or was fenced.",
+    ],
+    [
+      cause === "operation-failed" || cause === "blocked",
+      "The longer downtime counts from the last time that the resource was seen to work, the shorter from its failure.",
+    ],
+    [
+      cause === "node-restarted",
+      "No other node recorded the loss, as when all nodes are down, so nothing could fail over. The longer downtime counts from the last thing that the node recorded, which may be long before it went down.",
+    ],
+  ];
+  return notes.filter(([applies]) => applies).map(([, text]) => text);
+}

@@ -1,0 +1,162 @@
+// Keeps the availability record of a running node: connects the witness, the replica and the file to the node's host.
+
+import { uptime } from "node:os";
+import { MAX_MARK_TEXT, type Mark } from "../../../model/records/availability/marks.ts";
+import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
+import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
+import { nodeName } from "../../../model/values/wording.ts";
+import { containerBootId } from "../../../os/boot-id.ts";
+import { epochMs } from "../../../os/clock.ts";
+import { runInSlices } from "../../../os/concurrency.ts";
+import { SystoleError } from "../../../os/errors.ts";
+import type { Log } from "../../../os/log.ts";
+import { monitoredRole } from "../witness/sightings.ts";
+import { Witness } from "../witness/witness.ts";
+import type { NodeMachine } from "../../../services/node.ts";
+import type { NodeConfig } from "../../../node/config/config.ts";
+import type { KnownSecrets } from "../../../node/diagnostics/known-secrets.ts";
+import type { NodeHost } from "../../../node/node-host.ts";
+import type { ObserverScope } from "../../../node/observers.ts";
+import { MarkFile } from "./mark-file.ts";
+import { Replica } from "./replica.ts";
+import { watchSlowOperations } from "./slow-operations.ts";
+
+/** The record is read only when no mark has come for this long, so that reading it delays no failover. */
+const REST_MS = 1_000;
+
+export interface RecorderDeps {
+  readonly config: NodeConfig;
+  readonly host: NodeHost;
+  readonly log: Log;
+  readonly secrets: Pick<KnownSecrets, "redact">;
+  readonly machine: Pick<NodeMachine, "pendingResources" | "fencingHistory">;
+  /** When an earlier incarnation last wrote an event. */
+  readonly lastEventEpochMs: number;
+}
+
+/** It outlasts the restarts of its observer, to account for the gaps between them. */
+export class Recorder {
+  readonly #deps: RecorderDeps;
+  #started: Mark | undefined;
+  /** Since when this node's operations are missing from the record. */
+  #gapEpochMs: number | undefined;
+
+  constructor(deps: RecorderDeps) {
+    this.#deps = deps;
+  }
+
+  async open(scope: ObserverScope): Promise<{ read(): Promise<AvailabilityRecord> }> {
+    const { config, host, log, machine } = this.#deps;
+    scope.onClose(() => {
+      this.#gapEpochMs ??= now();
+    });
+
+    const warn = (text: string): void => log.write("warn", text, { code: "availability" });
+    const file = new MarkFile({ directory: config.stateDirectory, retained: () => replica.marks, warn });
+    scope.onClose(() => file.flush());
+    const stored = await file.load();
+
+    let cancelRest: (() => void) | undefined;
+    const reconcileAtRest = (): void => {
+      cancelRest?.();
+      cancelRest = scope.timers.after(REST_MS, async () => {
+        if (!replica.replayer.isCurrent) await runInSlices(replica.replayer.readAhead());
+        if (!replica.replayer.isCurrent) return reconcileAtRest();
+
+        cancelRest = undefined;
+        if (this.#gapEpochMs !== undefined) {
+          if (host.standing?.established !== true || machine.pendingResources.length > 0) return reconcileAtRest();
+          write(witness.resume(this.#gapEpochMs, now()));
+          this.#gapEpochMs = undefined;
+        }
+        write(witness.reconcile(now()));
+      });
+    };
+    const replica: Replica = new Replica(
+      {
+        scope,
+        peers: () => host.rpc.peers,
+        call: (peer, params) => host.rpc.call(peer, "marks", params),
+        onAdded(marks) {
+          file.add(marks);
+          reconcileAtRest();
+        },
+      },
+      stored,
+    );
+    const write = (marks: readonly Mark[]): void => replica.write(marks.map((mark) => redacted(mark, this.#deps)));
+    scope.serve(host.rpc, "marks", (params) => replica.serve(params));
+
+    this.#started ??= startedMark(replica.marks, this.#deps);
+    write([this.#started]);
+    const witness = new Witness({ ...identityOf(config, this.#started), record: replica.replayer }, host.cib);
+
+    const running = () => witness.work.plannedAmong(machine.pendingResources, now());
+    const watchOperations = watchSlowOperations(scope.timers, running, (ids) => host.attribute(SLOW_OPERATIONS, ids));
+
+    let standing: NodeHost["standing"];
+    const changed = (): void => {
+      if (host.standing !== standing) replica.viewChanged();
+      ({ standing } = host);
+      write(witness.changed({ cib: host.cib, standing, fencingHistory: machine.fencingHistory }, now()));
+      watchOperations();
+      if (cancelRest === undefined) reconcileAtRest();
+    };
+    scope.listen({
+      changed,
+      event(event) {
+        witness.event(event);
+        // A fence that fails changes nothing in the CIB.
+        if (event.code === "fence-failed") changed();
+      },
+      result: (result) => write(witness.result(result)),
+      monitored: ({ id }, outcome, tookMs) =>
+        write(witness.monitored(id, monitoredRole(outcome), Math.round(epochMs() - tookMs), now())),
+      attribute: (name, value) => write(witness.attribute(name, value, now())),
+    });
+    if (host.standing !== undefined) changed();
+
+    return { read: () => this.#read(replica) };
+  }
+
+  async #read({ replayer }: Replica): Promise<AvailabilityRecord> {
+    if (this.#gapEpochMs === undefined) return await runInSlices(replayer.readRecord());
+    const text = "The availability record of this node is catching up after an internal error. Try again in a moment.";
+    throw new SystoleError("observer-disabled", text);
+  }
+}
+
+function now(): number {
+  return Math.round(epochMs());
+}
+
+function identityOf(config: NodeConfig, started: Mark) {
+  return {
+    self: config.self.id,
+    name: config.self.name,
+    nameOf: (id: number): string => nodeName(config.nodes, id),
+    detectionTimeoutMs: config.detectionTimeoutMs,
+    startedEpochMs: started.epochMs,
+    lastRunEpochMs: started.earliestEpochMs,
+  };
+}
+
+/** It is cut after the redaction, which must see each secret whole. */
+function redacted(mark: Mark, { secrets }: RecorderDeps): Mark {
+  return "text" in mark ? { ...mark, text: secrets.redact(mark.text).slice(0, MAX_MARK_TEXT) } : mark;
+}
+
+/** After a reboot it has the time of the boot, since when no service has run. */
+function startedMark(stored: readonly Mark[], { config, lastEventEpochMs }: RecorderDeps): Mark {
+  const node = config.self.name;
+  const boot = containerBootId();
+  const previous = stored.filter((mark) => mark.kind === "started").findLast((mark) => mark.node === node);
+  const isReboot = previous !== undefined && previous.boot !== "" && boot !== "" && previous.boot !== boot;
+
+  const lastRunEpochMs = Math.round(Math.max(lastEventEpochMs, stored.at(-1)?.epochMs ?? 0));
+  const bootEpochMs = Math.round(epochMs() - 1_000 * uptime());
+  // A container has the uptime of its machine.
+  const atEpochMs = isReboot && bootEpochMs > lastRunEpochMs ? bootEpochMs : now();
+  const times = { earliestEpochMs: Math.min(lastRunEpochMs, atEpochMs), epochMs: atEpochMs };
+  return { kind: "started", node, boot, ...times, ...(isReboot ? { isReboot } : {}) };
+}

@@ -1,0 +1,435 @@
+// Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes
+// nothing.
+//
+// Each node speaks for its own instances. The member with the lowest id also speaks for remote nodes, and for the
+// configuration.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { NodeId } from "../../../kernel/membership/view.ts";
+import type { QuorumState } from "../../../kernel/messages.ts";
+import { given } from "../../../kernel/objects.ts";
+import { REMOTE_AGENT } from "../../../model/agent-names.ts";
+import {
+  instanceKey,
+  MAX_ADDRESSES,
+  MAX_PREREQUISITES,
+  type Mark,
+  type MarkOf,
+} from "../../../model/records/availability/marks.ts";
+import type { Replayer } from "../availability/replayer.ts";
+import { isWanted } from "../../../model/records/availability/wanted.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { lastWritten } from "../../../model/cib/moment.ts";
+import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
+import { followersOfClone, prerequisitesOf } from "../../../model/dependencies.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { traitsOf } from "../../../model/plugins/traits.ts";
+import { REPORT_PREFIX, readReport } from "../../../model/records/resource-report.ts";
+import { Configured } from "../../../model/status/configured.ts";
+import { runToCompletion } from "../../../model/steps.ts";
+import { transientPairs } from "../../../services/attributes/edits.ts";
+import type { FenceRecord } from "../../../services/fencer/types.ts";
+import type { ClusterEvent } from "../../../services/messages.ts";
+import type { OperationResult } from "../../../services/operation.ts";
+import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
+import { PlannedWork } from "../../../services/alerts/planned-work.ts";
+import { blockagesIn, guestOf, RemoteHistories, RemoteLosses, withLostGuests } from "./remote-nodes.ts";
+import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
+import { latestEndEpochMs, NODE_RETURN } from "../../../services/alerts/triggers.ts";
+
+export interface WitnessConfig extends MemberWitnessConfig {
+  readonly self: NodeId;
+  /** When the previous incarnation is last known to have run. */
+  readonly lastRunEpochMs: number;
+  /** The record as this node has it now. */
+  readonly record: Omit<Replayer, "record">;
+}
+
+export interface ClusterState {
+  readonly cib: Element;
+  readonly standing: QuorumState | undefined;
+  readonly fencingHistory: readonly FenceRecord[];
+}
+
+interface Instance {
+  readonly resource: string;
+  readonly node: string;
+  /** It has the role that clients need. */
+  hasRole: boolean;
+  /** What the record was last told. */
+  serves: boolean;
+  /** The start of the last operation or monitor that found it serving. */
+  goodEpochMs: number | undefined;
+  /** The same for one that found it blocked. */
+  blockedEpochMs?: number | undefined;
+  /** It is blocked, and the record has that as planned. */
+  isExcused?: boolean;
+}
+
+type Cause = Pick<
+  MarkOf<"down">,
+  "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs" | "improvedNode"
+>;
+
+export class Witness {
+  readonly #config: WitnessConfig;
+  readonly #members: MemberWitness;
+  readonly work = new PlannedWork();
+  readonly #remotes = new RemoteHistories();
+  readonly #losses = new RemoteLosses();
+  readonly #instances = new Map<string, Instance>();
+  /** Why resources on this node do not serve, by their base id. */
+  readonly #blocked = new Map<string, string>();
+  /** The virtual IPs that serve nobody, with the failed instance of a clone behind each. */
+  readonly #failedBackends = new Map<Instance, string>();
+  /** Blockages that were recorded as planned, until the work is seen to touch their resource. */
+  readonly #doubtful = new Set<MarkOf<"down">>();
+  /** What served at the start. Reading the record for each first result would delay the start of many resources. */
+  readonly #initial: ReadonlySet<string>;
+  #state: ClusterState;
+  #lastCallId = 0;
+  /** This node has been asked to stop. Without quorum, the CIB does not show that. */
+  #isStopping = false;
+
+  constructor(config: WitnessConfig, cib: Element) {
+    this.#config = config;
+    this.#members = new MemberWitness(config);
+    this.#initial = config.record.servingInstances;
+    this.#state = { cib, standing: undefined, fencingHistory: [] };
+  }
+
+  event(event: ClusterEvent): void {
+    this.#isStopping ||= event.code === "shutdown";
+    this.#members.event(event);
+  }
+
+  changed(state: ClusterState, epochMs: number): Mark[] {
+    const { cib, standing, fencingHistory } = state;
+    const isNew = standing !== undefined && standing !== this.#state.standing;
+    this.#state = state;
+    this.work.cibChanged(cib, epochMs);
+
+    const ofMembers = isNew ? this.#members.standingChanged(standing, cib, epochMs) : [];
+    if (ofMembers.some(({ kind }) => kind === "joined")) this.work.triggered({ ...NODE_RETURN, epochMs });
+    const ofFences = this.#members.fencesChanged(fencingHistory);
+    const ofNodes = this.#withGuests([...ofMembers, ...this.#remoteLosses(epochMs)]);
+    return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs), ...this.#corrections(epochMs)];
+  }
+
+  /** Of this node. A result that is sent again counts once. */
+  result(result: OperationResult): Mark[] {
+    if (result.callId <= this.#lastCallId) return [];
+    this.#lastCallId = result.callId;
+
+    const { class: agentClass, provider, type } = result.operation.resource;
+    if (`${agentClass}:${provider}:${type}` === REMOTE_AGENT) return [];
+
+    const sighting = sightingOf(result, this.#config.name);
+    if (sighting === undefined) return [];
+    const instance = this.#instance(sighting, this.#initial.has(instanceKey(sighting.resource, sighting.node)));
+    return this.#see(sighting, instance).flatMap((mark) => this.#withAddresses(mark));
+  }
+
+  /** A recurring monitor that began at this time has found the resource in this role. */
+  monitored(resource: string, role: Sighting["role"], startEpochMs: number, epochMs: number): Mark[] {
+    const instance = this.#instances.get(instanceKey(resource, this.#config.name));
+    if (!instance?.hasRole || !this.#suffices(resource, role) || this.#lacksBackend(instance)) return [];
+
+    const reason = this.#blocked.get(baseId(resource));
+    if (instance.serves) instance.goodEpochMs = startEpochMs;
+    else if (reason !== undefined) {
+      instance.blockedEpochMs = startEpochMs;
+      if (instance.isExcused && !this.work.expectsOutage(resource, epochMs)) {
+        const overdue: Mark = { ...this.#block(instance, reason, startEpochMs, epochMs), isOverdue: true };
+        return [...this.#corrections(epochMs), overdue];
+      }
+    } else {
+      const earliestEpochMs = instance.blockedEpochMs ?? startEpochMs;
+      return this.#withAddresses(this.#up(instance, epochMs, { earliestEpochMs }));
+    }
+    return this.#corrections(epochMs);
+  }
+
+  /** An attribute of this node has been set. */
+  attribute(name: string, value: string | null, epochMs: number): Mark[] {
+    if (!name.startsWith(REPORT_PREFIX)) return [];
+    const id = name.slice(REPORT_PREFIX.length);
+    const reason = readReport(value ?? undefined).unavailable;
+    const wasBlocked = this.#blocked.has(id);
+    if (reason === undefined) this.#blocked.delete(id);
+    else this.#blocked.set(id, reason);
+    // A report is also withdrawn by a stop or a failure, so the outcome of the call has to tell.
+    if (wasBlocked === (reason !== undefined) || value === null) return [];
+
+    const isMeant = ({ resource, node, hasRole }: Instance) =>
+      hasRole && node === this.#config.name && baseId(resource) === id;
+    return [...this.#instances.values()].filter(isMeant).map((instance) => {
+      const { goodEpochMs = epochMs, blockedEpochMs = epochMs } = instance;
+      if (reason === undefined) return this.#up(instance, epochMs, { earliestEpochMs: blockedEpochMs });
+      return this.#block(instance, reason, goodEpochMs, epochMs);
+    });
+  }
+
+  /**
+   * Corrects the record where it differs from what this node knows. Call when the record and the configuration have
+   * come to rest.
+   */
+  reconcile(epochMs: number): Mark[] {
+    if (this.#state.standing?.established !== true) return [];
+    const { record } = this.#config;
+    this.#forgetDeleted();
+
+    // The others have counted a member as lost, and its services have run on.
+    const found = [...this.#instances.values()]
+      .filter(({ resource, node, serves }) => serves && node === this.#config.name && !record.serves(resource, node))
+      .filter(({ node }) => record.lostEpochMs(node) < epochMs)
+      .map((instance) => this.#up(instance, epochMs, { isFound: true }));
+
+    const dropped = this.#isSpeaker ? record.failedServices.filter((id) => !isWanted(this.#configured, id)) : [];
+    const times = { earliestEpochMs: epochMs, epochMs };
+    return [...found, ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times }))];
+  }
+
+  /**
+   * Catches up from this node's histories, after it has witnessed nothing since `sinceEpochMs`. An instance with an
+   * operation in that gap may have been down for all of it, or not at all.
+   */
+  resume(sinceEpochMs: number, epochMs: number): Mark[] {
+    const { self, name: node, record } = this.#config;
+    const { cib } = this.#state;
+    const ofReports = transientPairs(cib, `${self}`).flatMap(({ attributes: { name = "", value = null } }) =>
+      this.attribute(name, value, epochMs),
+    );
+
+    const ofHistories = historiesOf(nodeState(cib, `${self}`)).flatMap((history) => {
+      const sighting = recordedSighting(history, node, epochMs);
+      if (sighting === undefined || remoteNodes(cib).has(sighting.resource)) return [];
+      const instance = this.#instance(sighting, record.serves(sighting.resource, node));
+
+      const text = `${sighting.resource} had operations on ${node} while the availability record was disabled there`;
+      const cause = { cause: "blocked", text, earliestEpochMs: sinceEpochMs } as const;
+      const isInDoubt = instance.serves && history.children.some((entry) => latestEndEpochMs(entry) >= sinceEpochMs);
+      const doubt = isInDoubt ? [this.#down(instance, epochMs, cause)] : [];
+      const isKnownFailure = sighting.failure !== undefined && !instance.serves;
+      return isKnownFailure ? doubt : [...doubt, ...this.#see(sighting, instance)];
+    });
+    return [...ofReports, ...ofHistories].map((mark) => ({ ...mark, earliestEpochMs: sinceEpochMs }));
+  }
+
+  get #configured(): Configured {
+    const { cib } = this.#state;
+    return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
+  }
+
+  get #viewpoint() {
+    const { cib, standing } = this.#state;
+    return { name: this.#config.name, cib, isQuorate: standing?.quorate === true };
+  }
+
+  get #isSpeaker(): boolean {
+    const { standing } = this.#state;
+    const ids = standing?.view.members.map(({ id }) => id);
+    return standing?.established === true && Math.min(...(ids ?? [])) === this.#config.self;
+  }
+
+  #remoteLosses(epochMs: number): Mark[] {
+    const { standing, fencingHistory } = this.#state;
+    if (this.#isSpeaker) return this.#losses.read(this.#viewpoint, fencingHistory, epochMs);
+
+    if (standing?.established) this.#losses.reset();
+    return [];
+  }
+
+  #remoteNodes(epochMs: number): Mark[] {
+    const { cib } = this.#state;
+    if (!this.#isSpeaker) {
+      if (this.#remotes.reset()) this.#forget((node) => remoteNodes(cib).has(node));
+      return [];
+    }
+
+    return this.#remotes.read(cib, epochMs).flatMap(({ node, unread, marks }) => {
+      if (unread === undefined) this.#forget((other) => other === node);
+      return [...marks, ...this.#readHistories(unread ?? [], node, epochMs)];
+    });
+  }
+
+  /** Of other nodes. */
+  #forget(isMeant: (node: string) => boolean): void {
+    for (const [key, { node }] of this.#instances)
+      if (node !== this.#config.name && isMeant(node)) this.#instances.delete(key);
+  }
+
+  /** Keeps instances that serve in the initial record: recreated from it, they would count as down a second time. */
+  #forgetDeleted(): void {
+    const { primitives } = this.#configured;
+    for (const [key, { resource, hasRole, serves }] of this.#instances) {
+      const isIdle = !hasRole && !serves && !this.#initial.has(key);
+      if (isIdle && !primitives.has(baseId(resource))) this.#instances.delete(key);
+    }
+  }
+
+  #readHistories(histories: readonly Element[], node: string, epochMs: number): Mark[] {
+    const sightings = histories.flatMap((history) => recordedSighting(history, node, epochMs) ?? []);
+    return sightings.flatMap((sighting) => {
+      const known = this.#instances.get(instanceKey(sighting.resource, node));
+      const instance = known ?? this.#instance(sighting, this.#config.record.serves(sighting.resource, node));
+      instance.goodEpochMs = sighting.startEpochMs;
+      // A failure stays in the history, so it is only news if the instance has served or tried to.
+      const isOld = sighting.failure !== undefined && !instance.serves && (!known || sighting.operation === "monitor");
+      return isOld ? [] : this.#see(sighting, instance);
+    });
+  }
+
+  #withGuests(marks: readonly Mark[]): Mark[] {
+    return marks.flatMap((mark) => (mark.kind === "lost" ? withLostGuests(mark, this.#state.cib) : mark));
+  }
+
+  /** `serves`: what the record says of an instance that is new here. */
+  #instance({ resource, node }: Sighting, serves: boolean): Instance {
+    const key = instanceKey(resource, node);
+    const instance = this.#instances.get(key) ?? { resource, node, hasRole: serves, serves, goodEpochMs: undefined };
+    this.#instances.set(key, instance);
+    return instance;
+  }
+
+  #see(sighting: Sighting, instance: Instance): Mark[] {
+    const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
+    const hadRole = instance.hasRole;
+    const lastGoodEpochMs = instance.goodEpochMs;
+    instance.hasRole = !isDevice && this.#suffices(resource, role);
+    if (!instance.hasRole) this.#failedBackends.delete(instance);
+    if (this.#lacksBackend(instance)) return [];
+
+    if (failure !== undefined) {
+      const earliestEpochMs =
+        operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
+      const mark = this.#down(instance, epochMs, { cause: "failed", operation, text: failure, earliestEpochMs });
+      const prerequisites = [...prerequisitesOf(this.#state.cib, baseId(resource))].slice(0, MAX_PREREQUISITES);
+      if (prerequisites.length > 0) mark.prerequisites = prerequisites;
+      return [{ ...mark, ...given({ isDevice: isDevice || undefined, guest: guestOf(this.#state.cib, resource) }) }];
+    }
+    if (!instance.hasRole)
+      return instance.serves ? [this.#down(instance, epochMs, this.#causeOf(sighting, instance))] : [];
+
+    const remote = node === this.#config.name ? undefined : nodeState(this.#state.cib, node);
+    const reason = (remote ? blockagesIn(remote) : this.#blocked).get(baseId(resource));
+    if (reason !== undefined)
+      return hadRole && !instance.serves
+        ? []
+        : [this.#down(instance, epochMs, { cause: "blocked", text: reason, earliestEpochMs: startEpochMs })];
+
+    // Its blockage has ended since the previous monitor.
+    if (remote && hadRole && !instance.serves) return [this.#up(instance, epochMs, { earliestEpochMs: startEpochMs })];
+    if (!instance.serves) return [this.#up(instance, epochMs, operation === "monitor" ? { isFound: true } : {})];
+    instance.goodEpochMs = startEpochMs;
+    return [];
+  }
+
+  /**
+   * A clone serves while any instance does, but its clients need the one that has their virtual IP. So that address
+   * goes down and up with it.
+   */
+  #withAddresses(mark: Mark): Mark[] {
+    if (mark.kind === "up") {
+      const restored = [...this.#failedBackends].filter(([, backend]) => backend === mark.resource);
+      return [mark, ...restored.map(([address]) => this.#up(address, mark.epochMs, {}))];
+    }
+    if (mark.kind !== "down" || mark.cause !== "failed") return [mark];
+
+    const addresses = this.#addressesOf(mark).filter(({ serves }) => serves);
+    for (const address of addresses) {
+      address.serves = false;
+      this.#failedBackends.set(address, mark.resource);
+    }
+    return [addresses.length === 0 ? mark : { ...mark, addresses: addresses.map(({ resource }) => resource) }];
+  }
+
+  /** Not of a promotable clone, which is itself down without its primary. */
+  #addressesOf({ resource, node }: Pick<Instance, "resource" | "node">): Instance[] {
+    if (this.#isPromotable(resource)) return [];
+    return followersOfClone(this.#state.cib, baseId(resource))
+      .filter(
+        (id) => traitsOf(this.#configured.primitives.get(id)?.agent ?? "", this.#state.cib).supplies === "address",
+      )
+      .flatMap((id) => this.#instances.get(instanceKey(id, node)) ?? [])
+      .slice(0, MAX_ADDRESSES);
+  }
+
+  /** The colocation may have been deleted since the failure. */
+  #lacksBackend(address: Instance): boolean {
+    const resource = this.#failedBackends.get(address);
+    return resource !== undefined && this.#addressesOf({ resource, node: address.node }).includes(address);
+  }
+
+  /** Why an instance that served has lost its role without a failed operation. */
+  #causeOf({ resource, node, operation, isProbe, startEpochMs }: Sighting, { goodEpochMs }: Instance): Cause {
+    if (isProbe && goodEpochMs === undefined)
+      return { cause: "restarted", text: "", earliestEpochMs: this.#config.lastRunEpochMs };
+    if (operation === "monitor") {
+      const text = `A probe found that ${resource} had ended on ${node}`;
+      return { cause: "failed", operation, text, earliestEpochMs: goodEpochMs ?? startEpochMs };
+    }
+
+    const stop = { text: "", earliestEpochMs: startEpochMs };
+    if (!isWanted(this.#configured, resource)) return { ...stop, cause: "disabled" };
+    if (this.#isStopping && node === this.#config.name)
+      return { ...stop, cause: "requested", triggerEpochMs: startEpochMs };
+    const trigger = this.work.triggerAt(startEpochMs);
+    const triggered = { ...stop, ...given({ triggerEpochMs: trigger?.epochMs }) };
+    if (this.#state.standing?.quorate === false) return { ...triggered, cause: "no-quorum" };
+    // Without the time of the request, the stop counts towards an incident that is under way.
+    if (trigger?.isPlanned)
+      return { ...(this.work.isRecovering(resource, startEpochMs) ? stop : triggered), cause: "requested" };
+
+    const why = trigger === undefined ? "by a date rule, a ticket or an agent" : `after ${trigger.text}`;
+    const isFailback = trigger?.isImprovement && trigger.node !== node;
+    const failback = given({ improvedNode: isFailback ? trigger.node : undefined });
+    return { ...triggered, ...failback, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
+  }
+
+  #suffices(resource: string, role: Sighting["role"]): boolean {
+    return role === "promoted" || (role === "started" && !this.#isPromotable(resource));
+  }
+
+  #isPromotable(resource: string): boolean {
+    return this.#configured.primitives.get(baseId(resource))?.promotable === true;
+  }
+
+  #about({ resource, node }: Instance) {
+    return { resource, node, ...given({ isPromotable: this.#isPromotable(resource) || undefined }) };
+  }
+
+  #up(instance: Instance, epochMs: number, details: Partial<Pick<MarkOf<"up">, "earliestEpochMs" | "isFound">>): Mark {
+    instance.serves = true;
+    instance.goodEpochMs = epochMs;
+    instance.blockedEpochMs = undefined;
+    this.#failedBackends.delete(instance);
+    return { kind: "up", ...this.#about(instance), epochMs, earliestEpochMs: epochMs, ...details };
+  }
+
+  /** Commits that wait for a replica which is being restarted are planned downtime, as a stop would be. */
+  #block(instance: Instance, text: string, earliestEpochMs: number, epochMs: number): MarkOf<"down"> {
+    const mark = this.#down(instance, epochMs, { cause: "blocked", text, earliestEpochMs });
+    instance.isExcused = this.work.expectsOutage(instance.resource, epochMs);
+    if (instance.isExcused) this.#doubtful.add(mark);
+    return instance.isExcused ? { ...mark, cause: "requested", triggerEpochMs: earliestEpochMs } : mark;
+  }
+
+  /** If the work has left the resource alone, the true mark is added, just before the one that it overrides. */
+  #corrections(epochMs: number): Mark[] {
+    return [...this.#doubtful].flatMap((mark) => {
+      const isConfirmed = this.work.isCatchingUp(baseId(mark.resource), epochMs);
+      const isRefuted = !isConfirmed && !this.work.expectsOutage(mark.resource, epochMs);
+      if (isRefuted || isConfirmed) this.#doubtful.delete(mark);
+      return isRefuted ? { ...mark, epochMs: mark.epochMs - 1 } : [];
+    });
+  }
+
+  #down(instance: Instance, epochMs: number, cause: Cause): MarkOf<"down"> {
+    instance.serves = false;
+    instance.isExcused = false;
+    return { kind: "down", ...this.#about(instance), epochMs, ...cause };
+  }
+}

@@ -1,0 +1,219 @@
+// Chooses which nodes and which files of a service are compared: the node where it works with those that may run it,
+// without the storage that moves. See docs/compare.md.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { prerequisitesOf } from "../../model/dependencies.ts";
+import { definitionOn, hasSurveys, preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import { type Fault, MISSING_FILE } from "../../model/status/readiness-schema.ts";
+import type { Steps } from "../../model/steps.ts";
+import { abridged, counted } from "../../model/values/wording.ts";
+import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";
+import { cached, LocalData } from "./local-data.ts";
+import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
+import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
+import { declaredPaths, isPromotable, presencesIn, targetsOn } from "../../model/records/preflight/targets.ts";
+
+export const COMPARE_ACCEPT = "compare-accept";
+export const COMPARE_IGNORE = "compare-ignore";
+
+export const LATE_RENEWAL =
+  "The nodes did not finish their checks in time, so the lists of files may be outdated. Try again in a minute.";
+
+/** In one message. */
+const MAX_PATHS = 3;
+/** Only a file system resource is assumed to supply files here. */
+const SYSTEM_DIRECTORIES = ["/etc", "/usr"];
+
+/** Of one primitive between two nodes. */
+export interface Comparison {
+  readonly resource: string;
+  /** Where it works. */
+  readonly active: string;
+  readonly standby: string;
+  /** How many files and directories of the active node were compared. */
+  readonly paths: number;
+  readonly differences: readonly FileDifference[];
+  /** Why the comparison is incomplete, in sentences. */
+  readonly limits: readonly string[];
+}
+
+export class Comparisons {
+  readonly #cib: Element;
+  readonly #moment: Moment;
+  readonly #nodes: readonly string[];
+  readonly #isRenewalLate: boolean;
+  readonly #data: LocalData;
+  readonly #primitives: ReadonlyMap<string, ConfiguredResource>;
+  readonly #presencesOn = cached((node) => presencesIn(findNodeState(this.#cib, node)));
+  readonly #targetsOn = cached((node) => targetsOn(this.#cib, node, this.#moment));
+  readonly #ofPrimitive = cached((id) => this.#compareNodes(id));
+
+  /** `nodes`: those that are online. */
+  constructor(cib: Element, moment: Moment, nodes: readonly string[], isRenewalLate = false) {
+    this.#cib = cib;
+    this.#moment = moment;
+    this.#nodes = nodes;
+    this.#isRenewalLate = isRenewalLate;
+    this.#data = new LocalData(cib, moment);
+    this.#primitives = primitivesById(configurationAt(cib, moment));
+  }
+
+  /** One for each standby. None if the primitive works nowhere, or lists no files there. */
+  of(instance: string): readonly Comparison[] {
+    return this.#ofPrimitive(baseId(instance));
+  }
+
+  *all(): Steps<Comparison[]> {
+    const all: Comparison[] = [];
+    if (!this.#nodes.some((node) => hasSurveys(this.#cib, node))) return all;
+
+    for (const id of this.#primitives.keys()) {
+      all.push(...this.of(id));
+      yield;
+    }
+    return all;
+  }
+
+  /** Where it is promoted, or runs if it is not promotable. */
+  activeNodes(resource: ConfiguredResource): string[] {
+    const wanted = isPromotable(resource) ? "promoted" : "running";
+    return this.#nodes.filter((node) => this.#presencesOn(node).get(resource.id) === wanted);
+  }
+
+  /** Whether some node lists the path, a file below it, or a directory above it. */
+  covers(resource: ConfiguredResource, path: string): boolean {
+    const listed = this.#nodes.flatMap((node) => this.#listOf(resource, node)?.entries.map((file) => file.path) ?? []);
+    return isAnyWithin(listed, [path]) || isAnyWithin([path], listed);
+  }
+
+  /** An instance that would not start again does not work with its present files. It counts only if all are like it. */
+  #provenNodes(resource: ConfiguredResource): string[] {
+    const active = this.activeNodes(resource);
+    const proven = active.filter((node) => {
+      const { state, reason } = preflightOf(this.#cib, resource.id, node, this.#moment);
+      return state === "unknown" || reason === undefined;
+    });
+    return proven.length > 0 ? proven : active;
+  }
+
+  #listOf(resource: ConfiguredResource, node: string): FileList | undefined {
+    const files = this.#data.surveyOf(resource, node)?.files;
+    return files && { ...files, node };
+  }
+
+  #compareNodes(id: string): Comparison[] {
+    const resource = this.#primitives.get(id);
+    if (resource === undefined) return [];
+
+    // Among the instances of a clone, the most complete one is the reference.
+    const present = ({ entries }: FileList): number => entries.filter(({ state }) => state === "present").length;
+    const [active] = this.#provenNodes(resource)
+      .flatMap((node) => this.#listOf(resource, node) ?? [])
+      .sort((first, second) => present(second) - present(first));
+    if (active === undefined) return [];
+
+    return this.#nodes
+      .filter((node) => node !== active.node && this.#data.mayRun(resource, node))
+      .map((standby) => ({ resource: id, active: active.node, standby, ...this.#compare(resource, active, standby) }));
+  }
+
+  #compare(resource: ConfiguredResource, active: FileList, node: string) {
+    const notCompared = (reason: string) => ({ paths: 0, differences: [], limits: [reason] });
+    const targets = [active.node, node].map((name) => this.#targetsOn(name).get(resource.id));
+    if (targets.some((target) => target?.isPaused)) return notCompared("Files are not examined during maintenance.");
+
+    const standby = this.#listOf(resource, node);
+    if (standby === undefined)
+      return notCompared(`${node} has listed no files: it has yet to look, has too many, or runs an earlier release.`);
+
+    const moving = [active, standby].flatMap((list) => this.#movingFiles(resource, list));
+    const ignored = declaredPaths(resource, COMPARE_IGNORE);
+    const skipped = [...ignored, ...moving.map(({ path }) => path)];
+    const isCompared = ({ path }: SurveyedFile): boolean => !isAnyWithin([path], skipped);
+    const here = { ...active, entries: active.entries.filter(isCompared) };
+    const there = { ...standby, entries: standby.entries.filter(isCompared) };
+
+    const limits = limitsOf(here, there);
+    if (this.#isRenewalLate) limits.push(LATE_RENEWAL);
+    const hidden = moving.find(({ kind }) => kind === "configuration");
+    if (hidden !== undefined)
+      limits.push(`${node} cannot see what ${hidden.path} refers to: it moves with the service.`);
+
+    const [parameters, otherParameters] = targets.map((target) => JSON.stringify([...(target?.parameters ?? [])]));
+    const differences = fileDifferences(here, there, {
+      accepted: declaredPaths(resource, COMPARE_ACCEPT),
+      isSymmetric: this.#provenNodes(resource).includes(node),
+      mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
+    });
+    return {
+      paths: here.entries.length,
+      differences: hidden === undefined ? differences : differences.filter(({ code }) => code !== "unused"),
+      limits,
+    };
+  }
+
+  /** Those on a file system resource, and the absent ones that a resource before this one could bring along. */
+  #movingFiles(resource: ConfiguredResource, { node, entries }: FileList): SurveyedFile[] {
+    const mountPoints = this.#data.mountPointsOn(node);
+    const suppliers = [...prerequisitesOf(this.#cib, resource.id)]
+      .flatMap((id) => this.#primitives.get(id) ?? [])
+      .filter((supplier) => !this.activeNodes(supplier).includes(node))
+      .map((supplier) => definitionOn(this.#cib, supplier, node, this.#moment));
+
+    return entries.filter(({ path, realPath = path, kind, state, isDirectory }) => {
+      if (kind === "damaged") return false;
+
+      const paths = [path, realPath];
+      if (isAnyWithin(paths, mountPoints)) return true;
+
+      const isAbsent = state === "missing" || (state === "empty" && isDirectory);
+      if (!isAbsent || isAnyWithin([realPath], SYSTEM_DIRECTORIES)) return false;
+      return suppliers.some((supplier) => couldSupply(supplier, "file", paths));
+    });
+  }
+}
+
+function limitsOf(active: FileList, standby: FileList): string[] {
+  const limits = [active, standby].flatMap(({ node, entries, incomplete }) => {
+    const unknown = entries.filter(({ state }) => state === "unknown").map(({ path }) => path);
+    return [
+      ...(incomplete === undefined ? [] : [`The list of ${node} is incomplete. ${incomplete}`]),
+      ...(unknown.length === 0 ? [] : [`${node} could not examine ${abridged(unknown, MAX_PATHS)}.`]),
+    ];
+  });
+  return active.keyId === standby.keyId
+    ? limits
+    : [...limits, "Contents are not compared: the nodes use different keys."];
+}
+
+/** Whether it is complete, and has found nothing but accepted differences. */
+export function isEqual({ paths, differences, limits }: Comparison): boolean {
+  return paths > 0 && limits.length === 0 && differences.every(({ severity }) => severity === "accepted");
+}
+
+/** One sentence for each resource and node. */
+export function summariesOf(comparisons: readonly Comparison[], severity: FileDifference["severity"]) {
+  return [...groupBy(comparisons, ({ resource }) => resource)].flatMap(([resource, group]) => {
+    const differences = group.flatMap((pair) => pair.differences.filter((found) => found.severity === severity));
+    return [...groupBy(differences, ({ node }) => node)].map(([node, ofNode]) => {
+      const texts = [...new Set(ofNode.map(({ path, text }) => `${path} ${text}`))];
+      const more = texts.length > MAX_PATHS ? [`and ${counted(texts.length - MAX_PATHS, "more file")}`] : [];
+      return { resource, node, text: `${[...texts.slice(0, MAX_PATHS), ...more].join("; ")}.` };
+    });
+  });
+}
+
+export function fileFaults(comparisons: readonly Comparison[]): Required<Fault>[] {
+  return summariesOf(comparisons, "fault").map(({ resource, node, text }) => ({
+    code: MISSING_FILE,
+    node,
+    text: `${resource} may not work on ${node}: ${text}`,
+    command: commandLine("compare", resource),
+  }));
+}

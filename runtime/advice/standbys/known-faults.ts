@@ -1,0 +1,35 @@
+// What is known to be wrong with one resource on one node, for commands that are about to rely on that node.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { allNodes } from "../../model/edits/plan.ts";
+import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import type { Fault } from "../../model/status/readiness-schema.ts";
+import { Comparisons, fileFaults } from "./comparisons.ts";
+import { LocalData } from "./local-data.ts";
+import { restartFaults } from "./restarts.ts";
+import { isOnOneNode } from "../../model/records/preflight/targets.ts";
+
+/** Of a primitive: `preflight`, `restart`, `local-data`, `mount-not-tied` and `missing-file`. A doubt is none. */
+export function knownFaults(cib: Element, moment: Moment, id: string, node: string): Pick<Fault, "code" | "text">[] {
+  const resource = primitivesById(configurationAt(cib, moment)).get(baseId(id));
+  if (resource === undefined) return [];
+
+  const nodes = allNodes(cib).map(({ name }) => name);
+  const comparisons = new Comparisons(cib, moment, nodes);
+  const data = new LocalData(cib, moment);
+  const risks = comparisons.activeNodes(resource).flatMap((source) => data.risk(id, source, node) ?? []);
+  const result = preflightOf(cib, id, node, moment);
+  const reasons = result.state === "not-ready" ? [result.reason] : [];
+  // A move stops the active instance, and a demotion may restart it.
+  const sources = isOnOneNode(resource) ? comparisons.activeNodes(resource) : [];
+
+  return [
+    ...reasons.map((reason) => ({ code: "preflight", text: `${id} would fail to start on ${node}: ${reason}` })),
+    ...restartFaults(cib, moment, [...sources, node], [id]),
+    ...risks.filter(({ code }) => code !== "data-unknown"),
+    ...fileFaults(comparisons.of(id)).filter((fault) => fault.node === node),
+  ];
+}

@@ -1,0 +1,269 @@
+// Decides from the surveys of two nodes whether a service that moves between them finds its data. Commands and the
+// readiness assessment share it. See docs/service-paths.md.
+
+import { Check } from "typebox/schema";
+import type { Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import type { Moment } from "../../model/cib/moment.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { agentOf, baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
+import { findNodeState } from "../../model/cib/status-section.ts";
+import { commandLine } from "../../model/command-line.ts";
+import { prerequisitesOf } from "../../model/dependencies.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
+import {
+  definitionOn,
+  hasSurveys,
+  isChecked,
+  preflightOf,
+  primitivesById,
+  recordedSurvey,
+} from "../../model/records/preflight.ts";
+import type { Steps } from "../../model/steps.ts";
+import { abridged, plural } from "../../model/values/wording.ts";
+import { isAnyWithin, mountPointsOf } from "../../model/records/preflight/suppliers.ts";
+import { type DataLocation, type Survey, surveySchema } from "../../model/records/preflight/survey.ts";
+import { declaredPaths, hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "../../model/records/preflight/targets.ts";
+
+const LOCAL_PATHS = "local-paths";
+/** In one message. The others follow when these are dealt with. */
+const MAX_PATHS = 8;
+
+export interface DataRisk {
+  /** `mount-not-tied`: the data is on a file system resource that does not precede the service on its node. */
+  readonly code: "local-data" | "mount-not-tied" | "data-unknown";
+  /** It ends with the command, if there is one. */
+  readonly text: string;
+  readonly command?: string;
+}
+
+/** `moves`: a resource brings the storage along. A resource is the file system that would, if it were tied. */
+type Reach = DataLocation["storage"] | "moves" | ConfiguredResource;
+
+export function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
+  const values = new Map<string, Value>();
+  return (key) => {
+    const value = values.get(key) ?? compute(key);
+    values.set(key, value);
+    return value;
+  };
+}
+
+/** The path itself first, and without the root. */
+function ancestorsOf(path: string): string[] {
+  const end = path.lastIndexOf("/");
+  return end <= 0 ? [path] : [path, ...ancestorsOf(path.slice(0, end))];
+}
+
+export class LocalData {
+  readonly #cib: Element;
+  readonly #moment: Moment;
+  readonly #primitives: ReadonlyMap<string, ConfiguredResource>;
+  readonly #fresh: ((id: string, node: string) => Survey | undefined) | undefined;
+  readonly #runnableOn = cached((node) => runnableOn(this.#cib, node, this.#moment, "current"));
+  readonly #mountsOn = cached((node) => this.#readMounts(node));
+  #mounts: readonly ConfiguredResource[] | undefined;
+
+  /** `fresh` has the surveys that are not in the CIB yet. */
+  constructor(cib: Element, moment: Moment, fresh?: (id: string, node: string) => Survey | undefined) {
+    this.#cib = cib;
+    this.#moment = moment;
+    this.#primitives = primitivesById(configurationAt(cib, moment));
+    this.#fresh = fresh;
+  }
+
+  /** Of a move of a primitive, or of its promoted role. */
+  risk(instance: string, source: string, target: string): DataRisk | undefined {
+    const resource = this.#primitives.get(baseId(instance));
+    const isMove = source !== target && resource !== undefined && hasMovingData(resource, this.#cib);
+    return isMove ? this.#riskOfMove(resource, source, target) : undefined;
+  }
+
+  /** Of the moves to those of the nodes that may run it. */
+  worstRisk(resource: ConfiguredResource, source: string, nodes: readonly string[]): DataRisk | undefined {
+    const risks = nodes.flatMap((target) => {
+      const risk = this.risk(resource.id, source, target);
+      return risk !== undefined && this.mayRun(resource, target) ? risk : [];
+    });
+    return risks.find(({ code }) => code !== "data-unknown") ?? risks[0];
+  }
+
+  /** The known risks of the services that run on these nodes, each with its node. */
+  *faults(nodes: readonly string[], limit: number): Steps<(DataRisk & { readonly node: string })[]> {
+    const faults = [];
+    for (const node of nodes.filter((name) => hasSurveys(this.#cib, name))) {
+      for (const [id, presence] of presencesIn(findNodeState(this.#cib, node))) {
+        const resource = this.#primitives.get(id);
+        if (resource === undefined || presence !== (isPromotable(resource) ? "promoted" : "running")) continue;
+        if (faults.length >= limit || this.surveyOf(resource, node) === undefined) continue;
+
+        const risk = this.worstRisk(resource, node, nodes);
+        if (risk !== undefined && risk.code !== "data-unknown") faults.push({ ...risk, node });
+        yield;
+      }
+    }
+    return faults;
+  }
+
+  mayRun(resource: ConfiguredResource, node: string): boolean {
+    const remote = remoteNodes(this.#cib).get(node);
+    if (remote?.kind === "bundle" || (remote !== undefined && resource.meta.has("remote-node"))) return false;
+    return this.#runnableOn(node)(resource);
+  }
+
+  /** Whether the storage of one path would be on the next node of the resource, as far as this node can tell. */
+  reach(
+    resource: ConfiguredResource,
+    node: string,
+    { path, realPath = path, mountPoint, storage }: DataLocation,
+  ): Reach {
+    // A mount further down hides those of resources.
+    for (const above of ancestorsOf(realPath).filter(({ length }) => length >= mountPoint.length)) {
+      const mounts = (this.#mountsOn(node).get(above) ?? [])
+        .map(({ mount }) => mount)
+        .filter(({ id }) => id !== resource.id);
+      const [first] = mounts;
+      if (first === undefined) continue;
+
+      if (!isOnOneNode(first)) return above === mountPoint ? storage : "moves";
+      return mounts.some((mount) => this.#missingTie(resource, mount) === undefined) ? "moves" : first;
+    }
+    return storage;
+  }
+
+  /** Of the file system resources. */
+  mountPointsOn(node: string): string[] {
+    return [...this.#mountsOn(node).keys()];
+  }
+
+  surveyOf(resource: ConfiguredResource, node: string): Survey | undefined {
+    const survey = this.#fresh?.(resource.id, node) ?? recordedSurvey(this.#cib, resource, node, this.#moment);
+    return survey !== undefined && Check(surveySchema, survey) ? survey : undefined;
+  }
+
+  #supplyOf(resource: ConfiguredResource) {
+    return traitsOf(agentOf(resource), this.#cib).supplies;
+  }
+
+  /** The file system resources by their directory. One in memory takes nothing along. */
+  #readMounts(node: string) {
+    this.#mounts ??= [...this.#primitives.values()].filter((resource) => this.#supplyOf(resource) === "mount");
+    const mounts = this.#mounts.flatMap((mount) => {
+      const definition = definitionOn(this.#cib, mount, node, this.#moment);
+      const [written] = mountPointsOf(definition);
+      if (written === undefined || [...definition.parameters.values()].some((value) => /^(tmp|ram)fs$/.test(value)))
+        return [];
+      return { mount, directory: this.surveyOf(mount, node)?.mountPoint ?? written.replace(/\/+$/, "") };
+    });
+    return groupBy(mounts, ({ directory }) => directory);
+  }
+
+  /** The resource, and those that it must run with. */
+  #anchors(resource: ConfiguredResource): ConfiguredResource[] {
+    const others = [...prerequisitesOf(this.#cib, resource.id, "anchors")];
+    return [resource, ...others.flatMap((id) => this.#primitives.get(id) ?? [])];
+  }
+
+  /** The next command that is needed for the mount to start before the resource, on the same node. */
+  #missingTie(resource: ConfiguredResource, mount: ConfiguredResource): string | undefined {
+    const { id, parent } = resource;
+    const anchors = new Set(this.#anchors(resource).filter(isOnOneNode));
+    if (!this.#anchors(mount).some((anchor) => anchors.has(anchor)))
+      return commandLine("constraint", "add", id, "with", mount.id);
+
+    if ([...prerequisitesOf(this.#cib, id, "predecessors")].includes(mount.id)) return undefined;
+    return parent !== undefined && parent.id === mount.parent?.id
+      ? commandLine("resource", "group", parent.id, mount.id, "--before", id)
+      : commandLine("constraint", "add", mount.id, "before", id);
+  }
+
+  /** The reach of one path between two nodes. `others`: what the target has surveyed. */
+  #reachOfMove(
+    resource: ConfiguredResource,
+    source: string,
+    target: string,
+    here: DataLocation,
+    others: Survey["data"],
+  ): Reach {
+    const there =
+      others.find(({ path }) => path === here.path) ?? others.find(({ mountPoint }) => mountPoint === here.mountPoint);
+    const reach = this.reach(resource, source, here);
+    if (typeof reach !== "string" || (reach === "moves" && there?.path !== here.path)) return reach;
+    if (here.identity !== undefined && here.identity === there?.identity) return "shared";
+
+    // The target may lack a mount or a link.
+    const isLocal = reach === "local" || (there !== undefined && this.reach(resource, target, there) === "local");
+    if (!isLocal && reach !== "unknown") return reach;
+
+    const [supply, ...supplied] = this.#anchors(resource).map((anchor) => this.#supplyOf(anchor));
+    // Whoever has made a resource of a disk has meant it to be shared.
+    if (!isLocal) return supply === "mount" || supplied.includes("device") ? "moves" : "unknown";
+
+    // An agent without traits may have made the mount that only the source has, as of a ZFS pool.
+    const isExtraMount = reach !== "moves" && there !== undefined && here.mountPoint.length > there.mountPoint.length;
+    return isExtraMount && supplied.includes(undefined) ? "moves" : "local";
+  }
+
+  #riskOfMove(resource: ConfiguredResource, source: string, target: string): DataRisk | undefined {
+    const { id } = resource;
+    const declared = declaredPaths(resource, LOCAL_PATHS);
+    const here = this.surveyOf(resource, source);
+    const there = this.surveyOf(resource, target);
+    if ((here ?? there) === undefined || declared.includes("/")) return undefined;
+
+    const judged = (here?.data ?? [])
+      .filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], declared))
+      .map((location) => ({
+        ...location,
+        reach: this.#reachOfMove(resource, source, target, location, there?.data ?? []),
+      }));
+    for (const { path, reach } of judged) {
+      if (typeof reach === "string") continue;
+      const command = this.#missingTie(resource, reach) ?? "";
+      const text = `${id} can start without its data: ${path} is on ${reach.id}, which need not run on its node first. Run: ${command}`;
+      return { code: "mount-not-tied", text, command };
+    }
+
+    const local = judged.filter(({ reach }) => reach === "local");
+    if (local.length > 0) {
+      const others = there?.data ?? [];
+      const isElsewhere =
+        others.length > 0 && !others.some(({ path }) => here?.data.some((used) => used.path === path));
+      const cause = isElsewhere
+        ? `${id} uses ${pathList(local)} on ${source}, but ${pathList(others)} on ${target}. Configure the same paths, on shared or replicated storage.`
+        : `${id} would find empty or old data on ${target}, which does not share ${pathList(local)} with ${source}. Put ${plural(local.length, "it", "them")} on shared or replicated storage.`;
+      // No alert is raised before the target has looked.
+      const hasLooked = there !== undefined || isChecked(preflightOf(this.#cib, id, target, this.#moment));
+      return {
+        code: hasLooked ? "local-data" : "data-unknown",
+        ...withDeclaration(resource, local, `${cause} If that is not needed`),
+      };
+    }
+
+    const doubt = `It is unknown whether ${id} finds its data on ${target}`;
+    const unknown = judged.filter(({ reach }) => reach === "unknown");
+    if (unknown.length > 0) {
+      const cause = `${doubt}: the storage of ${pathList(unknown)} may be local. If it is shared, or need not be`;
+      return { code: "data-unknown", ...withDeclaration(resource, unknown, cause) };
+    }
+
+    // The reports of a replicated service tell more.
+    const failure =
+      here === undefined && there?.data.length ? "It has yet to look, or runs an earlier release." : here?.failure;
+    if (failure === undefined || isPromotable(resource)) return undefined;
+    return { code: "data-unknown", text: `${doubt}, because ${source} has not listed it. ${failure}` };
+  }
+}
+
+function pathList(locations: readonly DataLocation[]): string {
+  const names = locations.map(({ path, realPath }) => (realPath === undefined ? path : `${path} (${realPath})`));
+  return abridged(names, MAX_PATHS);
+}
+
+/** Completes a text that ends with a condition. */
+function withDeclaration(resource: ConfiguredResource, locations: readonly DataLocation[], text: string) {
+  const paths = [...declaredPaths(resource, LOCAL_PATHS), ...locations.slice(0, MAX_PATHS).map(({ path }) => path)];
+  const command = commandLine("resource", "update", resource.id, "--meta", `${LOCAL_PATHS}=${paths.join(",")}`);
+  return { text: `${text}, run: ${command}`, command };
+}

@@ -1,0 +1,85 @@
+// The preflight checks of a remote node. Its owner decides when they run and publishes the results, as for itself; the
+// daemon performs single checks.
+
+import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import type { PreflightFinding } from "../../../model/records/preflight/suppliers.ts";
+import { errorText } from "../../../os/errors.ts";
+import { momentNow } from "../../../os/time-zone.ts";
+import type { FromDaemon, FromOwner } from "../../../protocol/remote/messages.ts";
+import { type PreflightDeps, Preflights } from "./preflights.ts";
+import type { Link } from "../../../node/remote/link.ts";
+import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
+
+/** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
+const CHECK_TIMEOUT_MS = 300_000;
+
+export interface RemotePreflightDeps
+  extends Pick<PreflightDeps, "secrets" | "collectPending" | "clusterKey" | "timers" | "onError"> {
+  readonly host: Pick<PreflightDeps["host"], "cib" | "standing" | "stopping">;
+  readonly plugins: Pick<PreflightDeps["plugins"], "secretNames">;
+  readonly machine: PreflightDeps["machine"] & {
+    pendingAttribute(name: string, node: string): string | null | undefined;
+  };
+}
+
+export interface CheckedNode {
+  readonly name: string;
+  readonly link: Pick<Link<FromDaemon, FromOwner>, "request">;
+  setAttribute(name: string, value: string | null): void;
+}
+
+const unknown = (reason: string): PreflightFinding => ({ result: { unknown: reason }, paths: [] });
+
+/** Undefined for the replica of a bundle, which exists only while its service runs. */
+export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Preflights | undefined {
+  const { name, link } = node;
+  const { host, machine, plugins } = deps;
+  if (remoteNodes(host.cib).get(name)?.kind === "bundle") return undefined;
+
+  const preflight: PreflightDeps["plugins"]["preflight"] = async (call) => {
+    // The parameters may hold passwords.
+    if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
+    return await link.request("preflight", call, CHECK_TIMEOUT_MS).catch((error: unknown) => unknown(errorText(error)));
+  };
+
+  // A daemon of 0.2.0 refuses the request.
+  const survey: PreflightDeps["plugins"]["survey"] = async (call, files) => {
+    if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return undefined;
+    const params = { ...call, ...(files && { files }) };
+    return (await link.request("survey", params, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
+  };
+
+  // A daemon of 0.3.0 refuses the request.
+  const findStray: PreflightDeps["plugins"]["findStray"] = async (call) => {
+    if (!resourcesAllowedOn(host.cib, name).has(baseId(call.resource.id))) return { state: "absent" };
+    return await link.request("stray", call, CHECK_TIMEOUT_MS).catch(() => ({ state: "unknown" }) as const);
+  };
+
+  return new Preflights({
+    ...deps,
+    self: { id: name, name },
+    moment: momentNow,
+    // Only the daemon knows whether a check would start a sandbox.
+    plugins: {
+      preflight,
+      survey,
+      findStray,
+      secretNames: (configuration) => plugins.secretNames(configuration),
+      isIdle: () => true,
+    },
+    host: {
+      get cib() {
+        return host.cib;
+      },
+      get standing() {
+        return host.standing;
+      },
+      get stopping() {
+        return host.stopping;
+      },
+      attribute: (attribute, value) => node.setAttribute(attribute, value),
+      pendingAttribute: (attribute) => machine.pendingAttribute(attribute, name),
+    },
+  });
+}

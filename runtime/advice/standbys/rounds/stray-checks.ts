@@ -1,0 +1,232 @@
+// The part of a round of preflights that asks whether the resources that are stopped on a node run there nevertheless.
+//
+// A copy counts only if it is seen twice, and no member had an operation of its resource in progress meanwhile. A check
+// without an answer neither raises nor ends a report.
+
+import type { Element } from "../../../kernel/cib/element.ts";
+import type { Timers } from "../../../kernel/driver.ts";
+import { given } from "../../../kernel/objects.ts";
+import { configurationAt } from "../../../model/cib/configuration.ts";
+import { idOf } from "../../../model/cib/elements.ts";
+import type { Moment } from "../../../model/cib/moment.ts";
+import { placementOn } from "../../../model/cib/placement.ts";
+import { baseId } from "../../../model/cib/resources.ts";
+import { nodeState } from "../../../model/cib/status-section.ts";
+import { historiesOf } from "../../../model/history/entries.ts";
+import { traitValues } from "../../../model/plugins/traits.ts";
+import { STRAY_SCOPES, type StrayFinding, type StrayScope, stoppedSince } from "../../../model/records/preflight/strays.ts";
+import { discoverableOn, identityOf, presencesIn, startMeta } from "../../../model/records/preflight/targets.ts";
+import { type Definition, definitionOn, primitivesById, type Stray } from "../../../model/records/preflight.ts";
+import type { PluginHost } from "../../../plugin-host/contracts.ts";
+import { isNative } from "../../../services/executor/ocf.ts";
+import { placementMeta } from "../../../services/executor/placement-meta.ts";
+import type { NodeKey } from "../../../services/operation.ts";
+import { serviceOf } from "../../../node/survey-plans.ts";
+
+const CONCURRENT_CHECKS = 2;
+/** A program that only tests the service's configuration can look like a copy for a moment. */
+const CONFIRM_MS = 500;
+/** A response is incomplete if that member's CIB is a moment ahead. */
+const PENDING_ATTEMPTS = 3;
+
+export interface StrayDeps {
+  /** This member, or a remote node that it owns. */
+  readonly self: { readonly id: NodeKey; readonly name: string };
+  readonly host: { readonly cib: Element };
+  readonly plugins: Pick<PluginHost, "findStray">;
+  /** Lists the resources with an operation on this node whose result is not in the CIB yet. */
+  readonly machine: { readonly pendingResources: readonly string[] };
+  /** The same for all members. If `complete`, this node's CIB has the results of all other operations. */
+  readonly collectPending: () => Promise<{ readonly resources: readonly string[]; readonly complete: boolean }>;
+  readonly secrets: { redact(text: string): string };
+  readonly timers: Pick<Timers, "after" | "nowMs">;
+  readonly moment: () => Moment;
+  readonly onError: (error: unknown) => void;
+}
+
+/** An instance that is stopped on the node. */
+interface Subject {
+  readonly instance: string;
+  readonly definition: Definition;
+  readonly callId: number;
+}
+
+function isSame(one: Subject, other: Subject | undefined): boolean {
+  const keyOf = ({ definition, callId }: Subject) =>
+    JSON.stringify([callId, identityOf(definition), [...definition.parameters]]);
+  return other !== undefined && keyOf(one) === keyOf(other);
+}
+
+/** A passive plugin only observes, so it has no service that anything else could start. */
+function isAsked(definition: Definition, scope: StrayScope): boolean {
+  const resource = identityOf(definition);
+  if (isNative(resource)) return definition.traits.passive !== true;
+  return scope === "scripts" || resource.class === "systemd" || resource.class === "service";
+}
+
+/** The disks, units and addresses that it occupies. */
+function claimsOf(definition: Definition): string[] {
+  const { traits, parameters } = definition;
+  const addresses = traitValues(traits, "addressParameter", parameters).flatMap((list) => list.split(/\s+/));
+  return [
+    ...traitValues(traits, "diskParameter", parameters),
+    ...(traits.supplies === "address" ? addresses.map((address) => address.replace(/\/.*/, "")) : []),
+    ...[serviceOf(definition)].flatMap((service) => service?.name.replace(/\.service$/, "") ?? []),
+  ];
+}
+
+export class StrayChecks {
+  readonly #deps: StrayDeps;
+  readonly #onChecked: () => void;
+  readonly #due = new Map<string, StrayScope>();
+  readonly #checking = new Set<string>();
+  /** The instances that ran at their last check, whether or not that has counted. */
+  readonly #suspects = new Set<string>();
+  readonly #found = new Map<string, Subject & { readonly reason: string | undefined }>();
+  #histories: { readonly list: readonly Element[]; readonly byId: ReadonlyMap<string, Element> } | undefined;
+  #isDiscoverable: ReturnType<typeof discoverableOn> | undefined;
+
+  constructor(deps: StrayDeps, onChecked: () => void) {
+    this.#deps = deps;
+    this.#onChecked = onChecked;
+  }
+
+  get isIdle(): boolean {
+    return this.#due.size === 0 && this.#checking.size === 0;
+  }
+
+  get isWaiting(): boolean {
+    return this.#due.size > 0;
+  }
+
+  isChecking(primitive: string): boolean {
+    return [...this.#checking].some((instance) => baseId(instance) === primitive);
+  }
+
+  /** Call when the configuration or the node's attributes have changed. */
+  reconfigured(): void {
+    this.#isDiscoverable = undefined;
+  }
+
+  /** The copies whose checks still hold, sorted. */
+  current(): Stray[] {
+    for (const [instance, found] of this.#found)
+      if (!isSame(found, this.#subject(instance))) this.#found.delete(instance);
+
+    return [...this.#found.values()]
+      .map(({ instance, callId, reason }) => ({ instance, callId, ...given({ reason }) }))
+      .sort((one, other) => (one.instance < other.instance ? -1 : 1));
+  }
+
+  /** Suspects go first: somebody may be waiting to see a repair. */
+  startRound(scope: StrayScope): void {
+    const histories = this.#historiesById();
+    for (const instance of this.#suspects) if (!histories.has(instance)) this.#suspects.delete(instance);
+
+    for (const instance of [...this.#suspects, ...histories.keys()]) {
+      const scopes = [scope, this.#due.get(instance), this.#suspects.has(instance) && "full"];
+      this.#due.set(instance, STRAY_SCOPES.findLast((one) => scopes.includes(one)) ?? scope);
+    }
+  }
+
+  /** `inPreflight`: the primitives that have to wait, because a preflight may run the service's program. */
+  beginChecks(inPreflight: ReadonlySet<string>): void {
+    for (const [instance, scope] of this.#due) {
+      if (this.#checking.size >= CONCURRENT_CHECKS) break;
+      if (this.#checking.has(instance) || inPreflight.has(baseId(instance))) continue;
+
+      this.#due.delete(instance);
+      const subject = this.#subject(instance);
+      if (subject !== undefined && isAsked(subject.definition, scope))
+        this.#check(subject, scope).catch(this.#deps.onError);
+    }
+  }
+
+  get #nodeState(): Element | undefined {
+    return nodeState(this.#deps.host.cib, `${this.#deps.self.id}`);
+  }
+
+  #historiesById(): ReadonlyMap<string, Element> {
+    const list = historiesOf(this.#nodeState);
+    if (this.#histories?.list !== list) this.#histories = { list, byId: new Map(list.map((one) => [idOf(one), one])) };
+    return this.#histories.byId;
+  }
+
+  /** Undefined unless the instance is known to be stopped here, and its agent may be asked. */
+  #subject(instance: string): Subject | undefined {
+    const { host, self, machine, moment } = this.#deps;
+    const history = this.#historiesById().get(instance);
+    const callId = history && stoppedSince(history);
+    if (callId === undefined || machine.pendingResources.includes(instance)) return undefined;
+
+    const now = moment();
+    const resource = primitivesById(configurationAt(host.cib, now)).get(baseId(instance));
+    this.#isDiscoverable ??= discoverableOn(host.cib, self.name, now);
+    if (resource === undefined || !this.#isDiscoverable(resource)) return undefined;
+    return { instance, callId, definition: definitionOn(host.cib, resource, self.name, now) };
+  }
+
+  #ask({ instance, definition }: Subject, scope: StrayScope): Promise<StrayFinding> {
+    const { host, self, plugins, moment } = this.#deps;
+    const placement = placementOn({ id: `${self.id}`, name: self.name }, instance, host.cib, moment());
+    const meta = {
+      ...startMeta(host.cib, definition.resource, self.name),
+      ...given({ clone: /:(\d+)$/.exec(instance)?.[1] }),
+      // An agent leaves an unmanaged service as it finds it.
+      ...placementMeta({ ...placement, isUnmanaged: true }),
+    };
+    const resource = { ...identityOf(definition), id: instance };
+    return plugins.findStray({ resource, parameters: Object.fromEntries(definition.parameters), meta, scope });
+  }
+
+  async #confirmedFinding(subject: Subject, scope: StrayScope): Promise<StrayFinding> {
+    const finding = await this.#ask(subject, scope);
+    if (finding.state !== "running" || this.#found.has(subject.instance)) return finding;
+
+    await new Promise<void>((resolve) => this.#deps.timers.after(CONFIRM_MS, resolve));
+    return isSame(subject, this.#subject(subject.instance)) ? await this.#ask(subject, scope) : { state: "unknown" };
+  }
+
+  async #check(subject: Subject, scope: StrayScope): Promise<void> {
+    const { instance, definition } = subject;
+    const { secrets } = this.#deps;
+
+    this.#checking.add(instance);
+    const { state, reason } = await this.#confirmedFinding(subject, scope);
+    if (state === "absent" || (state === "running" && this.#belongsToAnother(definition))) {
+      this.#suspects.delete(instance);
+      this.#found.delete(instance);
+    } else if (state === "running") {
+      this.#suspects.add(instance);
+      if ((await this.#hasNoOperation(instance)) && isSame(subject, this.#subject(instance)))
+        this.#found.set(instance, { ...subject, reason: reason && secrets.redact(reason) });
+    }
+
+    this.#checking.delete(instance);
+    this.#onChecked();
+  }
+
+  /** Whether the cluster runs the same disk, unit or address here under another id. */
+  #belongsToAnother(definition: Definition): boolean {
+    const { host, self, machine, moment } = this.#deps;
+    const claims = claimsOf(definition);
+    if (claims.length === 0) return false;
+
+    const primitives = primitivesById(configurationAt(host.cib, moment()));
+    const active = [...presencesIn(this.#nodeState)].flatMap(([id, presence]) => (presence === "stopped" ? [] : id));
+    return [...active, ...machine.pendingResources.map(baseId)].some((id) => {
+      const other = primitives.get(id);
+      const occupied = other === undefined ? [] : claimsOf(definitionOn(host.cib, other, self.name, moment()));
+      return occupied.some((claim) => claims.includes(claim));
+    });
+  }
+
+  async #hasNoOperation(instance: string): Promise<boolean> {
+    for (let attempt = 0; attempt < PENDING_ATTEMPTS; attempt += 1) {
+      const { resources, complete } = await this.#deps.collectPending();
+      if (resources.map(baseId).includes(baseId(instance))) return false;
+      if (complete) return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,50 @@
+// Finds the problems of visible resources that a filtered status has lost, and replaces each by its code and severity.
+
+import { baseId } from "../../model/cib/resources.ts";
+import { isConnection, withMembers } from "../../model/status/kinds.ts";
+import type { Problem } from "../../model/status/problem-schema.ts";
+import { resourceProblems } from "../checks/resources.ts";
+import { problem, problemLine } from "../table.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
+import { eachInSteps, type Steps } from "../../model/steps.ts";
+import { mentions, type Privileges } from "../../model/acl/privileges.ts";
+
+export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, privileges: Privileges): Steps<Problem[]> {
+  // A connection has the name of its node, and its problems are those of the node.
+  const services = shown.resources.flatMap(withMembers).filter((resource) => !isConnection(resource));
+  const shownById = new Map(services.map((resource) => [resource.id, resource]));
+
+  // The cause may be a hidden member, or a hidden fail count.
+  const lostProblems = (resource: ResourceStatus): Problem[] => {
+    const visible = shownById.get(resource.id);
+    const worst = visible && worstProblem(whole, resource);
+    if (visible === undefined || worst === undefined) return [];
+    if (privileges.seesOnlyMembers(resource)) return resource.members.flatMap(lostProblems);
+
+    const isLost = worst.level > (worstProblem(shown, visible)?.level ?? 0);
+    return isLost ? [problem("details-hidden", resource.id, worst)] : [];
+  };
+
+  const found = lostReports(whole, shown, new Set(shownById.keys()));
+  yield* eachInSteps(whole.resources, (resource) => found.push(...lostProblems(resource)));
+  return [...new Map(found.map((lost) => [lost.title, lost])).values()];
+}
+
+function worstProblem(status: ClusterStatus, root: ResourceStatus): Problem | undefined {
+  const ids = new Set(withMembers(root).map(({ id }) => id));
+  const isWithin = ({ resource }: { readonly resource: string }): boolean => ids.has(baseId(resource));
+  const failures = status.failures.filter(isWithin);
+  const failedOperations = status.failedOperations.filter(isWithin);
+
+  const problems = resourceProblems({ ...status, resources: [root], failures, failedOperations });
+  return problems.sort((a, b) => b.level - a.level)[0];
+}
+
+/** Reported problems and faults name their resources only in their text, which may quote anything. */
+function lostReports(whole: ClusterStatus, shown: ClusterStatus, ids: ReadonlySet<string>): Problem[] {
+  const known = new Set(shown.reportedProblems?.map(problemLine));
+  const faults = whole.readiness?.faults.map((fault) => problem("failover-at-risk", fault)) ?? [];
+  const lost = [...(whole.reportedProblems ?? []), ...faults].filter((found) => !known.has(problemLine(found)));
+
+  return lost.flatMap((found) => mentions(problemLine(found), ids).map((id) => problem("details-hidden", id, found)));
+}

@@ -1,0 +1,148 @@
+// Connects the readiness assessment to a running node: one member computes it, and sends it to all.
+
+import { withRedactedTexts } from "../../client/redacted.ts";
+import type { Snapshot } from "../../advice/forecast/predict.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
+import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
+import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
+import { nodeName } from "../../model/values/wording.ts";
+import type { NodeConfig } from "../../node/config/config.ts";
+import type { Redactor } from "../../node/diagnostics/redactor.ts";
+import type { NodeHost } from "../../node/node-host.ts";
+import type { ObserverScope } from "../../node/observers.ts";
+import { collectObservations } from "../../node/rpc/observations.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { Publication } from "../../protocol/peer/readiness.ts";
+import { fencingBoard } from "../fencing-board.ts";
+import type { JobRunner } from "./job-runner.ts";
+import { Announcements } from "../../advice/forecast/assessment/announcements.ts";
+import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
+import { ReadinessBoard } from "../../advice/forecast/assessment/board.ts";
+import type { Confirmations } from "../../advice/forecast/assessment/confirmations.ts";
+
+export interface ReadinessServiceDeps {
+  readonly host: NodeHost;
+  readonly config: NodeConfig;
+  readonly redactor: Redactor;
+  readonly jobs: JobRunner;
+  /** The assessment that this node shows has changed. */
+  readonly onChange: () => void;
+  readonly report: () => Promise<StatusReport>;
+}
+
+export class ReadinessService {
+  readonly #deps: ReadinessServiceDeps;
+  readonly #board: ReadinessBoard;
+  readonly #assessor: Assessor;
+  readonly #announcements = new Announcements();
+  readonly #scope: ObserverScope;
+  /** Only on the node that assesses. */
+  #confirmations: Confirmations | undefined;
+  #publishedFaults: Readiness["faults"] = [];
+
+  constructor(scope: ObserverScope, deps: ReadinessServiceDeps) {
+    const { host, config } = deps;
+    this.#scope = scope;
+    this.#deps = deps;
+    this.#board = new ReadinessBoard(host, scope.timers.nowMs);
+    this.#assessor = new Assessor({
+      cluster: host,
+      timers: scope.timers,
+      isResponsible: () => this.#responsibleNode() === config.self.id,
+      // In a crash loop, a transition waits for the backoff nearly all the time.
+      isBusy: () => (host.machine.transition !== undefined && host.machine.inFlight.length > 0) || host.stopping,
+      basis: () => this.#board.basis,
+      snapshot: () => this.#snapshot(),
+      assess: (snapshot, signal) => this.#assess(snapshot, signal),
+      publish: (publication, snapshot) => this.#publish(publication, snapshot),
+      onError: scope.fail,
+    });
+    scope.onClose(() => this.#close());
+
+    scope.serve(host.rpc, "readiness", (publication) => this.#receive(publication));
+    scope.serve(host.rpc, "reassess", () => {
+      this.#assessor.pollSoon();
+      return {};
+    });
+    scope.listen({
+      changed: () => {
+        if (this.#responsibleNode() !== config.self.id) this.#confirmations = undefined;
+        if (this.#board.track()) this.#assessor.outdated();
+      },
+    });
+    this.#assessor.outdated();
+  }
+
+  get current(): Readiness {
+    return this.#board.readiness;
+  }
+
+  /** Call when the members have read their fence devices. */
+  devicesRead(): void {
+    const node = this.#responsibleNode();
+    if (node !== undefined) this.#scope.run(() => this.#deps.host.rpc.call(node, "reassess", {}));
+  }
+
+  /** Withdraws the verdict from the other members, which would show it until it expires. */
+  #close(): void {
+    const { host, config } = this.#deps;
+    this.#assessor.stop();
+    if (host.stopping || this.#responsibleNode() !== config.self.id) return;
+
+    const publication = { basis: this.#board.basis, validForMs: POLL_MS, readiness: NOT_ASSESSED };
+    host.rpc.callAll("readiness", publication).catch(this.#scope.fail);
+  }
+
+  #responsibleNode(): NodeId | undefined {
+    const { standing } = this.#deps.host;
+    return standing?.established === true ? standing.coordinator : undefined;
+  }
+
+  async #snapshot(): Promise<Snapshot | undefined> {
+    const { host, config } = this.#deps;
+    const { Confirmations } = await import("../../advice/forecast/assessment/confirmations.ts");
+    this.#confirmations ??= new Confirmations(this.#scope.timers.nowMs, () => host.rpc.callAll("checkup", {}));
+    await this.#confirmations.renewIfDue();
+
+    const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
+    const { standing, readiness: _, ...report } = await this.#deps.report();
+    if (standing === undefined) return undefined;
+
+    const powers = members.map((member) => member.powers);
+    return {
+      report: { ...report, standing },
+      observations: members.map(({ observation }) => observation),
+      board: fencingBoard(report.nodes, powers, report.cib),
+      events: [],
+    };
+  }
+
+  /** The texts reach alerts and read-only users. They are cut after the redaction, which must see each secret whole. */
+  async #assess({ report: { cib, ...report }, ...rest }: Snapshot, signal: AbortSignal): Promise<Readiness> {
+    const readiness = await this.#deps.jobs.run({ name: "readiness", params: [report, rest] }, cib, signal);
+    const redact = await this.#deps.redactor.textRedactor(cib);
+    return withRedactedTexts(readiness, (text) => redact(text).slice(0, MAX_READINESS_CHARACTERS));
+  }
+
+  #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {
+    const { host } = this.#deps;
+    const { members } = report.standing.view;
+    const readiness = this.#confirmations?.sorted(assessed.readiness, this.#publishedFaults) ?? NOT_ASSESSED;
+    const publication = { ...assessed, readiness };
+    for (const { id } of members) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
+
+    const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
+    const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);
+    if (change !== undefined) host.announce({ type: "risk", change });
+  }
+
+  #receive(publication: Publication): object {
+    // The age alone is no change, or an idle cluster would wake its watchers at every poll.
+    const shown = (): string => JSON.stringify({ ...this.current, ageMs: undefined });
+    const before = shown();
+    this.#board.receive(publication);
+    if (publication.readiness.isCurrent) this.#publishedFaults = publication.readiness.faults;
+    if (shown() !== before) this.#deps.onChange();
+    return {};
+  }
+}

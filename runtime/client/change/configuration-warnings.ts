@@ -1,0 +1,59 @@
+// Selects the findings that a change warns of: those that it adds, and all those of a whole file.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { isPartialView } from "../../model/acl/partial.ts";
+import { subtree } from "../../model/cib/elements.ts";
+import { configSection } from "../../model/cib/sections.ts";
+import type { Problem } from "../../model/validate/problem.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import type { CibPair } from "./types.ts";
+import { configurationFindings, type Depth, type Finding, UNPLACED } from "../../advice/checks/configuration/list.ts";
+
+/** Words a finding with its place in a file. */
+export type Format = (problem: Problem<string>) => string;
+
+/** Paths are ignored, because they change when a resource joins a group or a clone. */
+async function added({ before, after }: CibPair, find: (cib: Element) => Promise<Finding[]>): Promise<Finding[]> {
+  const keyOf = ({ id, text }: Finding): string => `${id} ${text}`;
+  const findings = before === after ? [] : await find(after);
+  const known = new Set(findings.length === 0 ? [] : (await find(before)).map(keyOf));
+  return findings.filter((finding) => !known.has(keyOf(finding)));
+}
+
+/** An error refuses the change, and the plan shows what a constraint enforces. */
+function isWarning({ severity, code }: Finding): boolean {
+  return severity === "warning" && code !== "constraint-enforced";
+}
+
+/** The check is slow to load, and many configurations need none. */
+async function missingServices(cib: Element): Promise<Finding[]> {
+  const isService = ({ attributes }: Element) => ["lsb", "systemd", "service"].includes(attributes["class"] ?? "");
+  if (!subtree(configSection(cib, "resources")).some(isService)) return [];
+  return (await import("../../advice/checks/configuration/programs.ts")).missingServices(cib);
+}
+
+export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<string[]> {
+  const findings = await added(change, async (cib) => [
+    ...(await configurationFindings(cib, momentNow(), depth)),
+    ...(depth === "options" ? [] : await missingServices(cib)),
+  ]);
+
+  // The command's wait and the status say that.
+  return findings.filter((finding) => isWarning(finding) && finding.code !== "no-fence-device").map(({ text }) => text);
+}
+
+export async function fileWarnings(change: CibPair, format: Format): Promise<string[]> {
+  const find = (cib: Element) => configurationFindings(cib, momentNow());
+  // What ACLs hide would count as missing.
+  const findings = isPartialView(change.before) ? await added(change, find) : await find(change.after);
+
+  // These may be intended, so they are said once.
+  const { unknownOptions } = await import("../../advice/checks/configuration/mistakes.ts");
+  const doubts = await added(change, async (cib) => [...unknownOptions(cib), ...(await missingServices(cib))]);
+
+  return [...findings, ...doubts].filter(isWarning).map((finding) => placedText(finding, format));
+}
+
+export function placedText(finding: Problem<string>, format: Format): string {
+  return finding.path === UNPLACED.path ? finding.text : format(finding);
+}

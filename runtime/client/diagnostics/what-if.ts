@@ -1,0 +1,108 @@
+// What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence
+// devices. Changes nothing.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import { propertiesOf } from "../../model/cib/properties.ts";
+import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { findAnyNode } from "../../model/edits/plan.ts";
+import { REFRESH_TIMEOUT_MS } from "../../model/records/preflight/survey.ts";
+import type { StatusEvent } from "../../model/status/schema.ts";
+import { nowMs } from "../../os/clock.ts";
+import { runInSlices } from "../../os/concurrency.ts";
+import { hasCode, orThrow, refused } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { requireWholeCib } from "../cib/whole.ts";
+import type { Connection } from "../connection.ts";
+import { readFencingBoard } from "../fencing.ts";
+import { queryReport } from "../session.ts";
+import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
+import { observationsOf } from "./observations.ts";
+import { asLostNode } from "../../advice/forecast/remote-nodes.ts";
+import type { JoinedReport, LostNode } from "../../advice/forecast/survivors.ts";
+import type { WhatIfReport } from "../../advice/forecast/types.ts";
+
+const HISTORY_MS = 365 * 86_400_000;
+/** The node waits at most half of this for its peers. */
+const EVENTS_TIMEOUT_MS = 15_000;
+/** Failures are rare, so the latest events seldom include one. These find the events `departed` and `fenced`. */
+const FAILURE_TEXTS = ["is no longer a member", " is off: "];
+
+export interface WhatIfOptions {
+  /** Only the loss of this node. Default: of each online node. */
+  readonly node?: string | undefined;
+  /**
+   * False judges fence devices by their configuration alone, and renews no other check. Reading them takes up to a
+   * minute if one hangs.
+   */
+  readonly readDevices?: boolean | undefined;
+}
+
+/**
+ * @throws SystoleError `not-found` for a node that is unknown or offline, `no-coordinator` before the node has joined
+ * its cluster
+ */
+export function whatIf(connection: Connection, options: WhatIfOptions = {}): Promise<WhatIfReport> {
+  return whatIfAssuming(connection, (cib) => cib, options);
+}
+
+/** The same for a CIB that the cluster does not have yet. */
+export async function whatIfAssuming(
+  connection: Connection,
+  assume: (cib: Element) => Element,
+  options: WhatIfOptions = {},
+): Promise<WhatIfReport> {
+  const isRenewalLate = options.readDevices !== false && (await renewChecks(connection)).isLate;
+
+  const present = await joinedReport(connection);
+  requireWholeCib(present.cib);
+  const report = { ...present, cib: assume(present.cib) };
+  const only = options.node === undefined ? undefined : onlineNode(report, options.node);
+  const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
+  const [{ predict }, events, observations, board] = await Promise.all([
+    // The scheduler is large.
+    import("../../advice/forecast/predict.ts"),
+    timedEvents(connection, report.epochMs),
+    observationsOf(connection),
+    readsDevices ? readFencingBoard(connection) : undefined,
+  ]);
+  return runInSlices(predict({ report, events, observations, board, isRenewalLate }, only));
+}
+
+/**
+ * The health check makes every member repeat its preflight checks, and ask the arbiter. `isLate`: it took so long that
+ * a member may have given up waiting for them.
+ */
+export async function renewChecks(connection: Connection): Promise<{ readonly isLate: boolean }> {
+  const beganMs = nowMs();
+  await connection.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
+    if (!hasCode(error, "node-too-old")) throw error;
+  });
+  return { isLate: nowMs() - beganMs >= REFRESH_TIMEOUT_MS };
+}
+
+export async function joinedReport(connection: Connection): Promise<JoinedReport> {
+  const { standing, ...report } = await queryReport(connection);
+  if (standing !== undefined) return { ...report, standing };
+  throw refused("no-coordinator", `${report.node.name} has not joined its cluster yet. Try again in a moment.`);
+}
+
+function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): LostNode {
+  const name = nodes.some((one) => one.name === wanted) ? wanted : orThrow(findAnyNode(cib, wanted)).name;
+  const remote = remoteNodes(cib).get(name);
+  if (remote !== undefined && isConnected(cib, name)) return asLostNode(remote);
+
+  const node = nodes.find((one) => one.name === name && standing.view.members.some(({ id }) => id === one.id));
+  if (node !== undefined) return node;
+  throw refused("not-found", `${name} is offline already. "systole status" shows the cluster without it.`);
+}
+
+/** One search after the other: a node serves only a few at once. */
+async function timedEvents(connection: Connection, untilEpochMs: number): Promise<StatusEvent[]> {
+  const query = { sinceEpochMs: Math.max(0, untilEpochMs - HISTORY_MS), untilEpochMs, limit: MAX_EVENTS };
+  const search = async (filter: { readonly text?: string }) =>
+    (await connection.call("events", { ...query, ...filter }, { timeoutMs: EVENTS_TIMEOUT_MS })).events;
+  const found = (await search({})).filter(({ kind }) => kind === "operation");
+  for (const text of FAILURE_TEXTS) found.push(...(await search({ text })).filter(({ kind }) => kind !== "operation"));
+  return found;
+}

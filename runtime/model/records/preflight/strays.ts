@@ -1,0 +1,55 @@
+// Stray copies: services that run on a node whose history says that they are stopped.
+
+import type { Static } from "typebox";
+import * as Type from "typebox";
+import type { Element } from "../../../kernel/cib/element.ts";
+import { memoize } from "../../../kernel/objects.ts";
+import { idOf } from "../../cib/elements.ts";
+import { AWAITS_MIGRATION, entriesOf, FAILED_MIGRATION, historiesOf, isProbe } from "../../history/entries.ts";
+import { recordedStrays, type Stray } from "../preflight.ts";
+import { readHistory } from "../../status/history.ts";
+import { closed } from "../../values/schema.ts";
+
+/**
+ * `light` starts no process without a sign of the service. `full` asks plugins and units. `scripts` also asks scripts,
+ * whose monitors may write.
+ */
+export const STRAY_SCOPES = ["light", "full", "scripts"] as const;
+export type StrayScope = (typeof STRAY_SCOPES)[number];
+
+export const MAX_STRAY_REASON_CHARACTERS = 200;
+
+/** `unknown`: the agent was not asked, or gave no answer. */
+export const strayFindingSchema = closed({
+  state: Type.Enum(["running", "absent", "unknown"]),
+  /** What the agent has found. */
+  reason: Type.Optional(Type.String({ maxLength: 4 * MAX_STRAY_REASON_CHARACTERS })),
+});
+export type StrayFinding = Static<typeof strayFindingSchema>;
+
+const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
+
+/**
+ * The call id of the stop or probe by which the cluster knows the instance to be stopped. Undefined if it runs, has
+ * failed, or takes part in a live migration.
+ */
+export const stoppedSince = memoize((history: Element): number | undefined => {
+  if (AWAITS_MIGRATION in history.attributes || FAILED_MIGRATION in history.attributes) return undefined;
+
+  const { role, failed } = readHistory(history, "", HISTORY_CONTEXT).activity;
+  const last = entriesOf(history).findLast(({ operation, intervalMs }) => intervalMs === 0 && operation !== "notify");
+  if (last === undefined || last.callId < 0 || failed || role !== "Stopped") return undefined;
+  return last.operation === "stop" || isProbe(last) ? last.callId : undefined;
+});
+
+/** From a <node_state>. A record ends with the next operation of its instance there, without any write. */
+export function straysIn(state: Element | undefined): Stray[] {
+  const recorded = recordedStrays(state);
+  if (recorded.length === 0) return [];
+
+  const histories = new Map(historiesOf(state).map((history) => [idOf(history), history]));
+  return recorded.filter(({ instance, callId }) => {
+    const history = histories.get(instance);
+    return history !== undefined && stoppedSince(history) === callId;
+  });
+}

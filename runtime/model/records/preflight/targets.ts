@@ -1,0 +1,249 @@
+// Which resources a node checks with their preflight and surveys, and what it knows of them from the CIB.
+
+import { childNamed, type Element } from "../../../kernel/cib/element.ts";
+import { given, memoize } from "../../../kernel/objects.ts";
+import { REMOTE_AGENT } from "../../agent-names.ts";
+import { changingIn } from "../../cib/changing-rules.ts";
+import { configurationAt } from "../../cib/configuration.ts";
+import { idOf } from "../../cib/elements.ts";
+import { implyingBundle } from "../../cib/implicit-resources.ts";
+import type { Moment } from "../../cib/moment.ts";
+import { ruleAttributes } from "../../cib/node-attributes.ts";
+import { propertiesIn } from "../../cib/properties.ts";
+import { agentOf, type ConfiguredResource, isClone, isDisabled, writtenOperations } from "../../cib/resources.ts";
+import { configuredNodes } from "../../cib/sections.ts";
+import { locatedResources, prerequisitesOf } from "../../dependencies.ts";
+import { historiesOf } from "../../history/entries.ts";
+import { traitsOf, traitValues } from "../../plugins/traits.ts";
+import { type Definition, definitionOn, primitivesById } from "../preflight.ts";
+import { readHistory } from "../../status/history.ts";
+import { ruleHolds } from "../../values/rule.ts";
+import { INFINITY, parseScore } from "../../values/score.ts";
+import { isPromotedRole, isTrue, parseBoolean, sameText } from "../../values/text.ts";
+import { mountPointsOf } from "./suppliers.ts";
+
+/** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */
+export type Presence = "stopped" | "running" | "promoted" | "unsettled";
+
+export interface Target extends Definition {
+  /** The resource, the node or the cluster is in maintenance, so the agent must not be called. */
+  readonly isPaused: boolean;
+}
+
+/** The resource itself, then its group and its clone. */
+function lineageOf(resource: ConfiguredResource): ConfiguredResource[] {
+  return [resource, ...(resource.parent === undefined ? [] : lineageOf(resource.parent))];
+}
+
+export function cloneOf(resource: ConfiguredResource): ConfiguredResource | undefined {
+  return lineageOf(resource).find(({ config }) => isClone(config));
+}
+
+export function isPromotable(resource: ConfiguredResource): boolean {
+  const clone = cloneOf(resource);
+  return clone !== undefined && (clone.config.name === "master" || isTrue(clone.meta.get("promotable")));
+}
+
+/** A clone with an instance everywhere ties nothing together. */
+export function isOnOneNode(resource: ConfiguredResource): boolean {
+  return cloneOf(resource) === undefined || isPromotable(resource);
+}
+
+/** `lasting`: without those of moves, and of rules whose result can change by itself. */
+type Bans = "current" | "lasting";
+
+/**
+ * The ids that a location constraint bans from the node, those that one allows there, and those that must not be probed
+ * there. Constraints on the promoted role neither ban nor allow.
+ */
+function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment, bans: Bans) {
+  const isChanging = changingIn(cib);
+  const { input } = configurationAt(cib, moment);
+  const banned = new Set<string>();
+  const allowed = new Set<string>();
+  const unprobed = new Set<string>();
+  /** For each id with an exclusive constraint: whether one of them names the node. */
+  const exclusive = new Map<string, boolean>();
+
+  for (const { constraint, ids } of locatedResources(cib)) {
+    const reference = childNamed(constraint, "rule");
+    const rule = reference && input.resolve(reference);
+    const { node, score = "0", role = "" } = { ...constraint.attributes, ...rule?.attributes };
+    const isBan = (parseScore(score) ?? 0) <= -INFINITY;
+    const isTemporary =
+      bans === "lasting" && (idOf(constraint).startsWith("cli-") ? isBan : isChanging(rule ?? constraint));
+    const holds =
+      rule === undefined
+        ? sameText(node, attributes.get("#uname"))
+        : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
+    const applies = isTemporary ? !isBan : holds;
+    const discovery = constraint.attributes["resource-discovery"];
+    if (sameText(discovery, "exclusive"))
+      for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
+    if (sameText(discovery, "never") && applies) for (const id of ids) unprobed.add(id);
+    if (!applies || isPromotedRole(role)) continue;
+
+    for (const id of ids) (isBan ? banned : allowed).add(id);
+  }
+  return { banned, allowed, exclusive, unprobed };
+}
+
+/** Tests resources against the location constraints for the node. */
+function allowedOn(cib: Element, node: string, moment: Moment, bans: Bans): (resource: ConfiguredResource) => boolean {
+  const { symmetric } = propertiesIn(configurationAt(cib, moment));
+  const { banned, allowed, exclusive } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, bans);
+
+  return (resource) => {
+    const ids = lineageOf(resource).map(({ id }) => id);
+    if (ids.some((id) => banned.has(id)) || exclusive.get(ids.at(-1) ?? resource.id) === false) return false;
+    return symmetric || ids.some((id) => allowed.has(id));
+  };
+}
+
+/** Tests primitives by their locations, and by those of their groups and of the resources that they must run with. */
+export function runnableOn(cib: Element, node: string, moment: Moment, bans: Bans) {
+  const primitives = primitivesById(configurationAt(cib, moment));
+  const isAllowed = allowedOn(cib, node, moment, bans);
+  const groupOf = (id: string) => primitives.get(id)?.parent?.id ?? id;
+  const banned = new Set(
+    [...primitives.values()].filter((resource) => !isAllowed(resource)).map(({ id }) => groupOf(id)),
+  );
+
+  return ({ id }: ConfiguredResource): boolean =>
+    banned.size === 0 || ![id, ...prerequisitesOf(cib, id, "anchors")].some((anchor) => banned.has(groupOf(anchor)));
+}
+
+function isNodeInMaintenance(cib: Element, node: string, moment: Moment): boolean {
+  const { maintenance } = propertiesIn(configurationAt(cib, moment));
+  return maintenance || isTrue(ruleAttributes(cib, moment, node).get("maintenance"));
+}
+
+function isService(resource: ConfiguredResource): boolean {
+  return resource.config.attributes["class"] !== "stonith" && agentOf(resource) !== REMOTE_AGENT;
+}
+
+/**
+ * Tests whether the agent of a primitive may be asked if it runs on the node, also if it is disabled or banned. Not for
+ * the parts of a bundle, whose agents need what only an operation supplies.
+ */
+export function discoverableOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
+  if (isNodeInMaintenance(cib, node, moment)) return () => false;
+  const { exclusive, unprobed } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, "current");
+
+  return (resource) =>
+    isService(resource) &&
+    !isTrue(resource.meta.get("maintenance")) &&
+    lineageOf(resource).every(
+      ({ id, config }) => config.name !== "bundle" && !unprobed.has(id) && exclusive.get(id) !== false,
+    );
+}
+
+/**
+ * The enabled primitives that the location constraints allow on the node, by id. Not fence devices or connections, and
+ * nothing that runs in a container.
+ */
+export function targetsOn(cib: Element, node: string, moment: Moment): Map<string, Target> {
+  const configuration = configurationAt(cib, moment);
+  const isAllowed = allowedOn(cib, node, moment, "current");
+  const isNodePaused = isNodeInMaintenance(cib, node, moment);
+
+  const targets = new Map<string, Target>();
+  for (const [id, resource] of primitivesById(configuration)) {
+    if (!isService(resource) || isDisabled(resource) || !isAllowed(resource)) continue;
+    if (resource.parent?.config.name === "bundle" && implyingBundle(resource) === undefined) continue;
+
+    const isPaused = isNodePaused || isTrue(resource.meta.get("maintenance"));
+    targets.set(id, { ...definitionOn(cib, resource, node, moment), isPaused });
+  }
+  return targets;
+}
+
+const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
+/** Of the instances of a unique clone, the later in this list counts. */
+const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];
+const presenceOf = memoize(readPresence);
+
+function readPresence(history: Element): readonly [id: string, Presence] {
+  const { base, activity } = readHistory(history, "", HISTORY_CONTEXT);
+  if (activity.pending !== undefined || (activity.failed && activity.role !== "Stopped")) return [base, "unsettled"];
+  if (activity.role === "Stopped") return [base, "stopped"];
+  return [base, activity.role === "Promoted" ? "promoted" : "running"];
+}
+
+/** By primitive id, from a <node_state>. */
+export function presencesIn(nodeState: Element | undefined): Map<string, Presence> {
+  const presences = new Map<string, Presence>();
+  for (const history of historiesOf(nodeState)) {
+    const [id, presence] = presenceOf(history);
+    if (PRECEDENCE.indexOf(presence) >= PRECEDENCE.indexOf(presences.get(id) ?? "stopped")) presences.set(id, presence);
+  }
+  return presences;
+}
+
+/**
+ * The meta attributes of a start, as far as they are known without a plan. OCF agents validate those of their clone.
+ */
+export function startMeta(cib: Element, resource: ConfiguredResource, node: string): Record<string, string> {
+  const written = [...resource.meta].filter(([name]) => !Object.hasOwn(resource.config.attributes, name));
+  const meta = Object.fromEntries(written.map(([name, value]) => [name.replaceAll("-", "_"), value]));
+  if (cloneOf(resource) === undefined) return { ...meta, on_node: node };
+
+  const { promoted_max = meta["master_max"] ?? "1", promoted_node_max = meta["master_node_max"] ?? "1" } = meta;
+  const ofPromotion = { promoted_max, promoted_node_max, master_max: promoted_max, master_node_max: promoted_node_max };
+  const flag = (name: string): string => `${parseBoolean(meta[name]) ?? false}`;
+  return {
+    clone_max: `${configuredNodes(cib).length}`,
+    clone_node_max: "1",
+    ...meta,
+    ...(isPromotable(resource) && ofPromotion),
+    clone: "0",
+    globally_unique: flag("globally_unique"),
+    notify: flag("notify"),
+    on_node: node,
+  };
+}
+
+/** Whether the start has parameters of its own, which a preflight does not get. */
+export function hasStartParameters({ config }: ConfiguredResource): boolean {
+  return writtenOperations(config).some(
+    (operation) =>
+      operation.attributes["name"] === "start" && childNamed(operation, "instance_attributes") !== undefined,
+  );
+}
+
+export function identityOf({ resource }: Definition) {
+  const { class: agentClass = "", provider, type = "" } = resource.config.attributes;
+  return { id: resource.id, class: agentClass, type, ...given({ provider }) };
+}
+
+/** The instances of an anonymous clone or a bundle have their own data, and none takes over from another. */
+export function hasMovingData(resource: ConfiguredResource, cib: Element): boolean {
+  const isStateless = parseBoolean(resource.meta.get("stateless")) ?? traitsOf(agentOf(resource), cib).stateless;
+  if (isStateless || resource.parent?.config.name === "bundle") return false;
+
+  const meta = cloneOf(resource)?.meta;
+  return !meta || isPromotable(resource) || isTrue(meta.get("globally-unique")) || meta.get("clone-max") === "1";
+}
+
+/** Undefined if there is nothing to survey. The file system resources of all agents are surveyed by their traits. */
+export function surveyCall(definition: Definition, cib: Element) {
+  const { resource, parameters, traits } = definition;
+  const [directory] = mountPointsOf(definition);
+  if (!directory && !(agentOf(resource).startsWith("ocf:systole:") && hasMovingData(resource, cib))) return undefined;
+
+  const isReadOnly = parameters.get("options")?.split(",").includes("ro");
+  const [device] = isReadOnly ? [] : traitValues(traits, "diskParameter", parameters);
+  return {
+    resource: identityOf(definition),
+    parameters: Object.fromEntries(parameters),
+    isCloned: cloneOf(resource) !== undefined,
+    ...(directory ? { mount: { directory, ...given({ device }) } } : {}),
+  };
+}
+export type SurveyCall = NonNullable<ReturnType<typeof surveyCall>>;
+
+/** Those in the meta attribute of that name. */
+export function declaredPaths({ meta }: ConfiguredResource, name: string): string[] {
+  const paths = meta.get(name)?.split(",") ?? [];
+  return paths.map((path) => path.trim()).filter((path) => path.startsWith("/"));
+}

@@ -1,0 +1,159 @@
+// When the assessment is computed, for how long a node shows it, and what is announced.
+
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Announcements } from "../../../../../runtime/advice/forecast/assessment/announcements.ts";
+import { Assessor, POLL_MS, QUIET_MS } from "../../../../../runtime/advice/forecast/assessment/assessor.ts";
+import { ReadinessBoard } from "../../../../../runtime/advice/forecast/assessment/board.ts";
+import { PREFLIGHT_ATTRIBUTE } from "../../../../../runtime/model/records/preflight.ts";
+import type { Readiness } from "../../../../../runtime/model/status/readiness-schema.ts";
+import { realTimers } from "../../../../../runtime/os/timers.ts";
+import { lose, observedSnapshot, service, setAttribute, settledCluster } from "../fixtures.ts";
+
+const SURVIVES: Readiness = { verdict: "survives", text: "", isCurrent: true, losses: [], faults: [] };
+
+/** The assessor and the board of n1, in virtual time. */
+function started(t: TestContext) {
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  const cluster = settledCluster({ resources: service("web") });
+  const { machine } = cluster.nodes[0] ?? assert.fail();
+  const board = new ReadinessBoard(machine, Date.now);
+  const state = { isBusy: false, clockAheadMs: 0, result: async () => SURVIVES };
+  const signals: AbortSignal[] = [];
+  const errors: unknown[] = [];
+  const assessor = new Assessor({
+    cluster: machine,
+    timers: { after: realTimers.after, nowMs: Date.now },
+    isResponsible: () => true,
+    isBusy: () => state.isBusy,
+    basis: () => board.basis,
+    snapshot: async () => ({
+      ...observedSnapshot(cluster),
+      observations: [{ node: "n2", fencingProblems: [], clockAheadMs: state.clockAheadMs }],
+    }),
+    assess: (_, signal) => {
+      signals.push(signal);
+      return state.result();
+    },
+    publish: (publication) => board.receive(publication),
+    onError: (error) => errors.push(error),
+  });
+  assessor.outdated();
+
+  const changed = (): void => {
+    if (board.track()) assessor.outdated();
+  };
+  const set = (name: string, value: string): void => {
+    setAttribute(cluster, 2, name, value);
+    changed();
+  };
+  /** Resolves with the verdict that the node shows then. */
+  const after = async (delayMs: number): Promise<string> => {
+    t.mock.timers.tick(delayMs);
+    await nextTurn();
+    return board.readiness.verdict;
+  };
+  return { cluster, assessor, state, signals, errors, changed, set, after };
+}
+
+test("an idle cluster is planned once, whatever its agents measure", async (t) => {
+  const { state, signals, set, after } = started(t);
+  set("systole-report-db", '{"failover":{"candidates":["n3"]}}');
+  assert.deepEqual([await after(QUIET_MS - 1), await after(1)], ["unknown", "survives"]);
+
+  for (let lag = 1; lag <= 5; lag += 1) {
+    set("replication-db", `{"role":"primary","lag":${lag}}`);
+    set("systole-report-db", `{"figures":{"lagMs":${lag}},"failover":{"candidates":["n3"]}}`);
+    state.clockAheadMs = lag;
+    assert.deepEqual([await after(0), await after(POLL_MS)], ["survives", "survives"]);
+  }
+  assert.equal(signals.length, 1);
+
+  state.clockAheadMs = 5_000;
+  await after(POLL_MS);
+  assert.equal(signals.length, 2);
+});
+
+test("a change outdates the verdict at once, and a transition defers the next", async (t) => {
+  const { cluster, state, changed, set, after } = started(t);
+  const changes = [
+    () => set("pingd", "0"),
+    () => set(PREFLIGHT_ATTRIBUTE, "{}"),
+    () => set("systole-report-db", '{"failover":{"candidates":["n3"]}}'),
+    () => set("systole-report-db", '{"failover":{"candidates":[]}}'),
+    () => {
+      lose(cluster, 3);
+      changed();
+    },
+  ];
+  for (const change of changes) {
+    assert.equal(await after(QUIET_MS), "survives");
+    change();
+    assert.equal(await after(0), "unknown");
+  }
+
+  state.isBusy = true;
+  assert.equal(await after(QUIET_MS), "unknown");
+  state.isBusy = false;
+  assert.equal(await after(QUIET_MS), "survives");
+});
+
+test("a change ends the work under way, and its result is not shown", async (t) => {
+  const { state, signals, set, after } = started(t);
+  let finish = (): void => undefined;
+  state.result = () => new Promise((resolve) => (finish = () => resolve(SURVIVES)));
+  await after(QUIET_MS);
+
+  set("pingd", "0");
+  finish();
+  assert.deepEqual([signals[0]?.aborted, await after(0)], [true, "unknown"]);
+});
+
+test("the verdict of an assessor that has fallen silent expires", async (t) => {
+  const { assessor, after } = started(t);
+  await after(QUIET_MS);
+  assessor.stop();
+  assert.deepEqual([await after(3 * POLL_MS), await after(1)], ["survives", "unknown"]);
+});
+
+test("a failed assessment is reported once, and leaves the verdict unknown", async (t) => {
+  const { state, errors, after } = started(t);
+  state.result = () => Promise.reject(new Error("a bug"));
+  assert.deepEqual([await after(QUIET_MS), await after(POLL_MS), errors.length], ["unknown", "unknown", 1]);
+});
+
+test("a fault is announced once, and its end only when it is known", () => {
+  const announcements = new Announcements();
+  const next = (codes: readonly string[], isComplete = true, isCurrent = true) => {
+    const faults = codes.map((code) => ({ code, text: "", command: "" }));
+    return announcements.next({ ...SURVIVES, faults, isCurrent }, isComplete)?.atRisk;
+  };
+  assert.deepEqual(
+    [
+      next([]),
+      next(["a"]),
+      next([], true, false),
+      next([], false),
+      next(["a"]),
+      next(["a", "b"]),
+      next(["b"]),
+      next([]),
+    ],
+    [undefined, true, undefined, undefined, undefined, true, undefined, false],
+  );
+});
+
+test("planned work excuses only the faults that it causes, and only while it lasts", () => {
+  const announcements = new Announcements();
+  const next = (codes: readonly string[], hasPlannedWork: boolean) => {
+    const faults = codes.map((code) => ({ code, text: "", command: "" }));
+    return announcements.next({ ...SURVIVES, faults }, true, hasPlannedWork)?.isPlanned;
+  };
+
+  assert.equal(next(["replication"], true), true);
+  assert.equal(next(["replication"], true), undefined);
+  assert.equal(next(["replication", "preflight"], true), false);
+  assert.equal(next(["replication"], false), false);
+  assert.equal(next(["replication"], true), undefined);
+});

@@ -1,0 +1,197 @@
+// Which differences between the files of two nodes are faults, which are only shown, and which are none.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatMetrics } from "../../../../runtime/advice/metrics/metrics.ts";
+import { assess } from "../../../../runtime/advice/forecast/assess.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
+import { fileDifferences } from "../../../../runtime/advice/standbys/file-differences.ts";
+import { knownFaults } from "../../../../runtime/advice/standbys/known-faults.ts";
+import type { SurveyedFile } from "../../../../runtime/model/records/preflight/survey.ts";
+import { basisOf, type NodeResult, resultEdits } from "../../../../runtime/model/records/proofs.ts";
+import { evidenceLines } from "../../../../runtime/advice/forecast/readiness-evidence.ts";
+import { runToCompletion } from "../../../../runtime/model/steps.ts";
+import { location, lossOf, observedSnapshot, service, settledCluster } from "../forecast/fixtures.ts";
+import { pairs } from "../../options/configuration.ts";
+import { comparedCib, file, MOMENT, withFiles } from "./fixtures.ts";
+
+const MAIN = file("/etc/main");
+const EDITED = file("/etc/main", { digest: "edited" });
+const GONE: SurveyedFile = { path: "/etc/main", kind: "configuration", state: "missing" };
+const SITE = file("/etc/site");
+const ROOT: SurveyedFile = { path: "/www", kind: "content", state: "present", isDirectory: true };
+const PAGE = file("/www/page", { kind: "content" });
+const PROGRAM = file("/usr/bin/db", { kind: "program" });
+const tree = (present: number) => ({ ...ROOT, digest: `${present}`, summary: { present } });
+
+type Files = SurveyedFile[];
+const CASES: Record<string, [expected: string, active: Files, standby: Files, accepted?: string[]]> = {
+  equal: ["", [MAIN, ROOT, PAGE], [MAIN, ROOT, PAGE]],
+  "missing on both": ["", [GONE], [GONE]],
+  "not examined": ["", [MAIN], [{ ...GONE, state: "unknown" }]],
+  "damaged data": ["fault damaged n2 /db/1", [MAIN], [MAIN, file("/db/1", { kind: "damaged" })], ["/db"]],
+  edited: ["difference content n2 /etc/main", [MAIN], [EDITED]],
+  "another mode": ["difference access n2 /etc/main", [MAIN], [{ ...MAIN, access: "0664 root:root" }]],
+  accepted: ["accepted content n2 /etc/main", [MAIN], [EDITED], ["/etc"]],
+  "accepted, but missing": ["fault missing n2 /etc/main", [MAIN], [GONE], ["/etc"]],
+  "missing, with its includes": ["fault missing n2 /etc/main", [MAIN, SITE], [GONE]],
+  emptied: ["fault empty n2 /etc/main", [MAIN], [{ ...EDITED, state: "empty" }]],
+  locked: ["fault unreadable n2 /etc/main", [MAIN], [{ ...GONE, state: "unreadable" }]],
+  "readable through an ACL": ["", [{ ...MAIN, state: "unreadable" }], [{ ...MAIN, state: "unreadable" }]],
+  "the same, and missing": ["fault missing n2 /etc/main", [{ ...MAIN, state: "unreadable" }], [GONE]],
+  "a directory that was not entered": ["", [ROOT, PAGE], [ROOT]],
+  "an emptied program": ["fault empty n2 /usr/bin/db", [PROGRAM], [{ ...PROGRAM, state: "empty", digest: "" }]],
+  "a file of the package": ["fault missing n2 /usr/share/db", [PROGRAM, file("/usr/share/db")], [PROGRAM]],
+  "a file of another version": [
+    "fault missing n2 /etc/site, difference content n2 /usr/bin/db, difference unused n2 /usr/share/db",
+    [SITE, PROGRAM, file("/usr/share/db")],
+    [{ ...PROGRAM, digest: "older" }],
+  ],
+  "vanished on the active node": ["fault missing n1 /etc/main", [GONE], [MAIN]],
+  "only on the standby": ["difference unused n1 /etc/site", [MAIN], [MAIN, SITE]],
+  "no match of a pattern": ["fault missing n2 /etc/site", [MAIN, SITE], [MAIN]],
+  "the same beside an accepted file": [
+    "accepted content n2 /etc/main, fault missing n2 /etc/site",
+    [MAIN, SITE],
+    [EDITED],
+    ["/etc/main"],
+  ],
+  "not included": ["difference content n2 /etc/main, difference unused n2 /etc/site", [MAIN, SITE], [EDITED]],
+  "a certificate for each node": [
+    "accepted content n2 /etc/main, accepted unused n2 /etc/n1, accepted unused n1 /etc/n2",
+    [MAIN, file("/etc/n1")],
+    [EDITED, file("/etc/n2")],
+    ["/etc"],
+  ],
+  "not in its directory": [
+    "difference content n2 /etc/main, fault missing n2 /www/page",
+    [MAIN, ROOT, PAGE],
+    [EDITED, { ...ROOT, state: "empty" }],
+  ],
+  "a missing directory": ["fault missing n2 /www", [ROOT, PAGE], [{ ...ROOT, state: "missing" }]],
+  "a smaller tree": ["fault missing n2 /www", [tree(300)], [tree(299)]],
+  "a tree that is small enough to list": ["fault missing n2 /www", [tree(300)], [ROOT, PAGE]],
+  "a larger tree": ["difference missing n1 /www", [tree(300)], [tree(301)]],
+  "a share that is not mounted": ["fault empty n2 /www", [{ ...ROOT, isShared: true }], [{ ...ROOT, state: "empty" }]],
+};
+
+test("each kind of difference has its severity", () => {
+  for (const [name, [expected, active, standby, accepted = []]] of Object.entries(CASES)) {
+    const found = fileDifferences(
+      { node: "n1", keyId: "key", entries: active },
+      { node: "n2", keyId: "key", entries: standby },
+      { accepted, isSymmetric: false, mayUseOthers: false },
+    );
+    assert.equal(
+      found.map(({ severity, code, node, path }) => `${severity} ${code} ${node} ${path}`).join(", "),
+      expected,
+      name,
+    );
+  }
+});
+
+function outcome(...args: Parameters<typeof comparedCib>): string {
+  const [comparison] = new Comparisons(comparedCib(...args), MOMENT, ["n1", "n2"]).of("db");
+  assert.ok(comparison);
+  const found = comparison.differences.map(({ severity, node }) => `${severity} ${node}`);
+  return [...found, ...(comparison.limits.length > 0 ? ["limited"] : [])].join(", ");
+}
+
+test("what a node could not see is a limit, and no difference", () => {
+  const db = service("db");
+  const n1 = { entries: [MAIN, SITE] };
+  const incomplete = "A directory is too large.";
+  assert.equal(outcome(db, { n1: { ...n1, incomplete }, n2: { entries: [MAIN], incomplete } }), "fault n2, limited");
+  assert.equal(outcome(db, { n1 }), "limited");
+  assert.equal(outcome(db, { n1, n2: { entries: [MAIN], incomplete: "It timed out." } }), "limited");
+  assert.equal(outcome(db, { n1, n2: { entries: [EDITED, SITE], keyId: "next" } }), "limited");
+  assert.equal(outcome(db, { n1, n2: { entries: [GONE], keyId: "next" } }), "fault n2, limited");
+  assert.equal(outcome(service("db", { maintenance: "true" }), { n1, n2: { entries: [GONE] } }), "limited");
+});
+
+test("damage is a known fault, and unchecked data or a late renewal is a limit", () => {
+  const lists = (...more: Files) => ({ n1: { entries: [MAIN] }, n2: { entries: [MAIN, ...more] } });
+  const db = service("db");
+  const damaged = comparedCib(db, lists({ path: "/db/1", kind: "damaged", state: "missing" }));
+  assert.equal(knownFaults(damaged, MOMENT, "db", "n2")[0]?.code, "missing-file");
+  assert.equal(outcome(db, lists({ path: "/db", kind: "unchecked", state: "unknown" })), "limited");
+  assert.equal(new Comparisons(comparedCib(db, lists()), MOMENT, ["n1", "n2"], true).of("db")[0]?.limits.length, 1);
+});
+
+test("storage that moves is skipped, with what its configuration files refer to", () => {
+  const mounted = (
+    directory: string,
+  ) => `<group id="all"><primitive id="fs" class="ocf" provider="systole" type="filesystem">
+    ${pairs("instance_attributes", "fs-i", { directory, device: "/dev/sdb" })}</primitive>${service("db")}</group>`;
+  const content = { n1: { entries: [ROOT, PAGE] }, n2: { entries: [{ ...ROOT, state: "empty" } as const] } };
+  assert.equal(outcome(mounted("/www"), content), "");
+  assert.equal(outcome(mounted("/ww"), content), "fault n2");
+
+  const linked = { n1: { entries: [{ ...MAIN, realPath: "/www/main" }, SITE] }, n2: { entries: [GONE] } };
+  assert.equal(outcome(mounted("/www"), linked), "limited");
+});
+
+test("the instances of a clone need each other's files", () => {
+  const lists = { n1: { entries: [MAIN, SITE] }, n2: { entries: [MAIN, PAGE] } };
+  const clone = `<clone id="each">${service("db")}</clone>`;
+  assert.equal(outcome(clone, lists, ["n1", "n2"]), "fault n2, fault n1");
+  assert.equal(outcome(clone, lists, ["n1"]), "fault n2, difference n1");
+});
+
+test("no node needs the file of an instance that would not start again", () => {
+  const lists = { n1: { entries: [MAIN] }, n2: { entries: [MAIN, SITE], restartProblem: "unknown directive" } };
+  assert.equal(outcome(`<clone id="each">${service("db")}</clone>`, lists, ["n1", "n2"]), "difference n1");
+});
+
+test("the verdict says what it rests on, and is not good with a missing file", { timeout: 120_000 }, async () => {
+  const constraints = location("db", "n1", 100) + location("db", "n2", 50);
+  const snapshot = observedSnapshot(settledCluster({ resources: service("db"), constraints }));
+  const listing = (standby: SurveyedFile, cib = snapshot.report.cib) => {
+    const lists = { n1: { entries: [MAIN] }, n2: { entries: [standby] }, n3: { entries: [MAIN] } };
+    return { ...snapshot, report: { ...snapshot.report, cib: withFiles(cib, lists) } };
+  };
+  const judged = (state: typeof snapshot) => {
+    const { verdict, faults, evidence } = runToCompletion(assess(state));
+    return [
+      verdict,
+      lossOf(state, "n1").effects[0]?.basis,
+      faults.map(({ code }) => code),
+      evidence?.differences.length,
+    ];
+  };
+
+  assert.deepEqual(judged(snapshot), ["survives", "checked", [], 0]);
+  assert.deepEqual(judged(listing(MAIN)), ["survives", "compared", [], 0]);
+  assert.deepEqual(judged(listing(EDITED)), ["survives", "checked", [], 1]);
+  assert.deepEqual(judged(listing(GONE)), ["unknown", undefined, ["missing-file"], 0]);
+  const faultsOn = (node: string) => knownFaults(listing(GONE).report.cib, MOMENT, "db", node).map(({ code }) => code);
+  assert.deepEqual(["n2", "n3"].map(faultsOn), [["missing-file"], []]);
+
+  const { cib } = listing(MAIN).report;
+  const recorded = (result: Partial<NodeResult>, state = cib) => {
+    const basis = basisOf(state, ["db"], "n2", MOMENT) ?? assert.fail();
+    const results = [{ node: "n2", epochMs: 0, basis, ...result }];
+    const edited = applyEdits(cib, resultEdits(cib, { id: "db", primitives: ["db"], results }, MOMENT));
+    return edited.ok ? edited.cib : assert.fail();
+  };
+  const failed = recorded({ failure: "No answer." });
+  assert.deepEqual(judged(listing(MAIN, failed)), ["unknown", undefined, ["drill-failed"], 0]);
+  assert.deepEqual(judged(listing({ ...MAIN, state: "unknown" }, failed))[2], ["drill-failed"]);
+  assert.deepEqual(judged(listing(EDITED, failed)), ["survives", "checked", [], 1]);
+
+  const faulty = listing(GONE, recorded({}, listing(GONE).report.cib));
+  assert.deepEqual(runToCompletion(assess(faulty)).evidence?.proofs, []);
+
+  const drilled = recorded({ gapMs: 400, isConnectOnly: true });
+  const proven = listing(MAIN, drilled);
+  assert.deepEqual(judged(proven), ["survives", "proven", [], 0]);
+  assert.deepEqual(judged(listing(EDITED, drilled)), ["survives", "checked", [], 1]);
+
+  const lines = evidenceLines(runToCompletion(assess(proven)).evidence, 3.5 * 86_400_000);
+  assert.equal(lines.at(-1)?.text, "db: proven on n2, 3 days ago, 0.4 s, by a TCP connect only.");
+  assert.match(
+    await formatMetrics(proven.report),
+    /^systole_resource_proven_gap_seconds\{resource="db",node="n2"\} 0.4$/m,
+  );
+});
