@@ -3,7 +3,7 @@
 
 import { given } from "../kernel/objects.ts";
 import { commandLine } from "../model/command-line.ts";
-import { TWO_NODE_REMEDY, UNFENCED_PAIR, UNFENCED_REMEDY } from "../model/two-nodes.ts";
+import { describeLoop } from "../model/records/transition-loop.ts";
 import {
   failCountText,
   leftRunningText,
@@ -13,6 +13,7 @@ import {
   quorumReason,
   sentence,
 } from "../model/status/format.ts";
+import type { Problem } from "../model/status/problem-schema.ts";
 import type { Fault } from "../model/status/readiness-schema.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../model/status/reports.ts";
 import type {
@@ -24,8 +25,8 @@ import type {
   NodeStatus,
   ResourceStatus,
 } from "../model/status/schema.ts";
+import { TWO_NODE_REMEDY, UNFENCED_PAIR, UNFENCED_REMEDY } from "../model/two-nodes.ts";
 import * as phrases from "./table/phrases.ts";
-import type { Problem } from "../model/status/problem-schema.ts";
 
 type Row = Pick<Problem, "level" | "title"> & { readonly [Member in keyof Problem]?: Problem[Member] | undefined };
 type Names = readonly string[];
@@ -326,13 +327,7 @@ const PROBLEMS = {
     const node = nodes.length === 1 ? nodes[0] : undefined;
     return { ...critical(title), cause, fix, command: commandLine("doctor"), resource, node };
   },
-  "transition-loop": (resources: string) => {
-    const title = `The cluster repeats the same actions on ${resources}`;
-    const cause = "No new failure or change explains that, so it is a bug in the scheduler or in an agent.";
-    const fix =
-      'Save the evidence with "systole report". "systole resource unmanage ID" then ends the actions on a resource.';
-    return { ...critical(title), cause, fix, message: `${title}. ${cause} ${fix}`, command: commandLine("report") };
-  },
+  "transition-loop": (resources: string) => ({ level: 2, ...describeLoop(resources), command: commandLine("report") }),
   "rollout-running": (resource: string, message: string) => ({
     ...benign(`The replicas of ${resource} are being replaced`),
     resource,

@@ -1,10 +1,10 @@
 // Handlers of the control API.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { stepsOfReport } from "../advice/status/status-of-report.ts";
 import { recordedWho } from "../client/caller.ts";
 import { membershipOf } from "../client/cluster/membership.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
-import { stepsOfReport } from "../advice/status/status-of-report.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
 import { given } from "../kernel/objects.ts";

@@ -9,8 +9,8 @@ import { type ErrorCode, errorText, isErrorCode, SystoleError, systemCode } from
 import { groupName } from "../os/group-name.ts";
 import { LineReader, writeLine } from "../protocol/control/lines.ts";
 import type { ApiMethod, ApiParams, ApiResult, Hello, Push } from "../protocol/control/schema.ts";
-import { thisUser } from "./caller.ts";
 import { failsSchemaByText } from "../protocol/older-texts.ts";
+import { thisUser } from "./caller.ts";
 import { isLine, isResult, knownPartOf } from "./responses/check.ts";
 import { API_LIMITS, API_VERSION, REFUSAL_ID } from "./responses/compiled.ts";
 

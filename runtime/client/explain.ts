@@ -1,12 +1,14 @@
 // Explains why the scheduler places resources as it does.
 
+import { failedFences } from "../advice/checks/nodes.ts";
+import { scheduleOptionsAt } from "../advice/schedule-options.ts";
+import { statusOfReport } from "../advice/status/status-of-report.ts";
 import type { Element } from "../kernel/cib/element.ts";
 import { isPartialView, PLAN_UNKNOWN } from "../model/acl/partial.ts";
 import { baseId } from "../model/cib/resources.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { quorumReason } from "../model/status/format.ts";
 import { isRemote } from "../model/status/kinds.ts";
-import { failedFences } from "../advice/checks/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../model/status/schema.ts";
 import { SystoleError } from "../os/errors.ts";
 import { explainReport, reportLines } from "../services/scheduler/explain.ts";
@@ -20,9 +22,7 @@ import {
 } from "../services/scheduler/mod.ts";
 import { requireWholeCib } from "./cib/whole.ts";
 import type { Connection } from "./connection.ts";
-import { scheduleOptionsAt } from "../advice/schedule-options.ts";
 import { queryReport } from "./session.ts";
-import { statusOfReport } from "../advice/status/status-of-report.ts";
 
 /** Why a resource runs where it does, or does not run, as lines. */
 export async function explainResource(connection: Connection, resource: string): Promise<string[]> {

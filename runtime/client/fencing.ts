@@ -1,5 +1,6 @@
 // Fences nodes on an operator's request, and checks that every node could be fenced.
 
+import { type NodeReadiness, readinessOf } from "../advice/forecast/fencing-readiness.ts";
 import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../os/errors.ts";
 import type { ApiResult } from "../protocol/control/schema.ts";
@@ -7,11 +8,10 @@ import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
 import type { Binder } from "./binding/binder.ts";
 import type { ApplyOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
-import { type NodeReadiness, readinessOf } from "../advice/forecast/fencing-readiness.ts";
+import { observationsOf } from "./diagnostics/observations.ts";
 import { warnOfDeparture } from "./nodes/departure.ts";
 import { awaitOutcome, watchFences } from "./nodes/fence-outcome.ts";
 import { queryReport, type Session, sendRequest } from "./session.ts";
-import { observationsOf } from "./diagnostics/observations.ts";
 
 /** The node waits for its peers a little longer than a power check takes. */
 const STATUS_TIMEOUT_MS = POWER_CHECK_TIMEOUT_MS + 15_000;

@@ -25,6 +25,7 @@ import { checkHealth } from "./diagnostics/doctor.ts";
 import { queryEvents } from "./diagnostics/events.ts";
 import { listIncidents, readIncident } from "./diagnostics/incidents.ts";
 import { watchStatus } from "./diagnostics/status.ts";
+import { whatIf } from "./diagnostics/what-if.ts";
 import { explainResource } from "./explain.ts";
 import { deviceOperations } from "./fence-devices.ts";
 import { fencingOperations } from "./fencing.ts";
@@ -49,8 +50,8 @@ import { createSession, type Session } from "./session.ts";
 import { tagOperations } from "./tags.ts";
 import { ticketOperations } from "./tickets.ts";
 import { checkUpgrade } from "./upgrade/check.ts";
-import { whatIf } from "./diagnostics/what-if.ts";
 
+export type { NodeLoss, WhatIfReport } from "../advice/forecast/types.ts";
 export type { ServiceAvailability } from "../advice/history/availability/totals.ts";
 export type { Incident } from "../advice/history/incidents/types.ts";
 export type { QuorumMode } from "../model/records/quorum.ts";
@@ -66,6 +67,7 @@ export { initCluster, joinCluster } from "./cluster/setup.ts";
 export type { ConfigurationChange } from "./config/change.ts";
 export type { Connection } from "./connection.ts";
 export type { ComparisonReport, IntendedDifferences } from "./diagnostics/compare.ts";
+export type { WhatIfOptions } from "./diagnostics/what-if.ts";
 export type { Drill, DrillOptions, DrillPlan, DrillResult, DrillRunOptions, DrillStep } from "./drill/types.ts";
 export { abortPatch, finishPatch, type PatchOptions, type PatchResult, patchNode } from "./patch/patch.ts";
 export { bundlePlugin, readSignatures } from "./plugins/bundle.ts";
@@ -78,8 +80,6 @@ export type { LogEntry, LogLine, LogOptions } from "./resources/logs.ts";
 export type { RollingPreview, RollingRestart, RollingResult } from "./resources/rolling-restart.ts";
 export type { UpdateOptions } from "./resources/update.ts";
 export type { UpgradeFinding, UpgradeReport } from "./upgrade/types.ts";
-export type { NodeLoss, WhatIfReport } from "../advice/forecast/types.ts";
-export type { WhatIfOptions } from "./diagnostics/what-if.ts";
 
 export interface ConnectOptions {
   /** The node's control socket. Default: `SYSTOLE_SOCKET`, or else the standard path. */

@@ -1,5 +1,5 @@
 // Computes the cluster status from the CIB and this node's quorum state. It is a pure function, so the same input gives
-// the same result on every node, in the CLI, in the API and in tests.
+// the same result on every node, in the CLI, in the API and in tests. It lists no problems: runtime/advice/ adds them.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import type { QuorumState } from "../kernel/messages.ts";
@@ -9,29 +9,18 @@ import { type Configuration, configurationAt } from "./cib/configuration.ts";
 import { guestHolds } from "./cib/guest-holds.ts";
 import { lastWritten, type Moment, momentAt } from "./cib/moment.ts";
 import { propertiesIn } from "./cib/properties.ts";
-import { keptAddress, remoteNodesIn } from "./cib/remote-nodes.ts";
+import { remoteNodesIn } from "./cib/remote-nodes.ts";
 import { baseId } from "./cib/resources.ts";
-import { type CloneMeta, cloneMetaProblems, promotionProblems } from "./clone-requirements.ts";
 import { RESTART_FAULTS, restartFaultOf } from "./fencing/restarts.ts";
 import { fenceObstacleIn, unsettledIncarnation } from "./fencing/waits.ts";
 import { historiesOf } from "./history/entries.ts";
-import { cycleWarnings } from "./order-cycles.ts";
-import { patchFailure, patchStatus } from "./records/patch-turn.ts";
-import { pendingRosterChanges } from "./records/roster.ts";
-import { shutdownLockTexts } from "./records/shutdown-lock.ts";
+import { patchStatus } from "./records/patch-turn.ts";
 import type { ReadingContext } from "./status/configured.ts";
 import { Configured } from "./status/configured.ts";
 import { diskFreeBelowMiB } from "./status/disk.ts";
 import type { ResourceOnNode } from "./status/history.ts";
-import { ineffectiveSettings } from "../advice/checks/configuration/ineffective.ts";
 import { leftBehind } from "./status/left-behind.ts";
 import { type NodeFacts, RELEASE, readNodes } from "./status/nodes.ts";
-import { loopProblems } from "./records/transition-loop.ts";
-import { diskProblems } from "../advice/checks/nodes.ts";
-import type { Problem } from "./status/problem-schema.ts";
-import { rolloutProblems } from "./records/rollouts.ts";
-import { strayProblems } from "../advice/checks/strays.ts";
-import { problem, problemLine, unfenceableMessage } from "../advice/table.ts";
 import { withWriteProblems } from "./status/refused-writes.ts";
 import { withRemoteStates } from "./status/remote-nodes.ts";
 import { withReports } from "./status/reports.ts";
@@ -48,9 +37,7 @@ import type {
   TransitionStatus,
 } from "./status/schema.ts";
 import { withUnprobed } from "./status/unprobed.ts";
-import { unusedSettings } from "../advice/checks/configuration/unused.ts";
 import { eachInSteps, runToCompletion, type Steps } from "./steps.ts";
-import { statefulWarnings } from "./unfenced.ts";
 import type { ZoneOffset } from "./values/iso8601.ts";
 import { INFINITY, parseScore } from "./values/score.ts";
 import { isTrue } from "./values/text.ts";
@@ -72,7 +59,6 @@ export interface StatusExtras {
   readonly transition?: TransitionStatus;
   readonly inFlight?: readonly InFlight[];
   readonly plugins?: PluginsStatus;
-  readonly problems?: readonly Problem[];
   /** Why no device can fence a node, by its name. */
   readonly unfenceable?: ReadonlyMap<string, { readonly text: string; readonly advice: FenceAdvice }>;
   /** When elements of the configuration were last changed, by id. */
@@ -84,15 +70,17 @@ export function clusterStatus(cib: Element, quorumState?: QuorumState, extras: S
   return runToCompletion(statusSteps(cib, quorumState, extras));
 }
 
+export function momentOfStatus(cib: Element, { epochMs, zoneMinutes }: StatusExtras): Moment {
+  return epochMs === undefined ? lastWritten(cib) : momentAt(epochMs, zoneMinutes);
+}
+
 /** The interruptible form: the first status of thousands of resources takes long. */
 export function* statusSteps(
   cib: Element,
   quorumState: QuorumState | undefined,
   extras: StatusExtras,
 ): Steps<ClusterStatus> {
-  const moment = extras.epochMs === undefined ? lastWritten(cib) : momentAt(extras.epochMs, extras.zoneMinutes);
-  const ofSettings = yield* settingProblems(cib, moment, extras.plugins);
-  const configuration = configurationAt(cib, moment);
+  const configuration = configurationAt(cib, momentOfStatus(cib, extras));
   const properties = propertiesIn(configuration);
   const fencing = properties.fencingEnabled;
 
@@ -133,17 +121,6 @@ export function* statusSteps(
   const tree = (yield* resourceTree(configured.tree, shown, remotes)).filter(
     ({ orphan }) => !(orphan && remoteContext.isPartial),
   );
-  const ofRoster = pendingRosterChanges(cib).map((text) => problem("roster-pending", text));
-  const halt = patchFailure(cib, extras.epochMs ?? 0);
-  const ofDaemon = [
-    ...strayProblems(nodes, histories),
-    ...loopProblems(statuses),
-    ...rolloutProblems(statuses),
-    ...ofRoster,
-    ...(halt === undefined ? [] : [problem("patch-halted", halt)]),
-    ...addressProblems(cib, remotes.keys()),
-    ...(extras.problems ?? []),
-  ];
 
   return {
     cluster: properties.clusterName ?? extras.cluster ?? "",
@@ -173,42 +150,8 @@ export function* statusSteps(
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
     })),
-    problems: [
-      ...ofSettings.map(problemLine),
-      // Without any fence device, the cluster as a whole is reported.
-      ...(devices > 0 ? statuses.flatMap(unfenceableMessage) : []),
-      ...[...statuses.flatMap(diskProblems), ...ofDaemon].map(problemLine),
-    ],
-    reportedProblems: [...ofSettings, ...ofDaemon],
+    problems: [],
   };
-}
-
-function* settingProblems(cib: Element, moment: Moment, plugins: PluginsStatus | undefined): Steps<Problem[]> {
-  const written = childNamed(cib, "configuration") ?? cib;
-  const ineffective = new Set(yield* ineffectiveSettings(written));
-  const cycles = yield* cycleWarnings(written);
-
-  const configuration = configurationAt(cib, moment);
-  return [
-    ...[...ineffective].map((text) => problem("setting-ineffective", text)),
-    ...unusedSettings(configuration).map((text) => problem("setting-unused", text)),
-    ...shutdownLockTexts(cib, configuration, moment.nowEpochSeconds).map((text) => problem("shutdown-lock", text)),
-    ...cycles.map((text) => problem("order-cycle", text)),
-    ...statefulWarnings(cib).map((text) => problem("unfenced-stateful", text)),
-    ...cloneMetaProblems(configuration, cloneNeeds(plugins)).map((text) => problem("clone-meta-missing", text)),
-    ...promotionProblems(configuration).map((text) => problem("not-promotable", text)),
-  ];
-}
-
-function addressProblems(cib: Element, remotes: Iterable<string>): Problem[] {
-  return [...remotes].flatMap((name) => {
-    const kept = keptAddress(cib, name);
-    return kept === undefined ? [] : problem("remote-address-pending", name, kept.server, kept.port);
-  });
-}
-
-function cloneNeeds(plugins: PluginsStatus | undefined): ReadonlyMap<string, CloneMeta> {
-  return new Map(plugins?.used.flatMap(({ plugin, cloneMeta }) => (cloneMeta ? [[plugin, cloneMeta]] : [])));
 }
 
 function count(text: string | undefined): number {

@@ -1,11 +1,11 @@
 // Builds the state that every view of the console starts from. It is computed on every change, in time linear in the
 // status.
 
+import { problemsOf } from "../advice/checks/status.ts";
+import { healthOf } from "../advice/status/health.ts";
 import { statusWithActivity } from "../client/diagnostics/activity.ts";
 import type { Cluster, ClusterStatus } from "../client/mod.ts";
 import { withRedactedAttributes } from "../model/status/attributes.ts";
-import { healthOf } from "../advice/status/health.ts";
-import { problemsOf } from "../advice/checks/status.ts";
 import { replicationOf } from "../model/status/replication.ts";
 import { statesOf } from "../model/status/states.ts";
 import type { Snapshot } from "./contract.ts";

@@ -1,13 +1,13 @@
 // Runs drills on a cluster of the lab, and reads what they leave behind.
 
 import assert from "node:assert/strict";
+import { allProofs, failedDrills } from "../../runtime/advice/standbys/evidence.ts";
 import { listIncidents } from "../../runtime/client/diagnostics/incidents.ts";
+import { renewChecks } from "../../runtime/client/diagnostics/what-if.ts";
 import type { DrillPlan, DrillResult } from "../../runtime/client/drill/types.ts";
 import { createSession, queryCib } from "../../runtime/client/session.ts";
-import { renewChecks } from "../../runtime/client/diagnostics/what-if.ts";
 import { idOf } from "../../runtime/model/cib/elements.ts";
 import { moveConstraints } from "../../runtime/model/edits/move.ts";
-import { allProofs, failedDrills } from "../../runtime/advice/standbys/evidence.ts";
 import { runToCompletion } from "../../runtime/model/steps.ts";
 import { momentNow } from "../../runtime/os/time-zone.ts";
 import type { Cluster } from "../lab/cluster.ts";

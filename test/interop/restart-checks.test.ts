@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkup } from "../../runtime/client/diagnostics/doctor.ts";
+import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
 import { planDrill } from "../../runtime/client/drill/drill.ts";
 import { restartResources } from "../../runtime/client/resources/control.ts";
 import { moveResource } from "../../runtime/client/resources/move.ts";
-import { whatIf } from "../../runtime/client/diagnostics/what-if.ts";
 import { eventually } from "../eventually.ts";
 import { followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { problemsOf } from "../../runtime/advice/checks/status.ts";
+import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { eventually } from "../eventually.ts";
 import { configuration } from "../lab/cluster.ts";
 import { hostMachines } from "../lab/machines/overlay.ts";

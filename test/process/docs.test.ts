@@ -9,10 +9,10 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { configure, placeWeb, runsOn, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
-import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { allPages, type Block, type Page, ROOT } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";

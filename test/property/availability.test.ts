@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { MarkSet } from "../../runtime/advice/history/availability/mark-set.ts";
-import { DOWN_CAUSES, type Mark } from "../../runtime/model/records/availability/marks.ts";
 import { Replay } from "../../runtime/advice/history/availability/replay.ts";
 import { Replayer } from "../../runtime/advice/history/availability/replayer.ts";
+import { DOWN_CAUSES, type Mark } from "../../runtime/model/records/availability/marks.ts";
 import { ITEMS_PER_STEP, runToCompletion } from "../../runtime/model/steps.ts";
 import { runs } from "../runs.ts";
 

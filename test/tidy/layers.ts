@@ -17,6 +17,7 @@ const LAYERS = [
   "plugin-host",
   "protocol",
   "node",
+  "advice",
   "client",
   "pacemaker-tools",
   "api",

@@ -24,6 +24,7 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/pacemaker-tools/cib/commands.ts": "tells the replacement of one pair from that of a section",
   "runtime/pacemaker-tools/cib/presentation.ts": "hides and restores pairs, whichever of them counts",
   "runtime/pacemaker-tools/cib/summary.ts": "describes the pairs that a change touches",
+  "runtime/advice/checks/configuration/unused.ts": "an option without effect is reported in every set",
   "runtime/client/cib/carried-state.ts": "transient attributes, which the cluster writes",
   "runtime/cli/migrate/source/secrets.ts": "a secret is one in every set",
   "runtime/cli/migrate/convert/secrets.ts": "rewrites every reference, in effect or not",

@@ -1,11 +1,11 @@
 // Finds the problems of the cluster as a whole: quorum, maintenance and fencing. `systole status` prints them below its
 // headline.
 
-import { UNFENCED_REMARK } from "../../model/two-nodes.ts";
 import type { StyledText } from "../../model/status/format.ts";
-import type { ClusterStatus } from "../../model/status/schema.ts";
-import { type Arbiter, arbiterText } from "../table/phrases.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import { UNFENCED_REMARK } from "../../model/two-nodes.ts";
+import { type Arbiter, arbiterText } from "../table/phrases.ts";
 import { problem, problemLine } from "../table.ts";
 
 /** The problems, and what is worth knowing but is none. `isFull` gives the whole reason for a missing quorum. */

@@ -4,11 +4,11 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { type Finding, silentSlots } from "../status/check.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
+import { type Finding, silentSlots } from "../status/check.ts";
 
 export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
   if (isPartialView(cib)) return [];

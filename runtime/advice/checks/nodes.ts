@@ -3,11 +3,17 @@
 import { readFencingLoss, UNFENCEABLE_ATTRIBUTE } from "../../model/records/unfenceable.ts";
 import { isDisabledNode, isRemote, withMembers } from "../../model/status/kinds.ts";
 import { needsFence } from "../../model/status/nodes.ts";
-import type { ClusterStatus, FenceAdvice, FencingRecord, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { isKnownToRun, lacksQuorum } from "./cluster.ts";
-import { newestFirst } from "../table/phrases.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
+import type {
+  ClusterStatus,
+  FenceAdvice,
+  FencingRecord,
+  NodeStatus,
+  ResourceStatus,
+} from "../../model/status/schema.ts";
+import { newestFirst } from "../table/phrases.ts";
 import { failedFenceMessage, problem } from "../table.ts";
+import { isKnownToRun, lacksQuorum } from "./cluster.ts";
 
 export function nodeProblems(status: ClusterStatus): Problem[] {
   const nodes = status.nodes.filter(({ kind }) => kind !== "ping");

@@ -6,8 +6,8 @@ import { engineRemedy } from "../../kernel/quorum/backend-votes.ts";
 import { isUnfenced } from "../../model/cib/unfenced-mode.ts";
 import { isModeChanging, quorumRequestOf } from "../../model/records/quorum.ts";
 import { rosterOf } from "../../model/records/roster.ts";
-import { nodeName } from "../../model/values/wording.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
+import { nodeName } from "../../model/values/wording.ts";
 import { problem } from "../table.ts";
 
 /** `isPairStuck`: one of two voters has no quorum without the other. */

@@ -3,15 +3,15 @@
 import { groupBy } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
-import { INFINITY } from "../../model/values/score.ts";
 import { isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
 import { needsFence } from "../../model/status/nodes.ts";
+import type { Problem } from "../../model/status/problem-schema.ts";
 import { degradations, instanceWarnings } from "../../model/status/reports.ts";
 import type { ClusterStatus, Failure, ResourceStatus } from "../../model/status/schema.ts";
-import { lacksQuorum } from "./cluster.ts";
+import { INFINITY } from "../../model/values/score.ts";
 import { type FailureHistory, MAX_SINGLE_STOPPED, newestFirst, type Recovery } from "../table/phrases.ts";
-import type { Problem } from "../../model/status/problem-schema.ts";
 import { type Obstacle, problem } from "../table.ts";
+import { lacksQuorum } from "./cluster.ts";
 
 interface Primitive {
   readonly resource: ResourceStatus;

@@ -1,12 +1,12 @@
 // The one list of what is wrong with a cluster, behind `status --check`, `doctor`, the console and the metrics.
 // The effects of one cause are one problem. A problem hides another only if it is at least as severe.
 
+import type { Problem } from "../../model/status/problem-schema.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
+import { problem } from "../table.ts";
 import { clusterProblems, voteProblems } from "./cluster.ts";
 import { nodeProblems } from "./nodes.ts";
-import type { Problem } from "../../model/status/problem-schema.ts";
 import { resourceProblems } from "./resources.ts";
-import { problem } from "../table.ts";
 
 /** Critical problems first; within a level, causes before their effects. */
 export function problemsOf(status: ClusterStatus): Problem[] {

@@ -11,10 +11,8 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
-import { failedDrills } from "../standbys/evidence.ts";
-import { LocalData } from "../standbys/local-data.ts";
-import { straysIn } from "../../model/records/preflight/strays.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
+import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import {
   type Fault,
@@ -25,6 +23,8 @@ import {
 } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { failedDrills } from "../standbys/evidence.ts";
+import { LocalData } from "../standbys/local-data.ts";
 import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
 import { outageCaveats } from "./fence-risks.ts";

@@ -1,9 +1,9 @@
 // The sentences that say what a verdict rests on. The status, `what-if`, `doctor` and the console share them.
 
 import { groupBy } from "../../kernel/objects.ts";
-import { abridged, counted } from "../../model/values/wording.ts";
 import type { StyledText } from "../../model/status/format.ts";
 import type { Evidence } from "../../model/status/readiness-schema.ts";
+import { abridged, counted } from "../../model/values/wording.ts";
 
 const MAX_NAMES = 8;
 /** Of each kind. */

@@ -2,9 +2,9 @@
 // runtime/advice/forecast/assess.ts.
 
 import { append } from "../../kernel/objects.ts";
-import { formatRoughDuration } from "../../model/values/duration.ts";
 import { named, type StyledText } from "../../model/status/format.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
+import { formatRoughDuration } from "../../model/values/duration.ts";
 
 const MAX_LOSSES_SHOWN = 4;
 const MAX_NODES_NAMED = 8;

@@ -1,10 +1,10 @@
 // The metrics of the availability record. They are the same on every node, and survive restarts.
 
-import { type AvailabilityRecord, WINDOW_DAYS } from "../../model/records/availability/record.ts";
-import { availabilityOf, type ServiceAvailability } from "../history/availability/totals.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { type AvailabilityRecord, WINDOW_DAYS } from "../../model/records/availability/record.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { availabilityOf, type ServiceAvailability } from "../history/availability/totals.ts";
 
 const KINDS = ["planned", "unplanned"] as const;
 

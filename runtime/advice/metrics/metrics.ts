@@ -1,23 +1,23 @@
 // Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on
 // them. Units come last.
 
-import { stepsOfReport } from "../status/status-of-report.ts";
-import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { allProofs } from "../standbys/evidence.ts";
+import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import { countsAsRunning, isDisabledNode, isLeaf, isRemote } from "../../model/status/kinds.ts";
-import { problemsOf } from "../checks/status.ts";
-import { NOT_ASSESSED } from "../forecast/readiness.ts";
 import { isDegraded, isReporting } from "../../model/status/reports.ts";
 import type { Activity, ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import type { Steps } from "../../model/steps.ts";
-import { type Counts, FENCE_RESULTS, type Histogram, Statistics } from "./statistics.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { releaseVersion } from "../../os/version.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { problemsOf } from "../checks/status.ts";
+import { NOT_ASSESSED } from "../forecast/readiness.ts";
+import { allProofs } from "../standbys/evidence.ts";
+import { stepsOfReport } from "../status/status-of-report.ts";
 import { availabilityMetrics } from "./availability.ts";
+import { type Counts, FENCE_RESULTS, type Histogram, Statistics } from "./statistics.ts";
 
 interface Sample {
   /** Of a histogram: _bucket, _sum, _count. */

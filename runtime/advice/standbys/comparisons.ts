@@ -9,15 +9,15 @@ import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
+import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
+import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
+import { declaredPaths, isPromotable, presencesIn, targetsOn } from "../../model/records/preflight/targets.ts";
 import { definitionOn, hasSurveys, preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import { type Fault, MISSING_FILE } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";
 import { cached, LocalData } from "./local-data.ts";
-import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
-import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
-import { declaredPaths, isPromotable, presencesIn, targetsOn } from "../../model/records/preflight/targets.ts";
 
 export const COMPARE_ACCEPT = "compare-accept";
 export const COMPARE_IGNORE = "compare-ignore";

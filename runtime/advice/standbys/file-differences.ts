@@ -1,9 +1,9 @@
 // Compares the file lists that two nodes have made for one resource. See docs/compare.md.
 
-import { compareText } from "../../model/values/text.ts";
-import { counted } from "../../model/values/wording.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { MAX_SURVEYED_FILES, type SurveyedFile, type SurveyedFiles } from "../../model/records/preflight/survey.ts";
+import { compareText } from "../../model/values/text.ts";
+import { counted } from "../../model/values/wording.ts";
 
 const PACKAGE_DIRECTORIES = ["/usr", "/lib", "/opt"];
 

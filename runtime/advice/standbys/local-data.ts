@@ -12,6 +12,16 @@ import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
+import { isAnyWithin, mountPointsOf } from "../../model/records/preflight/suppliers.ts";
+import { type DataLocation, type Survey, surveySchema } from "../../model/records/preflight/survey.ts";
+import {
+  declaredPaths,
+  hasMovingData,
+  isOnOneNode,
+  isPromotable,
+  presencesIn,
+  runnableOn,
+} from "../../model/records/preflight/targets.ts";
 import {
   definitionOn,
   hasSurveys,
@@ -22,9 +32,6 @@ import {
 } from "../../model/records/preflight.ts";
 import type { Steps } from "../../model/steps.ts";
 import { abridged, plural } from "../../model/values/wording.ts";
-import { isAnyWithin, mountPointsOf } from "../../model/records/preflight/suppliers.ts";
-import { type DataLocation, type Survey, surveySchema } from "../../model/records/preflight/survey.ts";
-import { declaredPaths, hasMovingData, isOnOneNode, isPromotable, presencesIn, runnableOn } from "../../model/records/preflight/targets.ts";
 
 const LOCAL_PATHS = "local-paths";
 /** In one message. The others follow when these are dealt with. */

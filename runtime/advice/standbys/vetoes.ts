@@ -7,10 +7,10 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { literalValue } from "../../model/cib/attribute-sets.ts";
 import { nodeStates } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { presencesIn } from "../../model/records/preflight/targets.ts";
 import { VETOES_ATTRIBUTE } from "../../model/records/resource-report.ts";
 import type { Fault } from "../../model/status/readiness-schema.ts";
 import { tryParseJson } from "../../model/values/text.ts";
-import { presencesIn } from "../../model/records/preflight/targets.ts";
 
 const vetoSchema = Type.Object({
   resource: Type.String(),

@@ -1,9 +1,9 @@
 // `systole status --check`: the problems as findings, and the counts, for monitoring systems.
 
 import { countsAsRunning, isLeaf, isRemote, promotablePrimitives } from "../../model/status/kinds.ts";
+import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { problemsOf } from "../checks/status.ts";
 import { problemLine } from "../table.ts";
-import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;

@@ -2,9 +2,9 @@
 
 import { isLeaf } from "../../model/status/kinds.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
-import { evidenceLines } from "../forecast/readiness-evidence.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import type { ResourceWord, States } from "../../model/status/states.ts";
+import { evidenceLines } from "../forecast/readiness-evidence.ts";
 
 export interface Health {
   readonly tone: "good" | "warn" | "bad";

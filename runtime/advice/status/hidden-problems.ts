@@ -1,13 +1,13 @@
 // Finds the problems of visible resources that a filtered status has lost, and replaces each by its code and severity.
 
+import { mentions, type Privileges } from "../../model/acl/privileges.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { isConnection, withMembers } from "../../model/status/kinds.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
-import { resourceProblems } from "../checks/resources.ts";
-import { problem, problemLine } from "../table.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { eachInSteps, type Steps } from "../../model/steps.ts";
-import { mentions, type Privileges } from "../../model/acl/privileges.ts";
+import { resourceProblems } from "../checks/resources.ts";
+import { problem, problemLine } from "../table.ts";
 
 export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, privileges: Privileges): Steps<Problem[]> {
   // A connection has the name of its node, and its problems are those of the node.

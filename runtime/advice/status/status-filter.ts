@@ -2,15 +2,21 @@
 // and resources come from the whole status. Names, settings and everything else come from the status of the user's view.
 
 import { given } from "../../kernel/objects.ts";
+import { mentions, type Privileges } from "../../model/acl/privileges.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { isDisabledNode, withMembers } from "../../model/status/kinds.ts";
-import { rolloutProblems } from "../../model/records/rollouts.ts";
-import { problemLine, unfenceableMessage } from "../table.ts";
-import { NOT_ASSESSED } from "../forecast/readiness.ts";
-import type { Activity, ClusterStatus, ConnectionStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
+import type {
+  Activity,
+  ClusterStatus,
+  ConnectionStatus,
+  NodeStatus,
+  ResourceStatus,
+} from "../../model/status/schema.ts";
 import { eachInSteps, type Steps } from "../../model/steps.ts";
+import { rolloutProblems } from "../checks/work.ts";
+import { NOT_ASSESSED } from "../forecast/readiness.ts";
+import { problemLine, unfenceableMessage } from "../table.ts";
 import { hiddenProblems } from "./hidden-problems.ts";
-import { mentions, type Privileges } from "../../model/acl/privileges.ts";
 
 const HIDDEN_REASON = "ACLs hide the reason";
 const HIDDEN_NODE = "a hidden node";

@@ -8,10 +8,7 @@ import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { sharedAddresses } from "../../model/cib/virtual-ips.ts";
 import { named } from "../../model/status/format.ts";
-import { failedFences } from "../checks/nodes.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
-import { quorumRuleProblems } from "../checks/quorum-rules.ts";
-import { problem } from "../table.ts";
 import type {
   ClusterStatus,
   InFlight,
@@ -20,13 +17,17 @@ import type {
   StatusEvent,
   TransitionStatus,
 } from "../../model/status/schema.ts";
-import { type StatusExtras, statusSteps } from "../../model/status.ts";
+import type { StatusExtras } from "../../model/status.ts";
 import { runToCompletion, type Steps } from "../../model/steps.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { sharedPlugs, unfenceableNodes } from "../../services/fence-coverage.ts";
 import { advisesRecoveryByText, isQuotedByText } from "../../protocol/older-texts.ts";
+import { sharedPlugs, unfenceableNodes } from "../../services/fence-coverage.ts";
+import { failedFences } from "../checks/nodes.ts";
+import { quorumRuleProblems } from "../checks/quorum-rules.ts";
+import { problem } from "../table.ts";
+import { examinedStatus } from "./examined-status.ts";
 
 /** Servers that are powered on together come up within this time of each other. It affects only the status text. */
 export const ORDINARY_START_MS = 5 * 60_000;
@@ -60,17 +61,17 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     ...(report.transition === undefined ? {} : { transition: transitionOf(report.transition) }),
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(overdueCall)],
     plugins: pluginsOf(report),
-    problems: [
-      ...daemonProblems(report),
-      ...quorumRuleProblems(report.cib, isPairStuck(report, moment), report.standing?.view.backendVotes),
-      ...report.transport.peers.flatMap((peer) => peerProblems(report, peer)),
-      ...sharedPlugs(report.cib, moment, names).map((text) => problem("plug-shared", text)),
-      ...sharedAddresses(configurationAt(report.cib, moment)).map((text) => problem("address-shared", text)),
-      ...pluginProblems(report),
-    ],
   };
+  const ofNode = [
+    ...daemonProblems(report),
+    ...quorumRuleProblems(report.cib, isPairStuck(report, moment), report.standing?.view.backendVotes),
+    ...report.transport.peers.flatMap((peer) => peerProblems(report, peer)),
+    ...sharedPlugs(report.cib, moment, names).map((text) => problem("plug-shared", text)),
+    ...sharedAddresses(configurationAt(report.cib, moment)).map((text) => problem("address-shared", text)),
+    ...pluginProblems(report),
+  ];
 
-  const status = yield* statusSteps(report.cib, report.standing, extras);
+  const status = yield* examinedStatus(report.cib, report.standing, extras, ofNode);
   return {
     ...status,
     quorum: { ...status.quorum, ...given({ reason: reasonWithoutView(report), waitingFor: awaitedAtStart(report) }) },

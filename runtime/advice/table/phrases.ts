@@ -1,9 +1,9 @@
 // The parts of sentences from which table.ts composes its problems.
 
 import { commandLine } from "../../model/command-line.ts";
-import { capitalized, plural } from "../../model/values/wording.ts";
 import { failedOperationTexts, named, sentence } from "../../model/status/format.ts";
 import type { ClusterStatus, FailedOperation, Failure, FencingRecord, NodeStatus } from "../../model/status/schema.ts";
+import { capitalized, plural } from "../../model/values/wording.ts";
 
 /** More stopped resources than this probably have a common cause, and are one problem. */
 export const MAX_SINGLE_STOPPED = 3;

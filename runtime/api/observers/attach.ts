@@ -1,10 +1,10 @@
 // Attaches the observers of a node's host, and gives the rest of the node their answers: each with what stands in for
 // it while its observer is disabled. See docs/internals/observers.md.
 
-import type { Element } from "../../kernel/cib/element.ts";
-import { recordSince } from "../../advice/history/availability/totals.ts";
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
+import { recordSince } from "../../advice/history/availability/totals.ts";
 import { Recorder } from "../../advice/history/recorder/recorder.ts";
+import type { Element } from "../../kernel/cib/element.ts";
 import { freeMiB, watchDiskSpace } from "../../node/diagnostics/disk-space.ts";
 import { watchForeignManagers } from "../../node/diagnostics/foreign-cluster-manager.ts";
 import { EventHistory } from "../../node/events/event-history.ts";
@@ -17,8 +17,8 @@ import type { Log } from "../../os/log.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { EventQuery } from "../../protocol/peer/events.ts";
 import type { OwnEvent } from "../../services/messages.ts";
-import { ReadinessService, type ReadinessServiceDeps } from "./readiness.ts";
 import { observePreflights, type PreflightObserverDeps } from "./preflights.ts";
+import { ReadinessService, type ReadinessServiceDeps } from "./readiness.ts";
 
 interface ReportingDeps extends PreflightObserverDeps, ReadinessServiceDeps {
   readonly observers: Observers;

@@ -3,11 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assess } from "../../advice/forecast/assess.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
+import { metricSteps } from "../../advice/metrics/metrics.ts";
+import type { Counts } from "../../advice/metrics/statistics.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import type { Steps } from "../../model/steps.ts";
 import { optionsAt } from "../../node/planner/plans.ts";
-import type { Counts } from "../../advice/metrics/statistics.ts";
 import { nowMs } from "../../os/clock.ts";
 import { SLICE_MS } from "../../os/concurrency.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -15,7 +16,6 @@ import type { StatusReport } from "../../protocol/control/schema.ts";
 import { findOutages } from "../../services/alerts/outages.ts";
 import type { OutageQuery } from "../../services/messages.ts";
 import { disturbances, type Schedule, schedule } from "../../services/scheduler/mod.ts";
-import { metricSteps } from "../../advice/metrics/metrics.ts";
 import { placementsOf } from "../placement-reasons.ts";
 
 /** No further loss is planned after this time. */

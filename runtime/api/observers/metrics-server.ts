@@ -2,11 +2,11 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { Statistics } from "../../advice/metrics/statistics.ts";
 import { METRICS_USER } from "../../model/acl/rules.ts";
 import { LONGEST_WINDOW_MS } from "../../model/records/availability/record.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { ObserverScope } from "../../node/observers.ts";
-import { Statistics } from "../../advice/metrics/statistics.ts";
 import { errorText } from "../../os/errors.ts";
 import type { Log } from "../../os/log.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";

@@ -1,13 +1,14 @@
 // Observes whether resources could start on this node, and on the remote nodes that it owns.
 
+import { type PreflightDeps, Preflights } from "../../advice/standbys/rounds/preflights.ts";
+import { watchPrimaryReports } from "../../advice/standbys/rounds/primary-reports.ts";
+import { openPreflights } from "../../advice/standbys/rounds/remote-preflights.ts";
 import { PREFLIGHT_ATTRIBUTE } from "../../model/records/preflight.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import type { NodeHost } from "../../node/node-host.ts";
 import type { ObserverScope } from "../../node/observers.ts";
-import { type PreflightDeps, Preflights } from "../../advice/standbys/rounds/preflights.ts";
-import { watchPrimaryReports } from "../../advice/standbys/rounds/primary-reports.ts";
-import { type CheckedNode, openPreflights } from "../../advice/standbys/rounds/remote-preflights.ts";
+import type { CheckedNode } from "../../node/remote/links.ts";
 import { collectPending } from "../../node/rpc/pending.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { momentNow } from "../../os/time-zone.ts";

@@ -1,9 +1,13 @@
 // Connects the readiness assessment to a running node: one member computes it, and sends it to all.
 
-import { withRedactedTexts } from "../../client/redacted.ts";
+import { Announcements } from "../../advice/forecast/assessment/announcements.ts";
+import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
+import { ReadinessBoard } from "../../advice/forecast/assessment/board.ts";
+import type { Confirmations } from "../../advice/forecast/assessment/confirmations.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
-import type { NodeId } from "../../kernel/membership/view.ts";
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
+import { withRedactedTexts } from "../../client/redacted.ts";
+import type { NodeId } from "../../kernel/membership/view.ts";
 import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
@@ -15,10 +19,6 @@ import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Publication } from "../../protocol/peer/readiness.ts";
 import { fencingBoard } from "../fencing-board.ts";
 import type { JobRunner } from "./job-runner.ts";
-import { Announcements } from "../../advice/forecast/assessment/announcements.ts";
-import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
-import { ReadinessBoard } from "../../advice/forecast/assessment/board.ts";
-import type { Confirmations } from "../../advice/forecast/assessment/confirmations.ts";
 
 export interface ReadinessServiceDeps {
   readonly host: NodeHost;

@@ -1,8 +1,8 @@
 // The demo's operator actions: configures the cluster, moves the web server, and checks that everything runs.
 
 import { randomUUID } from "node:crypto";
-import type { Connection } from "../../client/connection.ts";
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import type { Connection } from "../../client/connection.ts";
 import { parseXml } from "../../formats/xml.ts";
 import { coordinatorOf } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -1,9 +1,9 @@
 // Implements `systole explain` and `resource why`: reads a CIB, runs the scheduler with explanations, and prints the
 // report.
 
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { explanationLines, reportOn } from "../../client/explain.ts";
 import { queryReport } from "../../client/session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { makePatchset } from "../../kernel/cib/patchset.ts";

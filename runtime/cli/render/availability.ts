@@ -1,9 +1,9 @@
 // Renders the availability of the services, and their outages.
 
-import type { AvailabilityReport } from "../../client/diagnostics/availability.ts";
 import { formatAvailability, formatTotal, STATE_LABELS } from "../../advice/history/availability/format.ts";
 import { downtimeIn } from "../../advice/history/availability/totals.ts";
 import { formatRange } from "../../advice/history/incidents/format.ts";
+import type { AvailabilityReport } from "../../client/diagnostics/availability.ts";
 import { timeText } from "./incident.ts";
 import { columns, type RenderOptions, span, wrap } from "./text.ts";
 

@@ -1,6 +1,5 @@
 // Renders the list of incidents, and one incident as a waterfall.
 
-import type { FoundIncident, IncidentList } from "../../client/diagnostics/incidents.ts";
 import {
   formatDowntime,
   formatElapsed,
@@ -12,6 +11,7 @@ import {
   resourceOutcome,
 } from "../../advice/history/incidents/format.ts";
 import type { Incident, Step } from "../../advice/history/incidents/types.ts";
+import type { FoundIncident, IncidentList } from "../../client/diagnostics/incidents.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { columns, displayWidth, line, type RenderOptions, span, wrap } from "./text.ts";
 

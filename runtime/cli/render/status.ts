@@ -1,6 +1,9 @@
 // Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from
 // runtime/model/status/.
 
+import { clusterRemarks } from "../../advice/checks/cluster.ts";
+import { readinessLines } from "../../advice/forecast/readiness.ts";
+import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
 import { attributeRows } from "../../model/status/attributes.ts";
 import {
   clockTime,
@@ -18,9 +21,6 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
-import { clusterRemarks } from "../../advice/checks/cluster.ts";
-import { readinessLines } from "../../advice/forecast/readiness.ts";
-import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
 import {
   degradations,
   degradationText,

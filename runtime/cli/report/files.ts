@@ -1,7 +1,7 @@
 // Renders the files of a report archive.
 
-import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { formatXml } from "../../formats/xml.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { atMoment } from "../../node/diagnostics/node-report.ts";

@@ -1,5 +1,6 @@
 // Selects the findings that a change warns of: those that it adds, and all those of a whole file.
 
+import { configurationFindings, type Depth, type Finding, UNPLACED } from "../../advice/checks/configuration/list.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { subtree } from "../../model/cib/elements.ts";
@@ -7,7 +8,6 @@ import { configSection } from "../../model/cib/sections.ts";
 import type { Problem } from "../../model/validate/problem.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { CibPair } from "./types.ts";
-import { configurationFindings, type Depth, type Finding, UNPLACED } from "../../advice/checks/configuration/list.ts";
 
 /** Words a finding with its place in a file. */
 export type Format = (problem: Problem<string>) => string;

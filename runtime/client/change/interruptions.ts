@@ -1,5 +1,9 @@
 // Estimates how long a change interrupts each service: its transition is laid out in time like that of a failover.
 
+import { isFence, serviceChanges } from "../../advice/forecast/changes.ts";
+import { Durations } from "../../advice/forecast/durations.ts";
+import { readServices } from "../../advice/forecast/services.ts";
+import { layOut } from "../../advice/forecast/timeline.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
@@ -9,13 +13,9 @@ import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { OPERATIONS_PER_NODE } from "../../services/controller/transition/pending-operations.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import type { TransitionGraph } from "../../services/transition.ts";
+import type { Connection } from "../connection.ts";
 import { scheduleChanged } from "./plan.ts";
 import type { CibPair, Interruption } from "./types.ts";
-import type { Connection } from "../connection.ts";
-import { isFence, serviceChanges } from "../../advice/forecast/changes.ts";
-import { Durations } from "../../advice/forecast/durations.ts";
-import { readServices } from "../../advice/forecast/services.ts";
-import { layOut } from "../../advice/forecast/timeline.ts";
 
 const HISTORY_MS = 90 * 86_400_000;
 /** The node waits at most half of this for its peers. */

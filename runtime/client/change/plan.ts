@@ -1,6 +1,7 @@
 // Plans a change. The scheduler runs on the changed and on the current CIB, so that what would happen anyway is not
 // attributed to the change.
 
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { runTransition } from "../../formats/simulate/run-transition.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
@@ -22,7 +23,6 @@ import { isProbe } from "../../services/controller/transition/operations.ts";
 import { type PlannedAction, type Schedule, schedule } from "../../services/scheduler/mod.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { withoutEnded } from "../left-running.ts";
-import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { causedRollouts } from "./rollouts.ts";
 import type { CibPair, Plan } from "./types.ts";

@@ -1,14 +1,14 @@
 // Finds the running services that a change sends to a node where they cannot start, or lack data or files, and
 // those that it stops or demotes where they would not start again.
 
+import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
+import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
-import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
 import { runToCompletion } from "../../model/steps.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
 import type { CibPair } from "./types.ts";

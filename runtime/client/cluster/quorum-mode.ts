@@ -1,5 +1,7 @@
 // Shows, previews and changes the quorum mode.
 
+import { fenceProspect } from "../../advice/forecast/fencing.ts";
+import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../../advice/forecast/survivors.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { given } from "../../kernel/objects.ts";
 import { configuredVotes, effectiveQuorum, modeOf } from "../../kernel/quorum/effective.ts";
@@ -15,8 +17,6 @@ import type { Binder } from "../binding/binder.ts";
 import { disruptions } from "../change/plan.ts";
 import { usage } from "../errors.ts";
 import { queryReport, type Session } from "../session.ts";
-import { fenceProspect } from "../../advice/forecast/fencing.ts";
-import { membersOf, type QuorumInput, quorumConfigOf, survivorsOf } from "../../advice/forecast/survivors.ts";
 
 /** Covers the node's own timeouts for all stages, and for a return to the previous mode. */
 const CHANGE_TIMEOUT_MS = 150_000;

@@ -1,5 +1,6 @@
 // Switches the unfenced mode.
 
+import { quorumConfigOf } from "../../advice/forecast/survivors.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { unfencedEdits, unfencedObstacle } from "../../model/unfenced.ts";
@@ -8,7 +9,6 @@ import { momentNow } from "../../os/time-zone.ts";
 import { admitUnfenced } from "../../services/unfenced.ts";
 import { Change } from "../change/change.ts";
 import { queryReport, type Session } from "../session.ts";
-import { quorumConfigOf } from "../../advice/forecast/survivors.ts";
 
 export interface UnfencedOptions {
   /** The mode takes resources that are not stateless, also later. */

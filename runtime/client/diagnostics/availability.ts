@@ -1,9 +1,9 @@
 // Reads the availability record, and sums it up for each service.
 
-import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import { availabilityOf, type ServiceAvailability } from "../../advice/history/availability/totals.ts";
 import { baseId, primitivesIn } from "../../model/cib/resources.ts";
 import { findResource, resourcePlaces } from "../../model/edits/plan.ts";
+import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import { compareNames } from "../../model/values/text.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";

@@ -1,5 +1,8 @@
 // Compares the files of services between their nodes, and declares differences as intended. See docs/compare.md.
 
+import { connectedRemotes } from "../../advice/forecast/remote-nodes.ts";
+import { membersOf } from "../../advice/forecast/survivors.ts";
+import { COMPARE_ACCEPT, COMPARE_IGNORE, type Comparison, Comparisons } from "../../advice/standbys/comparisons.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
@@ -7,7 +10,6 @@ import type { ConfiguredResource } from "../../model/cib/resources.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { metaEdits } from "../../model/edits/meta.ts";
 import { allNodes, type EditResult, findResource, joinPlans, plan, planInTurn } from "../../model/edits/plan.ts";
-import { COMPARE_ACCEPT, COMPARE_IGNORE, type Comparison, Comparisons } from "../../advice/standbys/comparisons.ts";
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import { declaredPaths } from "../../model/records/preflight/targets.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
@@ -18,8 +20,6 @@ import { Change } from "../change/change.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import type { Session } from "../session.ts";
-import { connectedRemotes } from "../../advice/forecast/remote-nodes.ts";
-import { membersOf } from "../../advice/forecast/survivors.ts";
 import { joinedReport, renewChecks } from "./what-if.ts";
 
 export interface ComparisonReport {

@@ -1,17 +1,26 @@
 // Cluster health check: collects each member's findings, compares clocks and releases, and adds the problems in the
 // status.
 
+import { isKnownToRun } from "../../advice/checks/cluster.ts";
+import {
+  type Finding as ConfigurationFinding,
+  configurationFindings,
+  UNPLACED,
+} from "../../advice/checks/configuration/list.ts";
+import { settingsWithoutEffect } from "../../advice/checks/configuration/unused.ts";
+import { mixedBuilds } from "../../advice/checks/mixed-builds.ts";
+import { problemsOf } from "../../advice/checks/status.ts";
+import { clockFaults } from "../../advice/forecast/clocks.ts";
+import { fencingRisksOf } from "../../advice/forecast/fencing-readiness.ts";
+import { vetoesIn } from "../../advice/standbys/vetoes.ts";
+import { findingsOf } from "../../advice/status/check.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import { type ProblemCode, problem as problemOf } from "../../advice/table.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
-import { vetoesIn } from "../../advice/standbys/vetoes.ts";
-import { findingsOf } from "../../advice/status/check.ts";
-import { isKnownToRun } from "../../advice/checks/cluster.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
-import { problemsOf } from "../../advice/checks/status.ts";
-import { type ProblemCode, problem as problemOf } from "../../advice/table.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
-import { settingsWithoutEffect } from "../../advice/checks/configuration/unused.ts";
 import type { Problem as ConfigurationProblem } from "../../model/validate/problem.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
@@ -21,15 +30,10 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Finding } from "../../protocol/peer/health-check.ts";
 import { problemsOf as agentProblems } from "../change/agent-check.ts";
-import type { Connection } from "../connection.ts";
-import { type Finding as ConfigurationFinding, configurationFindings, UNPLACED } from "../../advice/checks/configuration/list.ts";
 import { placedText } from "../change/configuration-warnings.ts";
+import type { Connection } from "../connection.ts";
 import { readStatus, withAssessment } from "../read-status.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
-import { clockFaults } from "../../advice/forecast/clocks.ts";
-import { fencingRisksOf } from "../../advice/forecast/fencing-readiness.ts";
-import { mixedBuilds } from "../../advice/checks/mixed-builds.ts";
 
 const ABSENCES: ReadonlySet<string> = new Set<ProblemCode>(["node-offline", "node-left-running"]);
 const OUTAGES: ReadonlySet<string> = new Set<ProblemCode>([

@@ -1,11 +1,11 @@
 // Who hears whom on each link, from every member's own measurements.
 
+import { LOST_LINK_MS } from "../../advice/status/status-of-report.ts";
 import { given } from "../../kernel/objects.ts";
 import { hasCode } from "../../os/errors.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { queryReport } from "../session.ts";
-import { LOST_LINK_MS } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 /** On other backends, the links belong to their own daemon, and Systole sees none of them. */

@@ -1,6 +1,9 @@
 // What-if analysis of a running cluster: collects its state, its recorded durations and the readings of its fence
 // devices. Changes nothing.
 
+import { asLostNode } from "../../advice/forecast/remote-nodes.ts";
+import type { JoinedReport, LostNode } from "../../advice/forecast/survivors.ts";
+import type { WhatIfReport } from "../../advice/forecast/types.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -18,9 +21,6 @@ import { readFencingBoard } from "../fencing.ts";
 import { queryReport } from "../session.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { observationsOf } from "./observations.ts";
-import { asLostNode } from "../../advice/forecast/remote-nodes.ts";
-import type { JoinedReport, LostNode } from "../../advice/forecast/survivors.ts";
-import type { WhatIfReport } from "../../advice/forecast/types.ts";
 
 const HISTORY_MS = 365 * 86_400_000;
 /** The node waits at most half of this for its peers. */

@@ -1,21 +1,21 @@
 // Carries a drill out. Each step is one expiring move, which the cluster completes by itself: a caller that dies leaves
 // nothing stopped.
 
+import { checkText } from "../../advice/forecast/readiness-evidence.ts";
+import { isBannedByFailure } from "../../advice/standbys/evidence.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { childNamed, type Element, sameElement } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { configSection } from "../../model/cib/sections.ts";
 import { deleteConstraint, plan as editPlan } from "../../model/edits/plan.ts";
-import { isBannedByFailure } from "../../advice/standbys/evidence.ts";
-import { checkText } from "../../advice/forecast/readiness-evidence.ts";
 import { listed } from "../../model/values/wording.ts";
 import { hasCode, refused, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
 import type { Applied, Progress } from "../change/types.ts";
+import { renewChecks } from "../diagnostics/what-if.ts";
 import { queryReport, type Session } from "../session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { watch } from "../watch.ts";
-import { renewChecks } from "../diagnostics/what-if.ts";
 import { type Baseline, type Deviation, deviation, measureGap } from "./checks.ts";
 import { recordDrill } from "./results.ts";
 import {

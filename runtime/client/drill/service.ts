@@ -1,13 +1,13 @@
 // The subject of a drill: a resource with all that moves with it, and what keeps it from a node. No I/O.
 
+import { knownFaults } from "../../advice/standbys/known-faults.ts";
+import { LocalData } from "../../advice/standbys/local-data.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { partnersOf, prerequisitesOf } from "../../model/dependencies.ts";
 import { activeHosts, expiryAt, hostOf, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
-import { knownFaults } from "../../advice/standbys/known-faults.ts";
-import { LocalData } from "../../advice/standbys/local-data.ts";
 import { patchRecordOf } from "../../model/records/patch-turn.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
 import { isConnection } from "../../model/status/kinds.ts";

@@ -1,5 +1,8 @@
 // What the other nodes lose when a member leaves: their quorum, or the means to fence one another.
 
+import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../../advice/forecast/survivors.ts";
+import type { Finding } from "../../advice/forecast/types.ts";
+import { someNames } from "../../advice/forecast/wording.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
@@ -8,17 +11,14 @@ import { nodeState } from "../../model/cib/status-section.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { hasTieBreakerByText } from "../../protocol/older-texts.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import { INCARNATION } from "../../services/controller/status/node-states.ts";
 import { fenceTargets, usableLevels } from "../../services/fence-coverage.ts";
 import type { ApplyOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
-import { hasTieBreakerByText } from "../../protocol/older-texts.ts";
-import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { observationsOf } from "../diagnostics/observations.ts";
-import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../../advice/forecast/survivors.ts";
-import type { Finding } from "../../advice/forecast/types.ts";
-import { someNames } from "../../advice/forecast/wording.ts";
+import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 
 /** The members that have announced their stop, by a transient attribute. */
 export function stoppingNodes({ nodes, standing, cib }: StatusReport): StatusReport["nodes"] {

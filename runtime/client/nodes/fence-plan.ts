@@ -1,14 +1,14 @@
 // Predicts what follows if an operator fences a node.
 
+import { type Effect, type Finding, isOutage } from "../../advice/forecast/types.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
 import { leftRunningText, named } from "../../model/status/format.ts";
 import { orThrow } from "../../os/errors.ts";
 import type { Harm } from "../change/approval.ts";
 import type { Connection } from "../connection.ts";
+import { whatIf } from "../diagnostics/what-if.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, queryReport } from "../session.ts";
-import { type Effect, type Finding, isOutage } from "../../advice/forecast/types.ts";
-import { whatIf } from "../diagnostics/what-if.ts";
 import { departureDangers, quorumInputOf } from "./departure.ts";
 
 export interface FencePlan {

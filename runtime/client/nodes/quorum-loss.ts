@@ -1,5 +1,6 @@
 // Predicts whether the other nodes lose quorum when the connected node stops, and what that does to their services.
 
+import { membersOf, type NamedNode, startsAlone, survivorsOf } from "../../advice/forecast/survivors.ts";
 import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import { type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
@@ -8,7 +9,6 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Connection } from "../connection.ts";
 import { isLeftOn, leftRunning } from "../left-running.ts";
-import { membersOf, type NamedNode, startsAlone, survivorsOf } from "../../advice/forecast/survivors.ts";
 import { quorumInputOf, stoppingNodes } from "./departure.ts";
 
 /**

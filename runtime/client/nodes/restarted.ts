@@ -1,7 +1,7 @@
 // Warnings about members that answer, and wait for their fence.
 
-import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { someNames } from "../../advice/forecast/wording.ts";
+import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 
 export const FENCE_REMEDY = 'Run "systole status" to see what holds up the fence.';
 

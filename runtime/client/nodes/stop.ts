@@ -1,6 +1,7 @@
 // Stops the connected node. Every check is best effort: a node that cannot report its state must still be stoppable.
 
 import { randomUUID } from "node:crypto";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { editNodeState, withTransientAttribute } from "../../formats/simulate/status-edit.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { emptyCib } from "../../kernel/cib/version.ts";
@@ -18,7 +19,6 @@ import { leftRunning } from "../left-running.ts";
 import { membersBelow, refuseOlderNodes, STOP_LEVEL } from "../older-nodes.ts";
 import { restartDangers } from "../remote/unseen.ts";
 import { queryCib, queryReport, type Session } from "../session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import { stoppingNodes, warnOfDeparture } from "./departure.ts";

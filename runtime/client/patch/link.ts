@@ -1,6 +1,7 @@
 // The connection to the node that is patched. It outlasts restarts of that node, and changes of the coordinator.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { type ErrorCode, refused, SystoleError } from "../../os/errors.ts";
 import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { thisUser } from "../caller.ts";
@@ -9,7 +10,6 @@ import { connectApi } from "../connection.ts";
 import { quorumInputOf } from "../nodes/departure.ts";
 import type { Obstacle } from "../resources/rolling-steps.ts";
 import { createSession, pendingParams, type Session } from "../session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 import { type State, temporary } from "./obstacles.ts";

@@ -1,8 +1,9 @@
 // Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O.
 
+import type { QuorumInput } from "../../advice/forecast/survivors.ts";
+import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { standbyEdits } from "../../model/edits/cluster.ts";
-import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { cloneOf, runnableOn, targetsOn } from "../../model/records/preflight/targets.ts";
 import { isChecked, preflightOf } from "../../model/records/preflight.ts";
 import { reportAttribute } from "../../model/records/resource-report.ts";
@@ -21,7 +22,6 @@ import type { Obstacle } from "../resources/rolling-steps.ts";
 import { type Failure, FailureLog } from "../wait/failures.ts";
 import { pendingWork } from "../wait/idle.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
-import type { QuorumInput } from "../../advice/forecast/survivors.ts";
 
 /** The cluster as the node to be patched sees it. */
 export interface State extends QuorumInput {

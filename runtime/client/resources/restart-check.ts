@@ -1,14 +1,14 @@
 // Preconditions of a restart: it is not deferred, and not known to end with a service that cannot start.
 
+import { restartFaults } from "../../advice/standbys/restarts.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
-import { restartFaults } from "../../advice/standbys/restarts.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { refused, SystoleError } from "../../os/errors.ts";
+import { hasFailedReloadByText, unstartableByText } from "../../protocol/older-texts.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { type Unmanaged, unmanagedIn } from "../change/deferred-restarts.ts";
 import type { Check } from "../change/types.ts";
-import { hasFailedReloadByText, unstartableByText } from "../../protocol/older-texts.ts";
 import { queryCib, type Session } from "../session.ts";
 import { Snapshot } from "../wait/snapshot.ts";
 

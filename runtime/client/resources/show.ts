@@ -1,6 +1,8 @@
 // Describes resources and fence devices. Secrets are redacted for root too, because this output gets pasted into
 // tickets.
 
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { type ConfiguredResource, fenceDevicesOf, readResources } from "../../model/cib/resources.ts";
@@ -15,9 +17,7 @@ import { define } from "../../services/scheduler/read.ts";
 import { secretNames } from "../config/secret-names.ts";
 import type { Connection } from "../connection.ts";
 import { withRedactedTexts } from "../redacted.ts";
-import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { queryReport } from "../session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { type Readings, resourceDetails, withMembers } from "./details.ts";
 
 /** Without an id, all resources or all devices. */

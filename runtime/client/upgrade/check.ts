@@ -1,13 +1,13 @@
 // Checks a running cluster, with the code of this release, before the connected node restarts with that release.
 // It changes nothing. See docs/internals/findings.md.
 
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { MIN_MEMBER_LEVEL, PREVIOUS_RELEASE } from "../../kernel/release.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { releaseVersion } from "../../os/version.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { absenceFindings, stateFindings } from "./cluster.ts";
 import { planFindings, verifyFindings } from "./configuration.ts";

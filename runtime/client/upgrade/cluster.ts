@@ -1,14 +1,14 @@
 // Finds whether the cluster can spare the connected node for its upgrade now.
 
-import { commandLine } from "../../model/command-line.ts";
 import { problemsOf } from "../../advice/checks/status.ts";
+import { fencingRisksOf } from "../../advice/forecast/fencing-readiness.ts";
 import type { ProblemCode } from "../../advice/table.ts";
+import { commandLine } from "../../model/command-line.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { mayRebalance, STICKINESS } from "../cluster/stickiness.ts";
 import type { Connection } from "../connection.ts";
 import { findingOf } from "../diagnostics/doctor.ts";
-import { fencingRisksOf } from "../../advice/forecast/fencing-readiness.ts";
 import { ignoring } from "../errors.ts";
 import { stoppingNodes } from "../nodes/departure.ts";
 import { checkQuorumLoss } from "../nodes/quorum-loss.ts";

@@ -1,5 +1,6 @@
 // Finds whether the connected node would start with this release, and could manage its services again.
 
+import { missingServices } from "../../advice/checks/configuration/programs.ts";
 import { childNamed, element } from "../../kernel/cib/element.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { loadConfig } from "../../node/config/config.ts";
@@ -9,7 +10,6 @@ import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { problemsOf } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
-import { missingServices } from "../../advice/checks/configuration/programs.ts";
 import { activeServices, isLeftOn } from "../left-running.ts";
 import { blocker, type UpgradeFinding, warning } from "./types.ts";
 

@@ -1,10 +1,10 @@
 // The loop of all operations that wait: reads the status after each push, reports progress, and ends with the verdict.
 
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { CibPair, WaitOptions } from "../change/types.ts";
 import type { Connection } from "../connection.ts";
 import { pendingParams } from "../session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";
 import type { Goal } from "./goal.ts";

@@ -1,11 +1,11 @@
 // Waits until the cluster has nothing left to do, whoever has caused the work.
 
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
-import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import { pendingParams } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { watch } from "../watch.ts";

@@ -1,5 +1,6 @@
 // A snapshot of the cluster for waiting: what runs where, and what the scheduler would do next.
 
+import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -17,8 +18,8 @@ import { nodeStates } from "../../model/cib/status-section.ts";
 import { hostOf } from "../../model/edits/move.ts";
 import { findResource } from "../../model/edits/plan.ts";
 import { historiesOf, recordedResult } from "../../model/history/entries.ts";
-import { isConnection, isObserved } from "../../model/status/kinds.ts";
 import { publishedRollouts, type Rollout } from "../../model/records/rollouts.ts";
+import { isConnection, isObserved } from "../../model/status/kinds.ts";
 import type { Activity, ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -29,7 +30,6 @@ import {
   type Schedule,
   schedule,
 } from "../../services/scheduler/mod.ts";
-import { scheduleOptionsAt } from "../../advice/schedule-options.ts";
 
 /** Whether plans assume that it runs there: it has not failed, and its node is not unclean. */
 export const isRunning = ({ role, failed, unclean }: Activity): boolean => role !== "Stopped" && !failed && !unclean;

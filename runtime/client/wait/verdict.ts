@@ -1,11 +1,11 @@
 // Decides from successive snapshots whether a wait has succeeded, has failed or goes on. It has no I/O and no clock.
 
+import { failedFences } from "../../advice/checks/nodes.ts";
 import { childNamed, sameElement } from "../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../kernel/cib/version.ts";
 import { outermostResources } from "../../model/edits/selection.ts";
 import { pendingAttributes } from "../../model/pending-attributes.ts";
 import { isObserved } from "../../model/status/kinds.ts";
-import { failedFences } from "../../advice/checks/nodes.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { GraphAction } from "../../services/transition.ts";

@@ -27,9 +27,9 @@ import { redactPasswordsInValue } from "../embedded-passwords.ts";
 import { oneLine } from "../one-line.ts";
 import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf } from "../plugins/traits.ts";
-import type { Survey } from "./preflight/survey.ts";
 import { isSecretName } from "../values/secret-name.ts";
 import { compareText, tryParseJson } from "../values/text.ts";
+import type { Survey } from "./preflight/survey.ts";
 
 export const PREFLIGHT_ATTRIBUTE = "systole-preflight";
 

@@ -6,12 +6,12 @@ import * as Type from "typebox";
 import { Check } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
-import { checksumOf } from "../../advice/history/availability/mark-set.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import type { Moment } from "../cib/moment.ts";
+import { checksumOf } from "../values/checksum.ts";
+import { compareText, tryParseJson } from "../values/text.ts";
 import { isAnyWithin, mountPointsOf } from "./preflight/suppliers.ts";
 import { surveySchema } from "./preflight/survey.ts";
-import { compareText, tryParseJson } from "../values/text.ts";
 import { definitionOn, fingerprintOn, primitivesById, recordedSurvey } from "./preflight.ts";
 import { clusterRecordEdit, PROOFS, safetyRecords } from "./safety-state.ts";
 

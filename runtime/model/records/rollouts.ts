@@ -3,8 +3,6 @@
 
 import { oneLine } from "../one-line.ts";
 import type { NodeStatus } from "../status/schema.ts";
-import type { Problem } from "../status/problem-schema.ts";
-import { problem } from "../../advice/table.ts";
 
 /** A bundle with replicas that still run with an earlier configuration. */
 export interface Rollout {
@@ -31,8 +29,4 @@ export function publishedRollouts(nodes: readonly NodeStatus[]): Rollout[] {
     if (bundle === undefined) return [];
     return { bundle, state: state === "halted" ? state : "running", text: oneLine(text, MAX_TEXT_CHARACTERS) };
   });
-}
-
-export function rolloutProblems(nodes: readonly NodeStatus[]): Problem[] {
-  return publishedRollouts(nodes).map(({ bundle, state, text }) => problem(`rollout-${state}`, bundle, text));
 }

@@ -3,14 +3,21 @@
 
 import { oneLine } from "../one-line.ts";
 import type { NodeStatus } from "../status/schema.ts";
-import type { Problem } from "../status/problem-schema.ts";
-import { problem } from "../../advice/table.ts";
 
 /** The resources of the loop, as an abridged list. Unset while there is no loop. */
 export const LOOP_ATTRIBUTE = "systole-transition-loop";
 
 /** The attribute of a former coordinator is outdated: a successor of an earlier release does not remove it. */
-export function loopProblems(nodes: readonly NodeStatus[]): Problem[] {
+export function loopingResources(nodes: readonly NodeStatus[]): string | undefined {
   const resources = nodes.find(({ coordinator }) => coordinator)?.attributes[LOOP_ATTRIBUTE];
-  return resources === undefined ? [] : [problem("transition-loop", oneLine(resources))];
+  return resources === undefined ? undefined : oneLine(resources);
+}
+
+/** For the event, and for the problem in the status. */
+export function describeLoop(resources: string) {
+  const title = `The cluster repeats the same actions on ${resources}`;
+  const cause = "No new failure or change explains that, so it is a bug in the scheduler or in an agent.";
+  const fix =
+    'Save the evidence with "systole report". "systole resource unmanage ID" then ends the actions on a resource.';
+  return { title, cause, fix, message: `${title}. ${cause} ${fix}` };
 }

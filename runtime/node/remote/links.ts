@@ -6,8 +6,14 @@ import type { LinkMethod, LinkParams, LinkResult } from "../../protocol/remote/m
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../services/remote/contract.ts";
 import type { KeyChange, RemoteKeys } from "./keys.ts";
 import type { Link } from "./link.ts";
-import type { CheckedNode } from "../../advice/standbys/rounds/remote-preflights.ts";
 import type { RemoteSession, SessionDeps } from "./session.ts";
+
+/** A connected remote node, as its preflight checks see it. */
+export interface CheckedNode {
+  readonly name: string;
+  readonly link: Pick<Link<FromDaemon, FromOwner>, "request">;
+  setAttribute(name: string, value: string | null): void;
+}
 
 export interface RemoteLinksDeps extends SessionDeps {
   readonly clusterName: string;

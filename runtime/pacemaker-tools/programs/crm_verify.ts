@@ -1,8 +1,8 @@
 // crm_verify: checks a CIB. crmsh runs it before each commit, reports each line, and refuses to commit unless it
 // succeeds. So the advice that only Systole gives is printed from -VVV on, and never fails the check.
 
-import { scheduleNow } from "../../client/change/plan.ts";
 import { namesCloneMember, OF_STATE } from "../../advice/checks/configuration/scheduler-problems.ts";
+import { scheduleNow } from "../../client/change/plan.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";

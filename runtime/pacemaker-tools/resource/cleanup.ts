@@ -2,7 +2,6 @@
 // for what has failed.
 
 import { requireUpgraded } from "../../client/older-nodes.ts";
-import { skippedByText } from "../../protocol/older-texts.ts";
 import { requestOutcome, type Session, sendRequest } from "../../client/session.ts";
 import { findNode } from "../../formats/status/conditions.ts";
 import { type Resource, rootOf, shownId } from "../../formats/status/resources.ts";
@@ -15,6 +14,7 @@ import { nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
 import { compareText } from "../../model/values/text.ts";
+import { skippedByText } from "../../protocol/older-texts.ts";
 import { isDown } from "../../services/controller/status/node-states.ts";
 import { failure, type Handler, type ResourceCall } from "./call.ts";
 import { type Failure, failedOperations, failureAttributes, operationKey } from "./fail-counts.ts";

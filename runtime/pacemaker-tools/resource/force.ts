@@ -4,10 +4,10 @@
 // time, and the cluster probes afterwards, so that it knows what runs. A plugin keeps its state in the node, so only
 // the cluster can start it.
 
+import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { cleanupResources } from "../../client/resources/control.ts";
 import { checkDebugStart } from "../../client/resources/debug.ts";
 import { queryReport, type Session, sendRequest } from "../../client/session.ts";
-import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { QUERY_TIMEOUT_MS } from "../../client/timeouts.ts";
 import { failuresIn, failureText } from "../../client/wait/failures.ts";
 import { awaitIdle } from "../../client/wait/idle.ts";

@@ -4,7 +4,12 @@ import { Check } from "typebox/schema";
 import { given } from "../../kernel/objects.ts";
 import { redactPasswordsInValue } from "../../model/embedded-passwords.ts";
 import { oneLine } from "../../model/one-line.ts";
-import { type DataLocation, type FilesRequest, type Survey, surveySchema } from "../../model/records/preflight/survey.ts";
+import {
+  type DataLocation,
+  type FilesRequest,
+  type Survey,
+  surveySchema,
+} from "../../model/records/preflight/survey.ts";
 import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";

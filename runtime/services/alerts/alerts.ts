@@ -19,7 +19,6 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { isBookkeeping } from "../../model/passive-attributes.ts";
 import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
-import { PlannedWork } from "./planned-work.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
 import type { OutageQuery, OutagesFound } from "../messages.ts";
@@ -46,6 +45,7 @@ import {
   withPlanned,
 } from "./events.ts";
 import { Outages } from "./outage-tracker.ts";
+import { PlannedWork } from "./planned-work.ts";
 import { Recipient } from "./recipient.ts";
 import { REMOTE_NODE_ID, RemoteNodeAlerts } from "./remote-nodes.ts";
 import { alertsSection, isWanted, readSinks, type Sink } from "./sinks.ts";

@@ -14,8 +14,8 @@ import { REFUSED_PREFIX, readRefusedWrites, refusalText } from "../../model/reco
 import { REPORT_PREFIX, readReport } from "../../model/records/resource-report.ts";
 import { readHistory } from "../../model/status/history.ts";
 import { isReporting } from "../../model/status/reports.ts";
-import type { PlannedWork } from "./planned-work.ts";
 import { OWNER, remoteStates } from "../remote/node-state.ts";
+import type { PlannedWork } from "./planned-work.ts";
 
 /**
  * A report is also removed when its instance fails or stops, and that reaches the CIB a moment before the result of the

@@ -1,8 +1,6 @@
 // The queries of the timeline: a page of events, incidents and availability. They carry the wording of the commands.
 
 import * as Type from "typebox";
-import { missingNodes, openIncidents as readOpenIncidents } from "../../client/diagnostics/incidents.ts";
-import { given } from "../../kernel/objects.ts";
 import { formatAvailability, formatTotal, STATE_LABELS } from "../../advice/history/availability/format.ts";
 import {
   formatDowntime,
@@ -15,6 +13,8 @@ import {
 } from "../../advice/history/incidents/format.ts";
 import { union } from "../../advice/history/incidents/periods.ts";
 import type { HistoryEvent, Incident, IncidentSummary } from "../../advice/history/incidents/types.ts";
+import { missingNodes, openIncidents as readOpenIncidents } from "../../client/diagnostics/incidents.ts";
+import { given } from "../../kernel/objects.ts";
 import { closed } from "../../model/values/schema.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { shownEvent } from "../shown-event.ts";

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Worker } from "node:worker_threads";
+import { Statistics } from "../../../runtime/advice/metrics/statistics.ts";
 import { JobRunner } from "../../../runtime/api/observers/job-runner.ts";
 import { type Job, runJob } from "../../../runtime/api/observers/jobs.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { BUILD } from "../../../runtime/node/planner/plans.ts";
-import { Statistics } from "../../../runtime/advice/metrics/statistics.ts";
 import { startOrdinaryWorker } from "../../../runtime/os/threads.ts";
 import { scaleCib } from "../../bench/scale-cib.ts";
 import { observedSnapshot, service, settledCluster } from "../../unit/advice/forecast/fixtures.ts";

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
 import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { neverRun, withNewResources } from "../../../runtime/model/records/never-run.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
-import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
 import { DELISTING_DELAY_MS } from "../../../runtime/services/controller/planning/new-resources.ts";
 import { Cluster } from "../../unit/services/cluster.ts";
 import { Site } from "./site.ts";

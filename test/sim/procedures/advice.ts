@@ -1,12 +1,12 @@
 // Reads `systole status` of a simulated node, and follows the commands in it.
 
+import { problemsOf } from "../../../runtime/advice/checks/status.ts";
 import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { given } from "../../../runtime/kernel/objects.ts";
 import { effectiveQuorum } from "../../../runtime/kernel/quorum/effective.ts";
 import { FEATURE_LEVEL } from "../../../runtime/kernel/release.ts";
 import { recordedRules } from "../../../runtime/model/records/quorum.ts";
 import type { Problem } from "../../../runtime/model/status/problem-schema.ts";
-import { problemsOf } from "../../../runtime/advice/checks/status.ts";
 import { quorumUnder, recountVotes } from "../../../runtime/services/validation.ts";
 import type { Computer } from "../computer.ts";
 import { acceptLoss, changeRoster, confirmOff, remove, replace, setMode } from "./commands.ts";

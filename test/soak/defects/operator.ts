@@ -1,10 +1,10 @@
 // Asks the commands that are judged, on the active node, and classifies their answers.
 
 import assert from "node:assert/strict";
+import type { NodeLoss, WhatIfReport } from "../../../runtime/advice/forecast/types.ts";
 import type { ComparisonReport } from "../../../runtime/client/diagnostics/compare.ts";
 import type { Checkup } from "../../../runtime/client/diagnostics/doctor.ts";
 import type { DrillResult } from "../../../runtime/client/drill/types.ts";
-import type { NodeLoss, WhatIfReport } from "../../../runtime/advice/forecast/types.ts";
 import { eventually } from "../../eventually.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";
 import type { Site } from "./site.ts";

@@ -2,9 +2,9 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { MAX_MARKS } from "../../../runtime/advice/history/availability/mark-set.ts";
 import { HISTORY_CHANGES } from "../../../runtime/kernel/cib/history.ts";
 import { RECENT_REQUESTS } from "../../../runtime/kernel/cib/log.ts";
-import { MAX_MARKS } from "../../../runtime/advice/history/availability/mark-set.ts";
 import type { Mark } from "../../../runtime/model/records/availability/marks.ts";
 import type { ClusterEvent } from "../../../runtime/services/messages.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";

@@ -3,8 +3,8 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connectApi } from "../../../runtime/client/connection.ts";
 import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
+import { connectApi } from "../../../runtime/client/connection.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../runtime/model/status/schema.ts";
 import { PROGRAM } from "../../lab/cluster.ts";
 import { execute, Guest, type Lab, note, until } from "./lab.ts";

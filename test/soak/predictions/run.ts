@@ -1,8 +1,8 @@
 // One run: asks for the assessment, causes the faults under a client, and compares both with what that client saw.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { AvailabilityReport } from "../../../runtime/client/diagnostics/availability.ts";
 import type { WhatIfReport } from "../../../runtime/advice/forecast/types.ts";
+import type { AvailabilityReport } from "../../../runtime/client/diagnostics/availability.ts";
 import type { Outage } from "../../../runtime/model/records/availability/record.ts";
 import type { Verdict } from "../../../runtime/model/status/readiness-schema.ts";
 import { eventually } from "../../eventually.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { parseXml } from "../../../runtime/formats/xml.ts";
 import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
+import { statusWithProblems } from "./examined.ts";
 
 const state = (id: number, online: boolean, resources = ""): string =>
   `<node_state id="${id}" uname="n${id}" in_ccm="${online}" crmd="${online ? "online" : "offline"}" join="${online ? "member" : "down"}" expected="${online ? "member" : "down"}"><lrm id="${id}"><lrm_resources>${resources}</lrm_resources></lrm></node_state>`;
@@ -18,7 +18,7 @@ function status(states: string, meta = "", wrap = (primitive: string) => primiti
   const cib = parseXml(
     `<cib epoch="3" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1"><configuration><crm_config/><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes><resources>${web}${power}</resources><constraints/></configuration><status>${states}</status></cib>`,
   );
-  const found = clusterStatus(cib);
+  const found = statusWithProblems(cib);
   return { ...found, quorum: { ...found.quorum, quorate: true, primary: true, established: true } };
 }
 

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
-import { parseXml } from "../../../runtime/formats/xml.ts";
 import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
-import type { Readiness } from "../../../runtime/model/status/readiness-schema.ts";
+import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
 import { BUCKETS_MS, MAX_AGENTS, Statistics } from "../../../runtime/advice/metrics/statistics.ts";
+import { parseXml } from "../../../runtime/formats/xml.ts";
+import type { Readiness } from "../../../runtime/model/status/readiness-schema.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
 import type { FenceRecord } from "../../../runtime/services/fencer/types.ts";
 

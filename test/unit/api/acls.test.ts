@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { AclGate, allowsMetrics, type Identity } from "../../../runtime/api/acl/gate.ts";
 import type { Call } from "../../../runtime/api/acl/limited.ts";
 import { type ApiHandlers, openApiServer } from "../../../runtime/api/server.ts";
@@ -13,7 +14,6 @@ import { setProperty } from "../../../runtime/client/options.ts";
 import { restartResources, stopResources } from "../../../runtime/client/resources/control.ts";
 import { deleteResources } from "../../../runtime/client/resources/delete.ts";
 import { createSession, type Session } from "../../../runtime/client/session.ts";
-import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { missingGrants } from "../../../runtime/advice/checks/configuration/missing-grants.ts";
 import { Refusals, type RefusalsHost } from "../../../runtime/api/remote/refusals.ts";
 import { type RemoteToolDeps, RemoteTools } from "../../../runtime/api/remote/tools.ts";
 import { refusalOf } from "../../../runtime/api/remote/write-policy.ts";
-import { checkVetoes } from "../../../runtime/client/change/veto.ts";
-import { missingGrants } from "../../../runtime/advice/checks/configuration/missing-grants.ts";
 import { commandWarnings } from "../../../runtime/client/change/configuration-warnings.ts";
+import { checkVetoes } from "../../../runtime/client/change/veto.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import { versionOf } from "../../../runtime/kernel/cib/version.ts";

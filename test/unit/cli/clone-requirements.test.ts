@@ -8,9 +8,9 @@ import { childNamed, element, sameElement } from "../../../runtime/kernel/cib/el
 import { type Agents, configurationOf } from "../../../runtime/model/as-code/build.ts";
 import { describeConfiguration } from "../../../runtime/model/as-code/describe.ts";
 import type { Part } from "../../../runtime/model/as-code/document.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { checkUse, type Lookup } from "../../../runtime/plugin-host/catalogue/use-check.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { FakeNode } from "./fake-node.ts";
 
 const NOTIFY = { notify: "true" };
@@ -75,7 +75,7 @@ test("the user's value wins with a warning, and the suggested command resolves t
   assert.deepEqual([code, notifyOf(node)], [0, ["false"]]);
   const used = [{ plugin: "ocf:systole:redis", state: "running" as const, cloneMeta: NOTIFY }];
   const problems = () =>
-    clusterStatus(node.cib, undefined, { plugins: { confinement: "sandboxed", held: "", used } }).problems;
+    statusWithProblems(node.cib, undefined, { plugins: { confinement: "sandboxed", held: "", used } }).problems;
   const command = /"systole (resource update .*?)"/.exec(out)?.[1] ?? "none";
   assert.deepEqual(
     problems().map((text) => text.includes(command)),
@@ -211,7 +211,7 @@ test("a promotable unit that was forced stays valid and editable, with a warning
   const node = await startNode(t);
   assert.equal((await node.run(`${UNIT} --promotable --force`)).code, 0);
   assert.equal((await node.run("resource update unit-clone --meta clone-max=1")).code, 0);
-  assert.ok(clusterStatus(node.cib).reportedProblems?.some(({ code }) => code === "not-promotable"));
+  assert.ok(statusWithProblems(node.cib).reportedProblems?.some(({ code }) => code === "not-promotable"));
 
   const { code, out } = await node.run("cib verify - --json", { stdin: (await node.run("cib query")).out });
   assert.deepEqual([code, out.match(/not-promotable/g)?.length], [0, 1]);

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
 import { MarkSet } from "../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../runtime/advice/history/availability/replayer.ts";
 import type { HistoryEvent } from "../../../runtime/advice/history/incidents/types.ts";
+import type { IncidentList } from "../../../runtime/client/diagnostics/incidents.ts";
 import { allPages } from "../../docs/pages.ts";
 import { at, LOSS, RECOVERY, START_EPOCH_MS } from "../advice/history/incidents/histories.ts";
 import { FakeNode } from "./fake-node.ts";

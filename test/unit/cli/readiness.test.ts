@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { NOT_ASSESSED, readinessLines } from "../../../runtime/advice/forecast/readiness.ts";
 import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
 import { departureDangers } from "../../../runtime/client/nodes/departure.ts";
 import { planFence } from "../../../runtime/client/nodes/fence-plan.ts";
-import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
-import { NOT_ASSESSED, readinessLines } from "../../../runtime/advice/forecast/readiness.ts";
 import type { Readiness } from "../../../runtime/model/status/readiness-schema.ts";
 import { twoNodesProblems } from "../../../runtime/model/two-nodes.ts";
 import { snapshotOf as consoleSnapshot } from "../../../runtime/web/snapshot.ts";

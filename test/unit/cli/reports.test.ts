@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { instanceText } from "../../../runtime/model/status/reports.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { CIB_TEXT, FakeNode } from "./fake-node.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type Connection, connectApi } from "../../../runtime/client/connection.ts";
 import { quorumInputOf } from "../../../runtime/client/nodes/departure.ts";
-import { FakeNode } from "../cli/fake-node.ts";
 import { service, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
+import { FakeNode } from "../cli/fake-node.ts";
 
 /** How the problem `two-nodes` begins at feature level 5. */
 const RELEASED = {

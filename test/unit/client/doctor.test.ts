@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
 import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
+import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
 import { location, service, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 
 const LOCAL_VERSION = "1.2.3+1a2b3c4";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dueReplicas } from "../../../runtime/advice/checks/due-replicas.ts";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 
 const AGENT = 'class="ocf" provider="systole" type="stateful"';
 const digest = (intervalMs: number): string =>
@@ -32,7 +32,7 @@ function levels(second: string, constraints = ""): number[] {
     <resources><clone id="db-clone"><meta_attributes id="m"><nvpair id="m-p" name="promotable" value="true"/></meta_attributes>
     <primitive id="db" ${AGENT}><operations><op id="o" name="monitor" interval="10s"/></operations></primitive></clone></resources>
     <constraints>${constraints}</constraints></configuration><status>${nodeState(1, MONITORED, "streaming")}${second}</status></cib>`);
-  const status = clusterStatus(cib, undefined, { epochMs: 1_700_000_000_000 });
+  const status = statusWithProblems(cib, undefined, { epochMs: 1_700_000_000_000 });
   const findings = [...findingsOf(status), ...dueReplicas(cib, status)];
   return [...new Set(findings.filter(({ text }) => text.startsWith("db ")).map(({ level }) => level))];
 }

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { placementOf } from "../../../runtime/client/resources/inspect.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
-import { EPOCH_MS } from "../services/cluster.ts";
 import { location, SETTLE_MS, service, settledCluster } from "../advice/forecast/fixtures.ts";
+import { EPOCH_MS } from "../services/cluster.ts";
 
 test("a failed resource is not said to run", { timeout: 120_000 }, () => {
   const monitor = '<operations><op id="web-monitor" name="monitor" interval="2s" on-fail="block"/></operations>';

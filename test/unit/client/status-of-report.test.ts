@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { ORDINARY_START_MS, statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
-import { distrustByText, hasFailedReloadByText } from "../../../runtime/protocol/older-texts.ts";
 import { readStatus } from "../../../runtime/client/read-status.ts";
 import { withRedactedTexts } from "../../../runtime/client/redacted.ts";
-import { ORDINARY_START_MS, statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { START_OVERRIDE_COMMAND } from "../../../runtime/kernel/quorum/recovery.ts";
 import { withFailedReload } from "../../../runtime/model/history/failed-reload.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import type { StatusReport } from "../../../runtime/protocol/control/schema.ts";
+import { distrustByText, hasFailedReloadByText } from "../../../runtime/protocol/older-texts.ts";
 import { formatFalseOff } from "../../../runtime/services/fencer/trust.ts";
 import { FakeNode } from "../cli/fake-node.ts";
 

@@ -7,8 +7,8 @@ import { editNodeState, withTransientAttribute } from "../../../runtime/formats/
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { addConstraint } from "../../../runtime/model/edits/constraint-add.ts";
 import { orThrow } from "../../../runtime/os/errors.ts";
-import { file, withFiles } from "../advice/standbys/fixtures.ts";
 import { location, observedSnapshot, service, settledCluster } from "../advice/forecast/fixtures.ts";
+import { file, withFiles } from "../advice/standbys/fixtures.ts";
 
 test("only a move to the node without the file is warned of", async () => {
   const constraints = location("db", "n1", 100) + location("db", "n2", 50);

@@ -8,8 +8,16 @@ import { planFindings, verifyFindings } from "../../../runtime/client/upgrade/co
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
 import { pairs } from "../../lab/configuration.ts";
+import {
+  location,
+  lose,
+  service,
+  setAttribute,
+  setPair,
+  settledCluster,
+  snapshotOf,
+} from "../advice/forecast/fixtures.ts";
 import type { Cluster } from "../services/cluster.ts";
-import { location, lose, service, setAttribute, setPair, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 
 const cibOf = (lines: string) => cibFromLines(lines.replaceAll(";", "\n"));
 const codesOf = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);

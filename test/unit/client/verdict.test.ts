@@ -17,7 +17,7 @@ import { metaEdits } from "../../../runtime/model/edits/meta.ts";
 import { type EditResult, plan } from "../../../runtime/model/edits/plan.ts";
 import { startEdits, stopEdits } from "../../../runtime/model/edits/resource.ts";
 import { restartEdits } from "../../../runtime/model/edits/restart.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { FaultyCluster, SETTLE_MS } from "../cli/simulated-node.ts";
 import { EPOCH_MS } from "../services/cluster.ts";
 
@@ -49,7 +49,7 @@ function wait(cluster: FaultyCluster, make: (cib: Element) => EditResult, goal: 
   const verdict = new Verdict(goal, change(cluster, make), EPOCH_MS + cluster.nowMs);
   const lines: string[] = [];
   for (let polls = 0; polls < 70; polls += 1, cluster.run(polls < 20 ? 250 : 2_000)) {
-    const status = clusterStatus(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs });
+    const status = statusWithProblems(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs });
     const result = verdict.observe(new Snapshot(cluster.cib, status), cluster.nowMs);
     const own = result.state === "failed" ? [result.failure.message, ...result.failure.details] : [result.text];
     lines.push(...verdict.takeNotices(), ...own);
@@ -84,7 +84,7 @@ test("a failed reload fails a change only until a later reload has succeeded", (
     part.attributes["operation"] === "start"
       ? { ...part, attributes: { ...part.attributes, "exit-reason": "its url fails" } }
       : { ...part, children: part.children.map(withFailedReload) };
-  const snapshot = (of: Element) => new Snapshot(of, clusterStatus(of, undefined, { epochMs: EPOCH_MS }));
+  const snapshot = (of: Element) => new Snapshot(of, statusWithProblems(of, undefined, { epochMs: EPOCH_MS }));
   const [healthy, failed] = [snapshot(cib), snapshot(withFailedReload(cib))];
 
   const subject = { id: "web", isRequested: false, isEnabled: false, failures: failuresIn(failed) };
@@ -106,7 +106,10 @@ test("a stop succeeds although a start that was pending fails", () => {
   const goal: Goal = { kind: "stopped", resources: ["web"] };
   const verdict = new Verdict(goal, { before: pending(before), after: pending(after) }, EPOCH_MS);
   cluster.run(SETTLE_MS);
-  const now = new Snapshot(cluster.cib, clusterStatus(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs }));
+  const now = new Snapshot(
+    cluster.cib,
+    statusWithProblems(cluster.cib, undefined, { epochMs: EPOCH_MS + cluster.nowMs }),
+  );
   verdict.observe(now, 0);
   assert.equal(verdict.observe(now, 5_000).state, "reached");
   assert.match(verdict.takeNotices().join(), /start of web failed/);
@@ -208,7 +211,7 @@ test("a start fails if a prerequisite that was failing before keeps failing", ()
     cluster.after(3_000, crash);
   };
   crash();
-  cluster.run(10_000, () => clusterStatus(cluster.cib).failures[0]?.count > 1);
+  cluster.run(10_000, () => statusWithProblems(cluster.cib).failures[0]?.count > 1);
   cluster.agentMs.set("start mail", 15_000);
 
   expect(
@@ -220,7 +223,7 @@ test("a start fails if a prerequisite that was failing before keeps failing", ()
 
 test("a start warns of a service that has just failed repeatedly, but not after one failure or a quiet time", () => {
   const cluster = new FaultyCluster(service("web"), ON_N1);
-  const failCount = () => clusterStatus(cluster.cib).failures[0]?.count ?? 0;
+  const failCount = () => statusWithProblems(cluster.cib).failures[0]?.count ?? 0;
   const warnsAfter = (failures: number, quietMs: number) => {
     cluster.faults.add("monitor web");
     cluster.run(60_000, () => failCount() >= failures);
@@ -255,7 +258,7 @@ test("a blocked service fails the stop of its node, except in maintenance", () =
   const stateOfStop = () => {
     const { cib, nowMs } = cluster;
     const verdict = new Verdict({ kind: "shut-down", node: "n1" }, { before: cib, after: cib }, EPOCH_MS + nowMs);
-    return verdict.observe(new Snapshot(cib, clusterStatus(cib)), nowMs).state;
+    return verdict.observe(new Snapshot(cib, statusWithProblems(cib)), nowMs).state;
   };
   assert.equal(stateOfStop(), "failed");
 
@@ -277,7 +280,7 @@ test("after a failed stop, a repeated stop advises a cleanup, and not how to pro
 test("a node that has not committed the change yet gives no verdict", () => {
   const cluster = new FaultyCluster(service("web"));
   const result = change(cluster, (cib) => stopEdits(cib, "web"));
-  const stale = new Snapshot(result.before, clusterStatus(result.before));
+  const stale = new Snapshot(result.before, statusWithProblems(result.before));
   assert.equal(new Verdict(SETTLED, result, EPOCH_MS).observe(stale, 0).state, "waiting");
 });
 

@@ -6,13 +6,13 @@ import fc from "fast-check";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { childNamed, type Element } from "../../../runtime/kernel/cib/element.ts";
 import { cycleWarnings } from "../../../runtime/model/order-cycles.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { runToCompletion } from "../../../runtime/model/steps.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
 import { schedule } from "../../../runtime/services/scheduler/schedule.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 import { runs } from "../../runs.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 
 const primitives = (...ids: string[]): string =>
   ids.map((id) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`).join("");
@@ -59,7 +59,7 @@ test("a cycle is one warning of the validation, and a problem in the status", ()
   const [problem, ...others] = validateCib(cib);
   assert.deepEqual([problem?.severity, problem?.code, problem?.id, others], ["warning", "order-cycle", "g-a", []]);
   assert.match(problem?.text ?? "", /a -> b -> g -> g1 -> a \(a-b, b-g, group g, g-a\)/);
-  assert.ok(clusterStatus(cib).problems.includes(problem?.text ?? ""));
+  assert.ok(statusWithProblems(cib).problems.includes(problem?.text ?? ""));
 });
 
 const STOPS = 'first-action="stop" symmetrical="false"';

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
 import type { Departure } from "../../../runtime/kernel/membership/view.ts";
 import type { QuorumState } from "../../../runtime/kernel/messages.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
 import { nodeLabel } from "../../../runtime/model/status/format.ts";
 import { degradations } from "../../../runtime/model/status/reports.ts";
 import { resourceLabel } from "../../../runtime/model/status/resource-label.ts";
 import type { ResourceStatus } from "../../../runtime/model/status/schema.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 
 const ONLINE = 'in_ccm="true" crmd="online" join="member" expected="member"';
 const GONE = 'in_ccm="false" crmd="offline" join="down"';
@@ -59,10 +59,10 @@ function quorumState(members: readonly number[], departures: readonly Departure[
 }
 
 const states = (document: Element, now?: QuorumState): string[] =>
-  clusterStatus(document, now).nodes.map((one) => one.state);
+  statusWithProblems(document, now).nodes.map((one) => one.state);
 const find = (tree: readonly ResourceStatus[], id: string): ResourceStatus | undefined =>
   tree.flatMap((one) => [one, find(one.members, id)]).find((one) => one?.id === id);
-const web = (document: Element) => find(clusterStatus(document).resources, "web");
+const web = (document: Element) => find(statusWithProblems(document).resources, "web");
 
 describe("nodes", () => {
   test("as the status section has them", () => {
@@ -100,7 +100,7 @@ describe("nodes", () => {
 
   test("a node that was lost with an active resource may still run it", () => {
     const running = history("web", operation("start", 0));
-    const status = clusterStatus(cib(node(1, ONLINE) + node(2, `${GONE} expected="down"`, running)));
+    const status = statusWithProblems(cib(node(1, ONLINE) + node(2, `${GONE} expected="down"`, running)));
     assert.equal(status.nodes[1]?.state, "unclean");
     assert.equal(status.nodes[1]?.reason, "web may still be active there");
   });
@@ -108,7 +108,7 @@ describe("nodes", () => {
   test("a node that has left its services running for an upgrade is not shown as lost", () => {
     const kept = `<transient_attributes id="2"><instance_attributes id="s2"><nvpair id="m" name="maintenance" value="true"/></instance_attributes></transient_attributes><lrm `;
     const gone = node(2, `${GONE} expected="down"`, history("web", operation("start", 0)));
-    const status = clusterStatus(
+    const status = statusWithProblems(
       cib(node(1, ONLINE, history("power", operation("start", 0))) + gone.replace("<lrm ", kept)),
     );
     const [second, running] = [status.nodes[1], find(status.resources, "web")];
@@ -117,7 +117,11 @@ describe("nodes", () => {
     assert.equal(resourceLabel(running).text, "Started n2 (left running on n2)");
     assert.equal(second.state, "unclean", "as released");
     assert.equal(findingsOf(status)[0]?.level, 1);
-    assert.equal(clusterStatus(cib(node(1, ONLINE) + gone)).nodes[1]?.leftRunning, undefined, "this one is fenced");
+    assert.equal(
+      statusWithProblems(cib(node(1, ONLINE) + gone)).nodes[1]?.leftRunning,
+      undefined,
+      "this one is fenced",
+    );
   });
 
   test("a resource is stopped only when each node on which it could run has probed it", () => {
@@ -137,7 +141,7 @@ describe("nodes", () => {
       "web",
       operation("start", 0) + operation("stop", 1, 'call-id2="7"').replace('call-id="5"', 'call-id="7"'),
     );
-    const status = clusterStatus(cib(node(1, ONLINE, stuck) + node(2, ONLINE)));
+    const status = statusWithProblems(cib(node(1, ONLINE, stuck) + node(2, ONLINE)));
     assert.equal(status.nodes[0]?.state, "unclean");
     assert.equal(status.nodes[0]?.reason, "web could not be stopped there");
   });
@@ -168,7 +172,7 @@ describe("resources", () => {
   });
 
   test("a running resource that is not configured is an orphan", () => {
-    const { resources } = clusterStatus(cib(node(1, ONLINE, history("old", operation("start", 0)))));
+    const { resources } = statusWithProblems(cib(node(1, ONLINE, history("old", operation("start", 0)))));
     assert.deepEqual(
       resources.filter((one) => one.orphan).map((one) => one.id),
       ["old"],
@@ -178,8 +182,8 @@ describe("resources", () => {
   test("a failure expires after failure-timeout", () => {
     const timeout = '<nvpair id="g1" name="failure-timeout" value="60s"/>';
     const document = cib(node(1, ONLINE, history("web", operation("start", 1, 'last-rc-change="1000"'))), timeout);
-    assert.equal(clusterStatus(document, undefined, { epochMs: 1_030_000 }).failedOperations.length, 1);
-    assert.equal(clusterStatus(document, undefined, { epochMs: 1_061_000 }).failedOperations.length, 0);
+    assert.equal(statusWithProblems(document, undefined, { epochMs: 1_030_000 }).failedOperations.length, 1);
+    assert.equal(statusWithProblems(document, undefined, { epochMs: 1_061_000 }).failedOperations.length, 0);
   });
 });
 
@@ -191,7 +195,7 @@ test("node states match Pacemaker's in nearly all reference cases", { skip: skip
   for (const file of readdirSync(CASES).filter((name) => name.endsWith(".summary"))) {
     const [text = ""] = readFileSync(join(CASES, file), "utf8").split("Transition Summary");
     const document = parseXml(readFileSync(join(CASES, file.replace(".summary", ".xml")), "utf8"));
-    const judged = new Map(clusterStatus(document).nodes.map((one) => [one.name, one.state]));
+    const judged = new Map(statusWithProblems(document).nodes.map((one) => [one.name, one.state]));
     for (const [, kind = "", names = ""] of text.matchAll(/\* (Online|OFFLINE): \[ (.*) \]/g)) {
       const wanted = kind === "Online" ? ["online", "shutting-down"] : ["offline"];
       for (const name of names.split(" ")) {
@@ -213,13 +217,15 @@ test("an ineffective setting in a configuration from Pacemaker is reported as a 
     /(<primitive id="web"[^>]*)\/>/,
     `$1><operations>${monitors}</operations></primitive>`,
   );
-  const { problems } = clusterStatus(parseXml(text));
+  const { problems } = statusWithProblems(parseXml(text));
   assert.match(problems.join("\n"), /"a" and "b" are both a monitor every 10.*nothing monitors web/);
 });
 
 test("a degraded service runs, and its reason is shown", () => {
   const monitor = operation("monitor", 190, 'exit-reason="half full"').replace('interval="0"', 'interval="1000"');
-  const status = clusterStatus(cib(node(1, ONLINE, history("web", operation("start", 0).replace("5", "4") + monitor))));
+  const status = statusWithProblems(
+    cib(node(1, ONLINE, history("web", operation("start", 0).replace("5", "4") + monitor))),
+  );
   const web = status.resources.flatMap(({ members }) => members).find(({ id }) => id === "web");
   assert.ok(web);
   assert.deepEqual(status.failedOperations, []);
@@ -279,7 +285,7 @@ test("after each change, the status equals one computed without caches", () => {
   const clone = (inside: string) =>
     `<clone id="c">${inside}<primitive id="db" template="t">${monitor("own", "Promoted")}</primitive></clone>`;
   let now = cib(node(1, ONLINE, history("db", operation("start", 0))));
-  let before = clusterStatus(now);
+  let before = statusWithProblems(now);
   for (const changes of [
     [template(""), clone("")],
     [clone(meta("promotable", "true"))],
@@ -294,8 +300,8 @@ test("after each change, the status equals one computed without caches", () => {
     );
     assert.ok(edited.ok);
     now = edited.cib;
-    const status = clusterStatus(now);
-    assert.deepEqual(status, clusterStatus(structuredClone(now)));
+    const status = statusWithProblems(now);
+    assert.deepEqual(status, statusWithProblems(structuredClone(now)));
     assert.notDeepEqual(status, before, changes.join());
     before = status;
   }

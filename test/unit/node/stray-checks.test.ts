@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/advice/standbys/rounds/preflights.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { nodeState } from "../../../runtime/model/cib/status-section.ts";
 import { straysIn } from "../../../runtime/model/records/preflight/strays.ts";
-import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../runtime/advice/standbys/rounds/preflights.ts";
 import { isFailureAlert, strayChanged } from "../../../runtime/services/alerts/events.ts";
 import { StrayAlerts } from "../../../runtime/services/alerts/strays.ts";
 import { placementOf } from "../../../runtime/services/executor/placement-meta.ts";

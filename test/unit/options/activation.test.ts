@@ -11,8 +11,8 @@ import { propertyEdits } from "../../../runtime/model/edits/cluster.ts";
 import { type EditResult, plan } from "../../../runtime/model/edits/plan.ts";
 import { dormantSetting } from "../../../runtime/model/records/activation.ts";
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { guardChange } from "../../../runtime/services/guard.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { type Parts, POWER } from "./configuration.ts";
 import { cibOf, FORMED, Machines } from "./machines.ts";
 
@@ -51,7 +51,7 @@ for (const [name, value, counts] of LATE) {
     const stored = cibOf({ ...file, properties: { ...FORMED, ...file.properties } });
     const command = `systole property set ${name} ${value}`;
     const stateOf = (cib: Element) => {
-      const isReported = clusterStatus(cib).problems.some((text) => text.includes(command));
+      const isReported = statusWithProblems(cib).problems.some((text) => text.includes(command));
       assert.notEqual(counts(read(cib)), isReported);
       return isReported ? "dormant" : "active";
     };

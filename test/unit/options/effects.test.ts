@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { settingsWithoutEffect } from "../../../runtime/advice/checks/configuration/unused.ts";
 import { configurationAt } from "../../../runtime/model/cib/configuration.ts";
 import { momentAt } from "../../../runtime/model/cib/moment.ts";
-import { settingsWithoutEffect } from "../../../runtime/advice/checks/configuration/unused.ts";
 import {
   OPERATION_META_DESCRIPTIONS,
   type OptionDescription,

@@ -7,9 +7,9 @@ import { parseXml } from "../../../runtime/formats/xml.ts";
 import { CONSTRAINTS } from "../../../runtime/model/cib/sections.ts";
 import { UNFENCED } from "../../../runtime/model/cib/unfenced-mode.ts";
 import { plan } from "../../../runtime/model/edits/plan.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { readCluster } from "../../../runtime/services/scheduler/read.ts";
 import { md5Hex } from "../../../runtime/sim/hashes.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { EPOCH_MS } from "../services/cluster.ts";
 import { clone, prefers, service, type Values } from "./configuration.ts";
 import { FORMED } from "./machines.ts";
@@ -30,7 +30,7 @@ function stopped(host: number, properties: Values = {}): Running {
 
 const constraint = (xml: string) => plan([{ edit: "put", parent: CONSTRAINTS, element: parseXml(xml) }], "");
 
-const isReported = ({ cib }: Running) => clusterStatus(cib).problems.some((text) => text.includes(RELEASE));
+const isReported = ({ cib }: Running) => statusWithProblems(cib).problems.some((text) => text.includes(RELEASE));
 
 for (const host of [1, 2]) {
   test(`The service of n${host} waits for it, and starts there on its return`, () => {
@@ -103,7 +103,7 @@ test("A lock that an earlier release has stored holds nothing", () => {
 test("The shortened CIB of what-if keeps the lock", () => {
   const { cib } = stopped(1);
   const lean = withoutIdleHistory(cib, readCluster(cib, { nowEpochSeconds: EPOCH_MS / 1000, md5Hex }));
-  assert.ok(clusterStatus(lean).problems.some((text) => text.includes(RELEASE)));
+  assert.ok(statusWithProblems(lean).problems.some((text) => text.includes(RELEASE)));
 });
 
 for (const [name, mode] of Object.entries({ "Without fencing": {}, "In the unfenced mode": { [UNFENCED]: "force" } })) {

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { verifyCib } from "../../../runtime/client/cib/verify.ts";
 import { commandWarnings, fileWarnings } from "../../../runtime/client/change/configuration-warnings.ts";
+import { verifyCib } from "../../../runtime/client/cib/verify.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { cibOf, FORMED } from "./machines.ts";
 
 const NAME = "node-pending-timeout";
@@ -31,5 +31,5 @@ test("cib verify warns of a harmless option, and the status does not", async () 
     found.map(({ severity }) => severity),
     ["warning"],
   );
-  assert.deepEqual(clusterStatus(INERT).problems, clusterStatus(PLAIN).problems);
+  assert.deepEqual(statusWithProblems(INERT).problems, statusWithProblems(PLAIN).problems);
 });

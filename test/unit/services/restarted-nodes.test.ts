@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { awaitedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
-import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import { location, service, setPair, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
 import type { Cluster } from "./cluster.ts";

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { clusterRemarks } from "../../../runtime/advice/checks/cluster.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
@@ -11,12 +12,11 @@ import { evaluateView } from "../../../runtime/kernel/quorum/unfenced.ts";
 import { lastWritten } from "../../../runtime/model/cib/moment.ts";
 import { propertiesOf } from "../../../runtime/model/cib/properties.ts";
 import { keepSafetyState } from "../../../runtime/model/records/safety-state.ts";
-import { clusterRemarks } from "../../../runtime/advice/checks/cluster.ts";
-import { clusterStatus } from "../../../runtime/model/status.ts";
 import { twoNodesProblems, UNFENCED_COMMAND } from "../../../runtime/model/two-nodes.ts";
 import { statefulResources, unfencedEdits, unfencedMode } from "../../../runtime/model/unfenced.ts";
 import { admitUnfenced } from "../../../runtime/services/unfenced.ts";
 import { createValidator, quorumUnder } from "../../../runtime/services/validation.ts";
+import { statusWithProblems } from "../advice/examined.ts";
 import { Running } from "../options/running.ts";
 
 const NODES = [1, 2].map((id) => ({ id, name: `n${id}`, votes: 1 }));
@@ -86,7 +86,7 @@ test("only a forced mode takes other resources, at the switch and later", () => 
   assert.equal(refusal(switched(fenced, true, true), switched(fenced, true)), "unfenced-mode");
   assert.equal(refusal(cibOf(ON), cibOf(ON, DATABASE)), "unfenced-mode");
   assert.equal(refusal(cibOf(ON), cibOf(ON, primitive("vip", "ip-address"))), undefined);
-  assert.equal(clusterStatus(switched(fenced, true, true)).problems.length, 1);
+  assert.equal(statusWithProblems(switched(fenced, true, true)).problems.length, 1);
 });
 
 test("the mode refuses tickets and enabled fencing, also when forced", () => {
@@ -148,8 +148,8 @@ test("a whole configuration can set the mode, and does not end it by omission", 
 test("two nodes without fencing are told of the command, unless they are in the mode", () => {
   const namesCommand = (texts: readonly { text: string }[]) =>
     texts.some(({ text }) => text.includes(UNFENCED_COMMAND));
-  assert.ok(namesCommand(clusterRemarks(clusterStatus(cibOf({ "stonith-enabled": "false" })))));
-  assert.ok(!namesCommand(clusterRemarks(clusterStatus(cibOf(ON)))));
+  assert.ok(namesCommand(clusterRemarks(statusWithProblems(cibOf({ "stonith-enabled": "false" })))));
+  assert.ok(!namesCommand(clusterRemarks(statusWithProblems(cibOf(ON)))));
 
   for (const mode of ["fence", "majority"] as const) {
     const quorum = { ...TWO_NODE, mode };

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { releasedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
-import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { problemsOf } from "../../../runtime/advice/checks/status.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
+import { releasedFenceDangers } from "../../../runtime/client/nodes/restarted.ts";
 import {
   clone,
   location,

@@ -7,9 +7,9 @@ import type { EventCode } from "../../../kernel/event-codes.ts";
 import { isPartialView } from "../../../model/acl/partial.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
-import { ignoredOptions } from "./unused.ts";
 import type { Problem } from "../../../model/validate/problem.ts";
 import { missingGrants } from "./missing-grants.ts";
+import { ignoredOptions } from "./unused.ts";
 
 export type Finding = Problem<ProblemCode | EventCode>;
 

@@ -5,7 +5,12 @@ import type { EventCode } from "../../../kernel/event-codes.ts";
 import { locationOf, type Problem } from "../../../model/validate/problem.ts";
 import { surveyCib } from "../../../model/validate/structure.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import { type Cluster, type Problem as PlanProblem, schedule, scheduleCluster } from "../../../services/scheduler/mod.ts";
+import {
+  type Cluster,
+  type Problem as PlanProblem,
+  schedule,
+  scheduleCluster,
+} from "../../../services/scheduler/mod.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { scheduleOptionsAt } from "../../schedule-options.ts";
 

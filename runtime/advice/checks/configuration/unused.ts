@@ -7,9 +7,14 @@ import { propertiesIn } from "../../../model/cib/properties.ts";
 import { isResource } from "../../../model/cib/resources.ts";
 import { commandLine } from "../../../model/command-line.ts";
 import { dormantSettings } from "../../../model/records/activation.ts";
-import { INERT_OPERATION_META, INERT_PROPERTIES, INERT_RESOURCE_META, inertPart } from "../../../model/validate/inert-options.ts";
-import { compareText, isTrue } from "../../../model/values/text.ts";
 import { named } from "../../../model/status/format.ts";
+import {
+  INERT_OPERATION_META,
+  INERT_PROPERTIES,
+  INERT_RESOURCE_META,
+  inertPart,
+} from "../../../model/validate/inert-options.ts";
+import { compareText, isTrue } from "../../../model/values/text.ts";
 
 type Option = readonly [name: string, value: string];
 

@@ -4,16 +4,16 @@
 // The members are polled for what only they know. While that and the CIB stay the same, the result is published again
 // without planning. Nothing is stored.
 
-import { isSkewed } from "../clocks.ts";
-import type { Snapshot } from "../predict.ts";
 import type { Timers } from "../../../kernel/driver.ts";
 import { isLarge } from "../../../model/capacity.ts";
 import { subtree } from "../../../model/cib/elements.ts";
 import { configSection } from "../../../model/cib/sections.ts";
 import { patchFailure } from "../../../model/records/patch-turn.ts";
-import { NOT_ASSESSED } from "../readiness.ts";
 import type { Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
+import { isSkewed } from "../clocks.ts";
+import type { Snapshot } from "../predict.ts";
+import { NOT_ASSESSED } from "../readiness.ts";
 import { aged, type ClusterState } from "./board.ts";
 
 export const QUIET_MS = 1_000;

@@ -4,9 +4,9 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
 import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
-import { NOT_ASSESSED } from "../readiness.ts";
 import type { Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
+import { NOT_ASSESSED } from "../readiness.ts";
 import { differsForAssessment, viewKey } from "./basis.ts";
 
 export interface ClusterState {

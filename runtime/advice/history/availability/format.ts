@@ -1,7 +1,7 @@
 // The wording of availability, shared by `systole availability` and the console.
 
-import { formatRange } from "../incidents/format.ts";
 import type { StyledText } from "../../../model/status/format.ts";
+import { formatRange } from "../incidents/format.ts";
 import type { ServiceAvailability } from "./totals.ts";
 
 export const STATE_LABELS: Readonly<Record<ServiceAvailability["state"], StyledText>> = {

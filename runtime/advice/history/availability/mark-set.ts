@@ -2,6 +2,7 @@
 // added, not on their order.
 
 import { instanceKey, type Mark } from "../../../model/records/availability/marks.ts";
+import { checksumOf } from "../../../model/values/checksum.ts";
 
 /** A failover takes about one mark for each resource. */
 export const MAX_MARKS = 20_000;
@@ -159,13 +160,4 @@ function subjectOf(mark: Mark): string {
 
 function dayOf({ epochMs }: Mark): number {
   return Math.floor(epochMs / DAY_MS);
-}
-
-export function checksumOf(text: string): number {
-  let sum = 0;
-  for (let at = 0; at < text.length; at += 1) {
-    sum = Math.imul(sum ^ text.charCodeAt(at), 0x2c1b3c6d);
-    sum ^= sum >>> 15;
-  }
-  return sum >>> 0;
 }

@@ -1,10 +1,10 @@
 // Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of
 // its own unless it is a consequence of an earlier one.
 
-import { incidentId } from "../incidents/ids.ts";
 import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
-import { type Ending, Outages } from "./outages.ts";
 import type { GrowingIncident, RecordedFault } from "../../../model/records/availability/record.ts";
+import { incidentId } from "../incidents/ids.ts";
+import { type Ending, Outages } from "./outages.ts";
 
 /**
  * Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not

@@ -1,11 +1,11 @@
 // Keeps the replay of a set of marks up to date. A node asks for it after every change, and replaying a full record
 // each time would leave megabytes of garbage. So the replay continues where it was, unless a new mark alters the past.
 
+import type { Mark } from "../../../model/records/availability/marks.ts";
+import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
 import { ITEMS_PER_STEP, runToCompletion, type Steps } from "../../../model/steps.ts";
 import type { MarkSet } from "./mark-set.ts";
-import type { Mark } from "../../../model/records/availability/marks.ts";
 import { isAboutPartitions, withoutOverruledLosses } from "./partitions.ts";
-import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
 import { Replay } from "./replay.ts";
 
 interface Progress {

@@ -1,9 +1,9 @@
 // The wording of incidents, shared by `systole incident` and the console.
 
 import { given } from "../../../kernel/objects.ts";
-import type { DurationRange } from "../availability/totals.ts";
 import type { StyledText } from "../../../model/status/format.ts";
 import { plural } from "../../../model/values/wording.ts";
+import type { DurationRange } from "../availability/totals.ts";
 import type { AffectedResource, Downtime, IncidentSummary, Step, StepKind } from "./types.ts";
 
 const NARROW_MS = 100;

@@ -2,8 +2,13 @@
 // still reacting.
 
 import { given, groupBy } from "../../../kernel/objects.ts";
-import type { AvailabilityRecord, Outage, RecordedIncident, ServiceRecord } from "../../../model/records/availability/record.ts";
 import { baseId } from "../../../model/cib/resources.ts";
+import type {
+  AvailabilityRecord,
+  Outage,
+  RecordedIncident,
+  ServiceRecord,
+} from "../../../model/records/availability/record.ts";
 import { needsFence } from "../../../model/status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
 import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "./parts.ts";

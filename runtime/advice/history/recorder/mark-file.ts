@@ -4,10 +4,10 @@
 import { open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { Compile } from "typebox/compile";
-import { MAX_MARKS } from "../availability/mark-set.ts";
 import { type Mark, markSchema } from "../../../model/records/availability/marks.ts";
 import { tryParseJson } from "../../../model/values/text.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
+import { MAX_MARKS } from "../availability/mark-set.ts";
 
 const FILE = "availability.jsonl";
 

@@ -2,11 +2,11 @@
 // after each change of the view.
 
 import type { NodeId } from "../../../kernel/membership/view.ts";
-import { MarkSet } from "../availability/mark-set.ts";
 import type { Mark } from "../../../model/records/availability/marks.ts";
-import { Replayer } from "../availability/replayer.ts";
-import type { RpcParams, RpcResult } from "../../../protocol/peer/rpc.ts";
 import type { ObserverScope } from "../../../node/observers.ts";
+import type { RpcParams, RpcResult } from "../../../protocol/peer/rpc.ts";
+import { MarkSet } from "../availability/mark-set.ts";
+import { Replayer } from "../availability/replayer.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
 const BATCH_MS = 100;

@@ -2,13 +2,13 @@
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { given, memoize } from "../../../kernel/objects.ts";
-import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { isConnected, LAST_HEARD, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { transientSets } from "../../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../../model/edits/plan.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
+import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
 import { REPORT_PREFIX, readReport } from "../../../model/records/resource-report.ts";
 import { isSilent } from "../../../model/status/remote-nodes.ts";
 import { parseIntervalMs } from "../../../model/values/duration.ts";

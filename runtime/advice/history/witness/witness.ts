@@ -9,15 +9,6 @@ import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../../model/agent-names.ts";
-import {
-  instanceKey,
-  MAX_ADDRESSES,
-  MAX_PREREQUISITES,
-  type Mark,
-  type MarkOf,
-} from "../../../model/records/availability/marks.ts";
-import type { Replayer } from "../availability/replayer.ts";
-import { isWanted } from "../../../model/records/availability/wanted.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { lastWritten } from "../../../model/cib/moment.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
@@ -26,18 +17,27 @@ import { nodeState } from "../../../model/cib/status-section.ts";
 import { followersOfClone, prerequisitesOf } from "../../../model/dependencies.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { traitsOf } from "../../../model/plugins/traits.ts";
+import {
+  instanceKey,
+  MAX_ADDRESSES,
+  MAX_PREREQUISITES,
+  type Mark,
+  type MarkOf,
+} from "../../../model/records/availability/marks.ts";
+import { isWanted } from "../../../model/records/availability/wanted.ts";
 import { REPORT_PREFIX, readReport } from "../../../model/records/resource-report.ts";
 import { Configured } from "../../../model/status/configured.ts";
 import { runToCompletion } from "../../../model/steps.ts";
+import { PlannedWork } from "../../../services/alerts/planned-work.ts";
+import { latestEndEpochMs, NODE_RETURN } from "../../../services/alerts/triggers.ts";
 import { transientPairs } from "../../../services/attributes/edits.ts";
 import type { FenceRecord } from "../../../services/fencer/types.ts";
 import type { ClusterEvent } from "../../../services/messages.ts";
 import type { OperationResult } from "../../../services/operation.ts";
+import type { Replayer } from "../availability/replayer.ts";
 import { MemberWitness, type MemberWitnessConfig } from "./members.ts";
-import { PlannedWork } from "../../../services/alerts/planned-work.ts";
 import { blockagesIn, guestOf, RemoteHistories, RemoteLosses, withLostGuests } from "./remote-nodes.ts";
 import { recordedSighting, type Sighting, sightingOf } from "./sightings.ts";
-import { latestEndEpochMs, NODE_RETURN } from "../../../services/alerts/triggers.ts";
 
 export interface WitnessConfig extends MemberWitnessConfig {
   readonly self: NodeId;

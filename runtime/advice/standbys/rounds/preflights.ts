@@ -14,6 +14,7 @@ import { implyingBundle } from "../../../model/cib/implicit-resources.ts";
 import { agentOf, baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../../model/dependencies.ts";
+import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import type { StrayScope } from "../../../model/records/preflight/strays.ts";
 import { isContained, type PreflightFinding, qualified } from "../../../model/records/preflight/suppliers.ts";
 import { REFRESH_TIMEOUT_MS, type Survey } from "../../../model/records/preflight/survey.ts";
@@ -27,7 +28,6 @@ import {
   type Target,
   targetsOn,
 } from "../../../model/records/preflight/targets.ts";
-import { SLOW_OPERATIONS } from "../../../model/records/planned-work.ts";
 import {
   type Definition,
   definitionOn,
@@ -39,11 +39,11 @@ import {
 } from "../../../model/records/preflight.ts";
 import { safetyRecords } from "../../../model/records/safety-state.ts";
 import { recordProperty } from "../../../model/records/shared-record.ts";
+import { digestKey, isInDoubt, planSurvey, type SurveyPlan, withoutSecrets } from "../../../node/survey-plans.ts";
 import type { Cancel } from "../../../os/watch/source.ts";
 import type { PluginHost } from "../../../plugin-host/contracts.ts";
 import { transientAttribute, transientPairs } from "../../../services/attributes/edits.ts";
 import { StrayChecks, type StrayDeps } from "./stray-checks.ts";
-import { digestKey, isInDoubt, planSurvey, type SurveyPlan, withoutSecrets } from "../../../node/survey-plans.ts";
 
 /**
  * Changes of the CIB are collected for this long, so that nothing is read in the middle of a failover's first steps.

@@ -5,12 +5,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { presencesIn, targetsOn } from "../../../model/records/preflight/targets.ts";
 import { reportAttribute, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
+import type { AgentLink } from "../../../node/agent-link.ts";
+import type { ObserverScope } from "../../../node/observers.ts";
 import { resultWithin } from "../../../os/deadline.ts";
 import { transientAttribute } from "../../../services/attributes/edits.ts";
 import { monitoredRole } from "../../history/witness/sightings.ts";
-import type { AgentLink } from "../../../node/agent-link.ts";
 import type { StandingVetoes, VetoDeps } from "./standing-vetoes.ts";
-import type { ObserverScope } from "../../../node/observers.ts";
 
 /** Enough for a monitor that is running, and for the next. Well within the timeout of the health check. */
 const REFRESH_TIMEOUT_MS = 8_000;

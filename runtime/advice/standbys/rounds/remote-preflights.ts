@@ -4,12 +4,11 @@
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import type { PreflightFinding } from "../../../model/records/preflight/suppliers.ts";
+import type { CheckedNode } from "../../../node/remote/links.ts";
+import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
 import { errorText } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
-import type { FromDaemon, FromOwner } from "../../../protocol/remote/messages.ts";
 import { type PreflightDeps, Preflights } from "./preflights.ts";
-import type { Link } from "../../../node/remote/link.ts";
-import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
 
 /** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
 const CHECK_TIMEOUT_MS = 300_000;
@@ -21,12 +20,6 @@ export interface RemotePreflightDeps
   readonly machine: PreflightDeps["machine"] & {
     pendingAttribute(name: string, node: string): string | null | undefined;
   };
-}
-
-export interface CheckedNode {
-  readonly name: string;
-  readonly link: Pick<Link<FromDaemon, FromOwner>, "request">;
-  setAttribute(name: string, value: string | null): void;
 }
 
 const unknown = (reason: string): PreflightFinding => ({ result: { unknown: reason }, paths: [] });

@@ -12,16 +12,16 @@ import { nodeState, nodeStates } from "../../../model/cib/status-section.ts";
 import { redactPasswordsInValue } from "../../../model/embedded-passwords.ts";
 import { oneLine } from "../../../model/one-line.ts";
 import { presencesIn } from "../../../model/records/preflight/targets.ts";
-import type { Veto } from "../vetoes.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
 import { reportAttribute, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
 import { withoutOutput } from "../../../model/secrets.ts";
 import { MAX_FAULTS } from "../../../model/status/readiness-schema.ts";
 import { parseScore } from "../../../model/values/score.ts";
+import type { AgentLink } from "../../../node/agent-link.ts";
 import { reportedFailover } from "../../../protocol/failover-report.ts";
 import { transientAttribute } from "../../../services/attributes/edits.ts";
 import { YIELD_AFTER_MS } from "../../../services/executor/requests.ts";
-import type { AgentLink } from "../../../node/agent-link.ts";
+import type { Veto } from "../vetoes.ts";
 
 /** Between two questions. A refusal that lasts as long is standing. */
 export const INTERVAL_MS = 60_000;

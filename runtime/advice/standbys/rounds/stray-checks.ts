@@ -14,14 +14,19 @@ import { baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
 import { historiesOf } from "../../../model/history/entries.ts";
 import { traitValues } from "../../../model/plugins/traits.ts";
-import { STRAY_SCOPES, type StrayFinding, type StrayScope, stoppedSince } from "../../../model/records/preflight/strays.ts";
+import {
+  STRAY_SCOPES,
+  type StrayFinding,
+  type StrayScope,
+  stoppedSince,
+} from "../../../model/records/preflight/strays.ts";
 import { discoverableOn, identityOf, presencesIn, startMeta } from "../../../model/records/preflight/targets.ts";
 import { type Definition, definitionOn, primitivesById, type Stray } from "../../../model/records/preflight.ts";
+import { serviceOf } from "../../../node/survey-plans.ts";
 import type { PluginHost } from "../../../plugin-host/contracts.ts";
 import { isNative } from "../../../services/executor/ocf.ts";
 import { placementMeta } from "../../../services/executor/placement-meta.ts";
 import type { NodeKey } from "../../../services/operation.ts";
-import { serviceOf } from "../../../node/survey-plans.ts";
 
 const CONCURRENT_CHECKS = 2;
 /** A program that only tests the service's configuration can look like a copy for a moment. */

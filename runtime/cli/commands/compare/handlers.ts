@@ -1,5 +1,6 @@
 // Output of `systole compare`: the differences of each service between two nodes.
 
+import type { Comparison } from "../../../advice/standbys/comparisons.ts";
 import {
   acceptDifferences,
   type ComparisonReport,
@@ -7,7 +8,6 @@ import {
   type IntendedDifferences,
 } from "../../../client/diagnostics/compare.ts";
 import { commandLine } from "../../../model/command-line.ts";
-import type { Comparison } from "../../../advice/standbys/comparisons.ts";
 import { abridged, counted } from "../../../model/values/wording.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";

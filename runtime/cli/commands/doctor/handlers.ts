@@ -1,8 +1,8 @@
 // `systole doctor`: prints the findings of the health check.
 
-import { type Checkup, checkHealthOffline, checkup, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
 import { readinessLines } from "../../../advice/forecast/readiness.ts";
 import { differenceTexts } from "../../../advice/forecast/readiness-evidence.ts";
+import { type Checkup, checkHealthOffline, checkup, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
 import { hasCode, refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";

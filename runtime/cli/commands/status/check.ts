@@ -1,7 +1,7 @@
 // `systole status --check`: one line and an exit code, in the format of Nagios plugins.
 
-import { checkStatus, type StatusCheck } from "../../../client/diagnostics/check.ts";
 import { countOnline, countRunning, LEVELS, type Level } from "../../../advice/status/check.ts";
+import { checkStatus, type StatusCheck } from "../../../client/diagnostics/check.ts";
 import { CommandExit, reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { printable } from "../../render/text.ts";

@@ -1,5 +1,6 @@
 // Output of `systole what-if`: a line for each node, or the details of one.
 
+import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
 import {
   type Downtime,
   type Effect,
@@ -7,9 +8,8 @@ import {
   type NodeLoss,
   type WhatIfReport,
 } from "../../../advice/forecast/types.ts";
-import { whatIf } from "../../../client/diagnostics/what-if.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
-import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
+import { whatIf } from "../../../client/diagnostics/what-if.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";

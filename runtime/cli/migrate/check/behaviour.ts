@@ -1,13 +1,13 @@
 // Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster. docs/pacemaker.md has
 // them all.
 
+import { settingsWithoutEffect } from "../../../advice/checks/configuration/unused.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
 import { childrenNamed } from "../../../kernel/cib/element.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { propertiesOf } from "../../../model/cib/properties.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import { settingsWithoutEffect } from "../../../advice/checks/configuration/unused.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import { WATCHDOG } from "../../../model/watchdog.ts";
 import { wholeNumber } from "../../import/corosync-settings.ts";

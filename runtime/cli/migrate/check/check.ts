@@ -1,9 +1,9 @@
 // Checks a conversion before anything is changed: what blocks it, what will behave differently, and what happens when
 // each node is lost.
 
-import { scheduleOptionsAt } from "../../../advice/schedule-options.ts";
 import { readServices, type Services, serviceId } from "../../../advice/forecast/services.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
+import { scheduleOptionsAt } from "../../../advice/schedule-options.ts";
 import type { Simulation } from "../../../formats/simulate/report.ts";
 import { parseXml } from "../../../formats/xml.ts";
 import { childrenNamed, type Element, withChildren } from "../../../kernel/cib/element.ts";

@@ -1,7 +1,7 @@
 // Judges the status of the surveyed cluster, and carries over its tickets and transient attributes.
 
-import { type CarriedState, type CarriedTicket, transientAttributes } from "../../../client/cib/carried-state.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
+import { type CarriedState, type CarriedTicket, transientAttributes } from "../../../client/cib/carried-state.ts";
 import { findNodeState } from "../../../formats/simulate/status-edit.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibEdit } from "../../../kernel/messages.ts";

@@ -1,7 +1,7 @@
 // What a manager sees of each service on each node, and where the new manager sees something else than the old one did.
 
-import { scheduleOptionsAt } from "../../../advice/schedule-options.ts";
 import { readServices, serviceId } from "../../../advice/forecast/services.ts";
+import { scheduleOptionsAt } from "../../../advice/schedule-options.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import type { Sighting } from "./journal.ts";

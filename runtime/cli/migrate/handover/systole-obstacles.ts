@@ -2,10 +2,10 @@
 // over.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";
-import { readStatus } from "../../../client/read-status.ts";
 import type { NodeLoss } from "../../../advice/forecast/types.ts";
+import { scheduleChanged, scheduleNow, settledCib } from "../../../client/change/plan.ts";
 import { whatIfAssuming } from "../../../client/diagnostics/what-if.ts";
+import { readStatus } from "../../../client/read-status.ts";
 import { applyEdits } from "../../../kernel/cib/edits.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
 import { baseId } from "../../../model/cib/resources.ts";

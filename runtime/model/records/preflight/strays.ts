@@ -6,9 +6,9 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";
 import { idOf } from "../../cib/elements.ts";
 import { AWAITS_MIGRATION, entriesOf, FAILED_MIGRATION, historiesOf, isProbe } from "../../history/entries.ts";
-import { recordedStrays, type Stray } from "../preflight.ts";
 import { readHistory } from "../../status/history.ts";
 import { closed } from "../../values/schema.ts";
+import { recordedStrays, type Stray } from "../preflight.ts";
 
 /**
  * `light` starts no process without a sign of the service. `full` asks plugins and units. `scripts` also asks scripts,

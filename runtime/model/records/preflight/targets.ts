@@ -15,11 +15,11 @@ import { configuredNodes } from "../../cib/sections.ts";
 import { locatedResources, prerequisitesOf } from "../../dependencies.ts";
 import { historiesOf } from "../../history/entries.ts";
 import { traitsOf, traitValues } from "../../plugins/traits.ts";
-import { type Definition, definitionOn, primitivesById } from "../preflight.ts";
 import { readHistory } from "../../status/history.ts";
 import { ruleHolds } from "../../values/rule.ts";
 import { INFINITY, parseScore } from "../../values/score.ts";
 import { isPromotedRole, isTrue, parseBoolean, sameText } from "../../values/text.ts";
+import { type Definition, definitionOn, primitivesById } from "../preflight.ts";
 import { mountPointsOf } from "./suppliers.ts";
 
 /** `unsettled`: it has failed, or an operation is pending. A resource without a history has none of these. */

@@ -5,9 +5,8 @@
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { CibPath } from "../../../kernel/messages.ts";
+import { describeLoop, LOOP_ATTRIBUTE } from "../../../model/records/transition-loop.ts";
 import { named } from "../../../model/status/format.ts";
-import { LOOP_ATTRIBUTE } from "../../../model/records/transition-loop.ts";
-import { problem, problemLine } from "../../../advice/table.ts";
 import { compareText } from "../../../model/values/text.ts";
 import { attributeEdit } from "../../attributes/edits.ts";
 import { isFailure } from "../../executor/history.ts";
@@ -114,7 +113,7 @@ export class LoopDetector {
     if (names === this.#published) return;
 
     this.#publish(names, context);
-    const text = problemLine(problem("transition-loop", names));
+    const text = describeLoop(names).message;
     context.report({ kind: "transition", code: "transition-loop", text, severity: "error" });
   }
 

@@ -14,13 +14,13 @@ import { nodeStates } from "../../../model/cib/status-section.ts";
 import { isRestartDue } from "../../../model/edits/restart.ts";
 import { entriesOf, historiesOf, recordedResult } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
+import type { Rollout } from "../../../model/records/rollouts.ts";
 import {
   clusterRecordEdit,
   FORMER_CONTAINERS,
   recordNamed,
   safetyRecords,
 } from "../../../model/records/safety-state.ts";
-import type { Rollout } from "../../../model/records/rollouts.ts";
 import type { Plan } from "../../messages.ts";
 import type { Primitive } from "../../scheduler/mod.ts";
 import { changeOf, define } from "../../scheduler/read.ts";

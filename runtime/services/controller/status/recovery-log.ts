@@ -6,10 +6,10 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { groupBy } from "../../../kernel/objects.ts";
-import { isWanted } from "../../../model/records/availability/wanted.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
-import type { RecoveryCode } from "../../../advice/history/incidents/types.ts";
+import type { RecoveryCode } from "../../../model/records/availability/recovery-codes.ts";
+import { isWanted } from "../../../model/records/availability/wanted.ts";
 import { Configured } from "../../../model/status/configured.ts";
 import { runToCompletion } from "../../../model/steps.ts";
 import { abridged } from "../../../model/values/wording.ts";

@@ -3,8 +3,8 @@
 // A first plan keeps every outdated replica. If it shows that all others are healthy and stay so, a second plan replaces
 // one. Nothing is remembered, so a new coordinator, a cleanup and an undo need no rule of their own.
 
-import { named } from "../../../model/status/format.ts";
 import type { Rollout } from "../../../model/records/rollouts.ts";
+import { named } from "../../../model/status/format.ts";
 import type { Cluster } from "../compile/cluster.ts";
 import { isOutdated } from "../observe/outdated-replicas.ts";
 import { containerOf, hasFailed } from "../observe/queries.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { scheduleChanged } from "../../../../runtime/client/change/plan.ts";
 import { estimateInterruptions } from "../../../../runtime/client/change/interruptions.ts";
+import { scheduleChanged } from "../../../../runtime/client/change/plan.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { restartEdits } from "../../../../runtime/model/edits/restart.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";

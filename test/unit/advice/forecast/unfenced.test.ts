@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodeProblems } from "../../../../runtime/advice/checks/nodes.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { statusWithProblems } from "../examined.ts";
 import { location, lose, lossOf, SETTLE_MS, service, settledCluster, snapshotOf } from "./fixtures.ts";
 
 test("a member whose fence keeps failing is a critical problem, and blocks every failover", {
@@ -21,7 +21,7 @@ test("a member whose fence keeps failing is a critical problem, and blocks every
   assert.deepEqual(cluster.where("app"), []);
 
   const { cib, standing, fencingHistory } = cluster.node(1).machine;
-  const problems = nodeProblems({ ...clusterStatus(cib, standing), fencingHistory: [...fencingHistory] });
+  const problems = nodeProblems({ ...statusWithProblems(cib, standing), fencingHistory: [...fencingHistory] });
   assert.deepEqual(
     problems.filter(({ node }) => node === "n3").map(({ code, level }) => [code, level]),
     [["fence-failed", 2]],

@@ -5,8 +5,8 @@ import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { Mark } from "../../../../runtime/model/records/availability/marks.ts";
 import { MarkFile } from "../../../../runtime/advice/history/recorder/mark-file.ts";
+import type { Mark } from "../../../../runtime/model/records/availability/marks.ts";
 
 const mark = (epochMs: number): Mark => ({ kind: "disabled", resource: "web", earliestEpochMs: epochMs, epochMs });
 

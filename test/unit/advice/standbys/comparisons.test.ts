@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatMetrics } from "../../../../runtime/advice/metrics/metrics.ts";
 import { assess } from "../../../../runtime/advice/forecast/assess.ts";
-import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
+import { evidenceLines } from "../../../../runtime/advice/forecast/readiness-evidence.ts";
+import { formatMetrics } from "../../../../runtime/advice/metrics/metrics.ts";
 import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
 import { fileDifferences } from "../../../../runtime/advice/standbys/file-differences.ts";
 import { knownFaults } from "../../../../runtime/advice/standbys/known-faults.ts";
+import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { SurveyedFile } from "../../../../runtime/model/records/preflight/survey.ts";
 import { basisOf, type NodeResult, resultEdits } from "../../../../runtime/model/records/proofs.ts";
-import { evidenceLines } from "../../../../runtime/advice/forecast/readiness-evidence.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
-import { location, lossOf, observedSnapshot, service, settledCluster } from "../forecast/fixtures.ts";
 import { pairs } from "../../options/configuration.ts";
+import { location, lossOf, observedSnapshot, service, settledCluster } from "../forecast/fixtures.ts";
 import { comparedCib, file, MOMENT, withFiles } from "./fixtures.ts";
 
 const MAIN = file("/etc/main");

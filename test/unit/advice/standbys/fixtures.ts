@@ -1,14 +1,19 @@
 // A cluster of two nodes with the surveys of its resource "db".
 
 import assert from "node:assert/strict";
+import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
+import { LocalData } from "../../../../runtime/advice/standbys/local-data.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { configurationAt } from "../../../../runtime/model/cib/configuration.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
-import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
-import { LocalData } from "../../../../runtime/advice/standbys/local-data.ts";
-import type { DataLocation, Survey, SurveyedFile, SurveyedFiles } from "../../../../runtime/model/records/preflight/survey.ts";
+import type {
+  DataLocation,
+  Survey,
+  SurveyedFile,
+  SurveyedFiles,
+} from "../../../../runtime/model/records/preflight/survey.ts";
 import {
   definitionOn,
   PREFLIGHT_ATTRIBUTE,

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../../runtime/advice/standbys/rounds/preflights.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { nodeState } from "../../../../runtime/model/cib/status-section.ts";
@@ -10,7 +11,6 @@ import { isBookkeeping, withoutPassiveAttributes } from "../../../../runtime/mod
 import { SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
 import { preflightOf } from "../../../../runtime/model/records/preflight.ts";
 import { sharedRecordEdit } from "../../../../runtime/model/records/shared-record.ts";
-import { IDLE_ROUNDS, Preflights, ROUND_MS } from "../../../../runtime/advice/standbys/rounds/preflights.ts";
 import { transientPairs } from "../../../../runtime/services/attributes/edits.ts";
 
 const MOMENT = { nowEpochSeconds: 0, zoneMinutes: 0 };

@@ -1,25 +1,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
+import { countRunning, findingsOf } from "../../../../runtime/advice/status/check.ts";
 import { renderStatus } from "../../../../runtime/cli/render/status.ts";
 import { unmet } from "../../../../runtime/client/wait/goal.ts";
 import { Snapshot } from "../../../../runtime/client/wait/snapshot.ts";
 import { lastWritten } from "../../../../runtime/model/cib/moment.ts";
-import { countRunning, findingsOf } from "../../../../runtime/advice/status/check.ts";
 import { clusterNodes, runningInstances } from "../../../../runtime/model/status/instances.ts";
 import { withMembers } from "../../../../runtime/model/status/kinds.ts";
-import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
 import { HANDOVER_MS } from "../../../../runtime/model/status/remote-nodes.ts";
 import { resourceLabel } from "../../../../runtime/model/status/resource-label.ts";
 import { statesOf } from "../../../../runtime/model/status/states.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { unfenceableNodes } from "../../../../runtime/services/fence-coverage.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import { BUNDLE, GUEST, member, type Parts, pairs, power, R1, remote, remoteCib, resource } from "./remote-cibs.ts";
 
 function examine(parts: Parts, name = "r1", epochMs = 0) {
   const cib = remoteCib(parts);
   const unfenceable = runToCompletion(unfenceableNodes(cib, lastWritten(cib), ["n1", "n2", "n3"]));
-  const status = clusterStatus(cib, undefined, { unfenceable, epochMs });
+  const status = statusWithProblems(cib, undefined, { unfenceable, epochMs });
   const node = status.nodes.find((one) => one.name === name);
   const states = statesOf(status);
   const problems = problemsOf(status).map((one) => `${one.code} ${one.node ?? one.resource}`);
@@ -208,7 +208,7 @@ for (const { name, service, resources, host } of KINDS) {
 
 test("a standby does not wait for a connection", () => {
   const cib = remoteCib();
-  const snapshot = new Snapshot(cib, clusterStatus(cib));
+  const snapshot = new Snapshot(cib, statusWithProblems(cib));
   assert.deepEqual(
     ["n1", "r1"].map((node) => unmet({ kind: "vacated", node }, snapshot).length),
     [0, 1],

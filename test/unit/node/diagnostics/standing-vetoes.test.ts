@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assess } from "../../../../runtime/advice/forecast/assess.ts";
+import { INTERVAL_MS, RETRY_MS, StandingVetoes } from "../../../../runtime/advice/standbys/rounds/standing-vetoes.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import { momentAt } from "../../../../runtime/model/cib/moment.ts";
 import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
-import { INTERVAL_MS, RETRY_MS, StandingVetoes } from "../../../../runtime/advice/standbys/rounds/standing-vetoes.ts";
 import { attributeEdit } from "../../../../runtime/services/attributes/edits.ts";
 import type { AgentRequest, RequestOutcome } from "../../../../runtime/services/messages.ts";
 import { clone, observedSnapshot, setAttribute, settledCluster } from "../../advice/forecast/fixtures.ts";

@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
 import { MarkSet } from "../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../runtime/advice/history/availability/replayer.ts";
+import { watchSlowOperations } from "../../../../runtime/advice/history/recorder/slow-operations.ts";
+import { Witness } from "../../../../runtime/advice/history/witness/witness.ts";
 import { PATCH_PROPERTY, type PatchTurn } from "../../../../runtime/model/records/patch-turn.ts";
 import { PLANNED_PREFIX, SLOW_OPERATIONS } from "../../../../runtime/model/records/planned-work.ts";
 import { type Report, reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { clusterRecordEdit } from "../../../../runtime/model/records/safety-state.ts";
-import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
-import { watchSlowOperations } from "../../../../runtime/advice/history/recorder/slow-operations.ts";
 import { CATCH_UP_MS, INTERRUPTION_MS, SLOW_MS } from "../../../../runtime/services/alerts/planned-work.ts";
-import { Witness } from "../../../../runtime/advice/history/witness/witness.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import { Cluster, EPOCH_MS } from "../cluster.ts";
 
 const service = (id: string): string =>
@@ -107,7 +107,7 @@ function settled(constraint = "", configuration = CONFIGURATION) {
     },
     critical(): string[] {
       const plannedWork = machine.plannedWork(now());
-      const status = { ...clusterStatus(machine.cib, machine.standing), ...(plannedWork && { plannedWork }) };
+      const status = { ...statusWithProblems(machine.cib, machine.standing), ...(plannedWork && { plannedWork }) };
       return problemsOf(status).flatMap(({ level, code }) => (level === 2 ? code : []));
     },
   };

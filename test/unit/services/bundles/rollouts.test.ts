@@ -8,9 +8,9 @@ import { Verdict } from "../../../../runtime/client/wait/verdict.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { restartEdits } from "../../../../runtime/model/edits/restart.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
 import { MAX_FOLLOW_UP_PLANS } from "../../../../runtime/services/controller/planning/planning.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import { EPOCH_MS } from "../cluster.ts";
 import { BundleCluster } from "./bundle-cluster.ts";
 
@@ -47,7 +47,9 @@ function apply(cluster: BundleCluster, ...edits: readonly CibEdit[]): string {
 }
 
 function shown({ cib }: BundleCluster): string[] {
-  return (clusterStatus(cib).reportedProblems ?? []).map(({ code }) => code).filter((code) => /^rollout/.test(code));
+  return (statusWithProblems(cib).reportedProblems ?? [])
+    .map(({ code }) => code)
+    .filter((code) => /^rollout/.test(code));
 }
 
 describe("a new image", () => {

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasFailedReloadByText } from "../../../../runtime/protocol/older-texts.ts";
 import { element } from "../../../../runtime/kernel/cib/element.ts";
 import { failedReloads } from "../../../../runtime/model/history/failed-reload.ts";
+import { hasFailedReloadByText } from "../../../../runtime/protocol/older-texts.ts";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
 import { recordResult } from "../../../../runtime/services/executor/history.ts";
 import type { ExitStatus } from "../../../../runtime/services/executor/ocf.ts";

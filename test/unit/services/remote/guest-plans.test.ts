@@ -6,11 +6,11 @@ import { whyLines } from "../../../../runtime/client/explain.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
 import { remoteKeyName } from "../../../../runtime/model/records/cluster-secrets.ts";
 import { CLUSTER_SECRET } from "../../../../runtime/model/records/safety-state.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { startDigests } from "../../../../runtime/services/scheduler/define/changes.ts";
 import { define } from "../../../../runtime/services/scheduler/define/define.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import {
   ATTACHED,
   BUNDLE,
@@ -153,11 +153,13 @@ describe("another number of replicas", () => {
 
   test("a deleted replica is shown as a guest while it runs, and not at all afterwards", () => {
     const cib = startedUnder(cibWith(2), cibWith(1));
-    const { kind, connection } = clusterStatus(cib).nodes.find(({ name }) => name === "box-1") ?? {};
+    const { kind, connection } = statusWithProblems(cib).nodes.find(({ name }) => name === "box-1") ?? {};
     assert.deepEqual([kind, connection?.hostNode], ["guest", "n2"]);
 
     const states = [member(1), remote("box-1", [], 'in_ccm="false" node_fenced="0" systole-incarnation="1"')];
-    const { nodes } = clusterStatus(remoteCib({ properties: { "systole-voters": "1" }, resources: [BUNDLE], states }));
+    const { nodes } = statusWithProblems(
+      remoteCib({ properties: { "systole-voters": "1" }, resources: [BUNDLE], states }),
+    );
     assert.ok(!nodes.some(({ name }) => name === "box-1"));
   });
 });
@@ -176,7 +178,7 @@ describe("the state of a replica", () => {
         );
     const shownWith = (owner: number, ...members: string[]) => {
       const states = [...members, remote("box-0", ["inner"], EXPECTED.replace("1.1.7", `${owner}.1.7`))];
-      const { nodes } = clusterStatus(remoteCib({ resources: [POWER, BUNDLE], constraints: "", states }));
+      const { nodes } = statusWithProblems(remoteCib({ resources: [POWER, BUNDLE], constraints: "", states }));
       const { state, leftRunning } = nodes.find(({ name }) => name === "box-0") ?? {};
       return [state, leftRunning?.resources];
     };
@@ -195,11 +197,11 @@ describe("the state of a replica", () => {
         constraints: "",
         states: [member(1, running), member(2), member(3)],
       });
-    const unprobedOn = (cib: Element) => clusterStatus(cib).resources[0]?.members[0]?.unprobedOn;
+    const unprobedOn = (cib: Element) => statusWithProblems(cib).resources[0]?.members[0]?.unprobedOn;
     const [running, stopped] = [cibWith(REPLICA), cibWith([])];
 
     assert.deepEqual([unprobedOn(running), unprobedOn(stopped)], ["box-0", undefined]);
-    assert.match(whyLines(running, clusterStatus(running), "box").join(" "), /inner is not probed on box-0/);
+    assert.match(whyLines(running, statusWithProblems(running), "box").join(" "), /inner is not probed on box-0/);
   });
 
   test("is explained by its container if that has no node", () => {

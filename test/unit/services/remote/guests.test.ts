@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { resourceProblems } from "../../../../runtime/advice/checks/resources.ts";
+import { countRunning } from "../../../../runtime/advice/status/check.ts";
 import { refusalOf } from "../../../../runtime/api/remote/write-policy.ts";
 import { leftRunning } from "../../../../runtime/client/left-running.ts";
 import { type Element, withAttributes, withChildren } from "../../../../runtime/kernel/cib/element.ts";
-import { countRunning } from "../../../../runtime/advice/status/check.ts";
-import { resourceProblems } from "../../../../runtime/advice/checks/resources.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
 import { reachableEndpoint } from "../../../../runtime/services/remote/endpoint.ts";
 import { startDigests } from "../../../../runtime/services/scheduler/define/changes.ts";
 import { define } from "../../../../runtime/services/scheduler/define/define.ts";
 import { schedule } from "../../../../runtime/services/scheduler/schedule.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import {
   ATTACHED,
   BUNDLE,
@@ -97,7 +97,7 @@ for (const { node, on, host, service, resources, constraints } of KINDS) {
       assert.deepEqual(planOf(cibWith(member(2))), [`start ${node}`], "once the owner is fenced");
 
       for (const owner of [lostOwner, member(2)]) {
-        const shown = clusterStatus(cibWith(owner)).nodes.find(({ name }) => name === node);
+        const shown = statusWithProblems(cibWith(owner)).nodes.find(({ name }) => name === node);
         assert.equal(shown?.connection?.state, "reconnecting");
       }
     });
@@ -199,7 +199,7 @@ test("a bundle that does not serve is critical, and one that does counts once", 
   const promotable = BUNDLE.replace("<podman ", '<podman promoted-max="1" ');
   const up = [member(1, ["box-podman-0", "box-0"]), remote("box-0", ["inner"])];
   const statusOf = (bundle: string, states: readonly string[]) =>
-    clusterStatus(remoteCib({ resources: [bundle], constraints: "", states }));
+    statusWithProblems(remoteCib({ resources: [bundle], constraints: "", states }));
   const outages = (bundle: string, states: readonly string[]) =>
     resourceProblems(statusOf(bundle, states)).map(({ level }) => level);
 

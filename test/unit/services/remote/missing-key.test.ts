@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { nodeProblems } from "../../../../runtime/advice/checks/nodes.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { CibEdit } from "../../../../runtime/kernel/messages.ts";
 import { CONSTRAINTS, RESOURCES } from "../../../../runtime/model/cib/sections.ts";
 import { stopEdits } from "../../../../runtime/model/edits/resource.ts";
 import { remoteKeyName, SECRET_REQUEST, secretRecordEdit } from "../../../../runtime/model/records/cluster-secrets.ts";
-import { nodeProblems } from "../../../../runtime/advice/checks/nodes.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
 import { orThrow } from "../../../../runtime/os/errors.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import { pairs } from "../../model/status/remote-cibs.ts";
 import { CONNECTION, configuration, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
@@ -23,7 +23,7 @@ const RECONNECT = pairs("instance_attributes", "r1-p", { reconnect_interval: "20
 
 const cibOf = (cluster: RemoteCluster) => cluster.node(3).machine.cib;
 const stateOf = (cluster: RemoteCluster) =>
-  clusterStatus(cibOf(cluster)).nodes.find(({ name }) => name === "r1")?.state;
+  statusWithProblems(cibOf(cluster)).nodes.find(({ name }) => name === "r1")?.state;
 const fences = (cluster: RemoteCluster) => cluster.count({ action: "power-off", node: "r1" });
 
 function change(cluster: RemoteCluster, edits: readonly CibEdit[], id = "change"): void {
@@ -49,7 +49,7 @@ function restartWithoutKey(cluster: RemoteCluster): RemoteCluster {
 }
 
 function assertWaitsForKey(cluster: RemoteCluster, sinceMs: number): void {
-  const problems = nodeProblems(clusterStatus(cibOf(cluster))).filter(({ node }) => node === "r1");
+  const problems = nodeProblems(statusWithProblems(cibOf(cluster))).filter(({ node }) => node === "r1");
   assert.deepEqual([stateOf(cluster), fences(cluster), cluster.where("web")], ["unclean", 0, ["r1"]]);
   assert.deepEqual(
     problems.map(({ code, command }) => [code, command]),
@@ -59,7 +59,7 @@ function assertWaitsForKey(cluster: RemoteCluster, sinceMs: number): void {
   cluster.lacksKey = false;
   cluster.run(3 * SETTLE_MS);
   assert.deepEqual([stateOf(cluster), fences(cluster), cluster.where("web")], ["online", 0, ["r1"]]);
-  assert.deepEqual(clusterStatus(cibOf(cluster)).failedOperations, []);
+  assert.deepEqual(statusWithProblems(cibOf(cluster)).failedOperations, []);
   for (const resource of ["web", "vm"]) assert.equal(cluster.count({ action: "stop", resource }, sinceMs), 0, resource);
 }
 

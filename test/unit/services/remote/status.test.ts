@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { reportAttribute } from "../../../../runtime/model/records/resource-report.ts";
 import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
-import { clusterStatus } from "../../../../runtime/model/status.ts";
+import { reportAttribute } from "../../../../runtime/model/records/resource-report.ts";
+import { statusWithProblems } from "../../advice/examined.ts";
 import { configuration, DETECTION_MS, prefer, RemoteCluster, SETTLE_MS } from "./remote-cluster.ts";
 
 function running(): RemoteCluster {
@@ -13,7 +13,7 @@ function running(): RemoteCluster {
 
 function statusOf(cluster: RemoteCluster) {
   const { cib, standing } = cluster.node(1).machine;
-  return clusterStatus(cib, standing);
+  return statusWithProblems(cib, standing);
 }
 
 /** The distinct states of r1 within this time. */

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { quorumRuleProblems } from "../../../../runtime/advice/checks/quorum-rules.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
@@ -20,7 +21,6 @@ import {
   withoutExpectedVotes,
 } from "../../../../runtime/model/records/quorum.ts";
 import { type Roster, rosterEdit, rosterOf } from "../../../../runtime/model/records/roster.ts";
-import { quorumRuleProblems } from "../../../../runtime/advice/checks/quorum-rules.ts";
 import { unfencedEdits } from "../../../../runtime/model/unfenced.ts";
 import {
   arbiterEdit,

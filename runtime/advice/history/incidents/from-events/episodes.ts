@@ -1,8 +1,9 @@
 // Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and
 // the cluster's reaction.
 
+import type { RecoveryCode } from "../../../../model/records/availability/recovery-codes.ts";
 import { OPERATIONS } from "../parts.ts";
-import type { AffectedResource, Fault, RecoveryCode, Step } from "../types.ts";
+import type { AffectedResource, Fault, Step } from "../types.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** A fault this soon after a recovery belongs to it. It also keeps ids unique, which have whole seconds. */

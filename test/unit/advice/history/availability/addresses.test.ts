@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseXml } from "../../../../../runtime/formats/xml.ts";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
 import { Witness } from "../../../../../runtime/advice/history/witness/witness.ts";
+import { parseXml } from "../../../../../runtime/formats/xml.ts";
 
 const primitive = (id: string, type: string) => `<primitive id="${id}" class="ocf" provider="systole" type="${type}"/>`;
 const colocation = (id: string, score: string) =>

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
+import { Witness } from "../../../../../runtime/advice/history/witness/witness.ts";
 import { updateEdits } from "../../../../../runtime/model/edits/update.ts";
 import { type CarrierState, carrierAttribute } from "../../../../../runtime/model/records/carrier.ts";
 import { clusterRecordEdit } from "../../../../../runtime/model/records/safety-state.ts";
-import { Witness } from "../../../../../runtime/advice/history/witness/witness.ts";
 import { FaultyCluster } from "../../../cli/simulated-node.ts";
 import { EPOCH_MS } from "../../../services/cluster.ts";
 

@@ -6,8 +6,8 @@ import { test } from "node:test";
 import type { Service } from "systole/testing";
 import dummy from "../../../../../plugins/agents/dummy.ts";
 import database from "../../../../../plugins/agents/stateful.ts";
-import type { AvailabilityRecord, Outage } from "../../../../../runtime/model/records/availability/record.ts";
 import type { Incident } from "../../../../../runtime/advice/history/incidents/types.ts";
+import type { AvailabilityRecord, Outage } from "../../../../../runtime/model/records/availability/record.ts";
 import { witnessedCluster } from "./witnessed-cluster.ts";
 
 const options = { timeout: 300_000 };

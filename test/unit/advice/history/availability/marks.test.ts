@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
-import type { Mark, MarkOf } from "../../../../../runtime/model/records/availability/marks.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
 import { availabilityOf } from "../../../../../runtime/advice/history/availability/totals.ts";
+import type { Mark, MarkOf } from "../../../../../runtime/model/records/availability/marks.ts";
 
 const at = (seconds: number, earliest = seconds) => ({ epochMs: seconds * 1_000, earliestEpochMs: earliest * 1_000 });
 const db = { resource: "db", node: "n1", isPromotable: true } as const;

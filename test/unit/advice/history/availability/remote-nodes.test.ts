@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
+import { Witness } from "../../../../../runtime/advice/history/witness/witness.ts";
+import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import { RemoteNodeAlerts } from "../../../../../runtime/services/alerts/remote-nodes.ts";
 import { attributeEdit } from "../../../../../runtime/services/attributes/edits.ts";
-import { Witness } from "../../../../../runtime/advice/history/witness/witness.ts";
 import type { ResourceIdentity } from "../../../../../runtime/services/calls.ts";
-import { settledCluster } from "../../forecast/fixtures.ts";
 import { ATTACHED, GUEST, member, R1, remote, remoteCib, resource } from "../../../model/status/remote-cibs.ts";
+import { settledCluster } from "../../forecast/fixtures.ts";
 
 const ALL = settledCluster({ resources: "" }).nodes[0]?.machine.standing ?? assert.fail();
 const members = ALL.view.members.map((one) => ({ ...one, featureLevel: 6 }));

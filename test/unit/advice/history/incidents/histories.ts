@@ -1,7 +1,7 @@
 // A written history: n2 is lost with the resource web, and n1 is the coordinator.
 
-import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { HistoryEvent } from "../../../../../runtime/advice/history/incidents/types.ts";
+import { element } from "../../../../../runtime/kernel/cib/element.ts";
 import type { ClusterStatus } from "../../../../../runtime/model/status/schema.ts";
 import { clusterStatus } from "../../../../../runtime/model/status.ts";
 

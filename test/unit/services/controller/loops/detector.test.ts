@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { problemsOf } from "../../../../../runtime/advice/checks/status.ts";
 import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
 import { withAttributes } from "../../../../../runtime/kernel/cib/element.ts";
 import type { CibEdit } from "../../../../../runtime/kernel/messages.ts";
 import { NODES } from "../../../../../runtime/model/cib/sections.ts";
 import { TICKETS } from "../../../../../runtime/model/cib/status-section.ts";
-import { problemsOf } from "../../../../../runtime/advice/checks/status.ts";
-import { clusterStatus } from "../../../../../runtime/model/status.ts";
 import { attributeEdit } from "../../../../../runtime/services/attributes/edits.ts";
 import { LOOP_ROUNDS } from "../../../../../runtime/services/controller/loops/detector.ts";
 import { MAX_FOLLOW_UP_PLANS } from "../../../../../runtime/services/controller/planning/planning.ts";
+import { statusWithProblems } from "../../../advice/examined.ts";
 import { type Harness, resource, type Step, started } from "../harness.ts";
 
 const RESTART = [resource(1, "stop", "a", 2), resource(1, "start", "a", 2)];
@@ -81,7 +81,7 @@ function codes({ effects }: Harness): string[] {
 
 /** What any node derives from the replicated CIB. */
 function shown({ cib }: Harness, coordinator = "1") {
-  const status = clusterStatus(withAttributes(cib, { "dc-uuid": coordinator }));
+  const status = statusWithProblems(withAttributes(cib, { "dc-uuid": coordinator }));
   return problemsOf(status).find(({ code }) => code === "transition-loop");
 }
 
