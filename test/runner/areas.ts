@@ -66,7 +66,7 @@ export const AREAS = {
   access: { paths: /access|acl|secret|redact|token|hostile/, gate: ["process/acls", "process/api/secrets"] },
   reports: {
     paths:
-      /observer|availab|readiness|preflight|stray-c|strays|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
+      /advice\/|observer|availab|readiness|preflight|stray-c|strays|metrics|alert|timestamp|doctor|report|logs|incident|what-if|explain/,
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
   operation: {
