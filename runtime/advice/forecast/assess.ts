@@ -1,8 +1,8 @@
 // The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
 //
 // A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does
-// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is what the
-// status reports anyway, such as a node that is offline.
+// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is planned
+// work, nor what has sent an alert of its own, such as a lost node (causes.ts).
 
 import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -15,6 +15,7 @@ import { patchFailure } from "../../model/records/patch-turn.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import {
+  FAILOVER_FAILS,
   type Fault,
   MAX_FAULTS,
   MAX_LOSSES,
@@ -32,7 +33,7 @@ import { predict, type Snapshot } from "./predict.ts";
 import { connectedRemotes } from "./remote-nodes.ts";
 import { UNCHECKED } from "./starts.ts";
 import { membersOf } from "./survivors.ts";
-import { isOutage, type NodeLoss, overallVerdict } from "./types.ts";
+import { isFailure, type NodeLoss, overallVerdict } from "./types.ts";
 import { reportSummary, someNames } from "./wording.ts";
 
 /** By the code of a reason for an outage. */
@@ -56,8 +57,9 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
 
   // While services start or stop, a lack of capacity or of replicas may be gone in a moment.
   const isBusy = predicted.notes.some(({ code }) => code === "busy");
+  const ofQuorum = quorumFaults(snapshot);
   const faults = [
-    ...quorumFaults(snapshot),
+    ...ofQuorum,
     ...patchFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
@@ -70,6 +72,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ...(yield* dataFaults(snapshot)),
     ...(predicted.missingFiles ?? []),
     ...failedDrills(snapshot.report.cib, momentAt(predicted.epochMs, localZone)).map(({ fault }) => fault),
+    ...predicted.losses.filter((loss) => loss.cause === "defect" && !isExplained(loss, ofQuorum)).map(failoverFault),
   ];
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
@@ -79,7 +82,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {
     verdict: overallVerdict(losses),
-    text: [reportSummary(losses), ...uncovered, ...alreadyDown, ...caveat].join(" "),
+    text: [reportSummary(losses, predicted.pinned ?? []), ...uncovered, ...alreadyDown, ...caveat].join(" "),
     isCurrent: true,
     losses: losses.slice(0, MAX_LOSSES),
     faults: distinct.slice(0, MAX_FAULTS),
@@ -144,8 +147,22 @@ function* dataFaults({ report }: Snapshot): Steps<Fault[]> {
   }));
 }
 
-function outageFaults({ node, effects }: NodeLoss): Fault[] {
-  const causes = effects.filter(isOutage).flatMap(({ resource, reasons }) =>
+/** Whether another fault names a defect that makes the loss fatal. */
+function isExplained({ quorum, fencing, effects }: NodeLoss, ofQuorum: readonly Fault[]): boolean {
+  if (fencing.code === "device-failing" || (quorum.code !== "kept" && ofQuorum.length > 0)) return true;
+
+  const reasons = effects.filter(isFailure).flatMap(({ reasons }) => reasons);
+  return reasons.some(({ code }) => code === "preflight" || OUTAGE_FAULTS.has(code));
+}
+
+function failoverFault({ node, summary }: NodeLoss): Fault {
+  return { code: FAILOVER_FAILS, node, text: `Without ${node}: ${summary}`, command: commandLine("what-if", node) };
+}
+
+function outageFaults({ node, effects, cause }: NodeLoss): Fault[] {
+  if (cause === "absence") return [];
+
+  const causes = effects.filter(isFailure).flatMap(({ resource, reasons }) =>
     reasons.flatMap(({ code, text }) => {
       const fault = OUTAGE_FAULTS.get(code);
       return fault === undefined ? [] : [{ fault, resource, text }];

@@ -32,7 +32,7 @@ import { type Services, serviceId } from "./services.ts";
 import { type RiskyStart, type StartRisks, startRisk } from "./starts.ts";
 import { type LostNode, type Survivors, survivorsOf } from "./survivors.ts";
 import { type Execution, layOut, type Timed } from "./timeline.ts";
-import { isOutage } from "./types.ts";
+import { type FencingCode, isOutage } from "./types.ts";
 
 /** A fence can reveal more work, as on a node in maintenance. Real failovers need no more plans than this. */
 const MAX_PLANS = 3;
@@ -67,6 +67,11 @@ export interface Failover extends StartRisks {
 
 export function scheduleOptions({ report }: FenceInput): ScheduleOptions {
   return { nowEpochSeconds: Math.floor(report.epochMs / 1_000), md5Hex, timeZoneOffsetMinutes: localZone };
+}
+
+/** Whether the survivors have quorum, and may take the lost node to be off. */
+export function canAct({ standing, needsFence }: Survivors, fencing: FencingCode): boolean {
+  return standing.quorate && (fencing === "ready" || (fencing === "disabled" && !needsFence));
 }
 
 export function* playFailover(situation: Situation, loss: Loss): Steps<Failover> {

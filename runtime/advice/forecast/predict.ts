@@ -29,13 +29,14 @@ import {
   scoreEdits,
   vetoDoubts,
 } from "./candidates.ts";
+import { Causes } from "./causes.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
-import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
+import { canAct, playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
 import { connectedRemotes, fencedRemotes } from "./remote-nodes.ts";
-import { readServices, type Service } from "./services.ts";
+import { readServices, type Service, servicesWithoutPrimary } from "./services.ts";
 import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
 import { type LostNode, membersOf, survivorsOf } from "./survivors.ts";
 import { chainTo, layOut } from "./timeline.ts";
@@ -43,7 +44,9 @@ import {
   type Downtime,
   type Effect,
   type EffectKind,
+  type FailureCause,
   type Finding,
+  isFailure,
   isOutage,
   type NodeLoss,
   overallVerdict,
@@ -63,6 +66,8 @@ export interface Snapshot extends Omit<FenceInput, "moment"> {
 
 interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
+  readonly causes: Causes;
+  readonly withoutPrimary: readonly string[];
   readonly data: LocalData;
   readonly files: Comparisons;
   readonly evidence: Evidence;
@@ -76,6 +81,7 @@ interface Baseline extends Situation {
 }
 
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
+const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "absence", "configuration"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
 const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
@@ -104,17 +110,18 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
 
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
+  const durations = new Durations(report, input.moment, snapshot.events);
+  const situation = { ...input, leanCib: withoutIdleHistory(report.cib, cluster), cluster, services, durations };
+  const replicated = replicatedServices(report.cib, services.values(), members);
   const baseline: Baseline = {
-    ...input,
-    leanCib: withoutIdleHistory(report.cib, cluster),
-    cluster,
-    services,
+    ...situation,
     unfenced,
     isBusy: graph.synapses.some(
       ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
     ),
-    durations: new Durations(report, input.moment, snapshot.events),
-    replicated: replicatedServices(report.cib, services.values(), members),
+    replicated,
+    causes: new Causes(situation, replicated),
+    withoutPrimary: servicesWithoutPrimary(services, cluster),
     data: new LocalData(report.cib, input.moment),
     files,
     evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
@@ -127,17 +134,21 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     if (hasTime()) losses.push(yield* predictLoss(baseline, node));
   }
 
+  const byDesign = losses.flatMap(({ effects }) => effects.filter(({ isByDesign }) => isByDesign));
+  const pinned = [...new Set(byDesign.map(({ resource }) => resource))];
+
   return {
     epochMs: report.epochMs,
     verdict: overallVerdict(losses),
     isSurvived: losses.every(({ isSurvived }) => isSurvived),
-    summary: reportSummary(losses),
+    summary: reportSummary(losses, pinned),
     losses,
     offlineNodes: [
       ...report.nodes.filter((node) => !members.includes(node)),
       ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
+    pinned,
     notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
     evidence: baseline.evidence,
     missingFiles: fileFaults(comparisons),
@@ -167,11 +178,10 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const { report, replicated } = baseline;
   const survivors = survivorsOf(baseline, node);
   const fence = fenceProspect(baseline, node, survivors);
-  const { code } = fence.outlook;
-  const canAct = survivors.standing.quorate && (code === "ready" || (code === "disabled" && !survivors.needsFence));
-  const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
+  const isAble = canAct(survivors, fence.outlook.code);
+  const blockers = isAble ? baseline.unfenced.filter((name) => name !== node.name) : [];
   const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
-  const canRecover = canAct && blockage === undefined;
+  const canRecover = isAble && blockage === undefined;
 
   const orphaned = replicated.filter(({ primary }) => primary === node.name);
   const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
@@ -192,33 +202,36 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     const refusal = orphaned.filter(({ service }) => service.id === id).map(refusalOf)[0];
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
-  const effects = changes.map((change) => ({
-    ...effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []),
-    ...given({ basis: basisOf(baseline, change) }),
-  }));
+  const causes = yield* baseline.causes.ofOutages(node, canRecover ? changes.filter(isOutage) : []);
+  const effects = changes.map((change) => {
+    const effect = effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []);
+    const isByDesign = causes.get(effect.resource) === "configuration" && lacksPlace(effect);
+    return { ...effect, ...given({ basis: basisOf(baseline, change) }), ...(isByDesign && { isByDesign }) };
+  });
 
+  // A busy cluster may be about to promote.
+  const withoutPrimary = baseline.isBusy ? [] : baseline.withoutPrimary;
+  const isImpaired = !report.standing.quorate || blockage !== undefined;
+  const cause = worstCause([
+    ...(isImpaired || withoutPrimary.length > 0 ? ["outage" as const] : []),
+    ...(isImpaired || canRecover ? [] : [baseline.causes.ofParalysis(node)]),
+    ...effects.filter(isFailure).flatMap(({ resource }) => causes.get(resource) ?? []),
+  ]);
+
+  const isSurvived = cause === undefined;
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
-  const isSurvived = canRecover && !effects.some(isOutage);
-  const doubts = isSurvived
-    ? [
-        ...(baseline.isBusy ? [BUSY] : []),
-        ...dataDoubts(baseline.data, changes),
-        ...changes.flatMap((change) => targetDoubts(baseline, change)),
-        ...survivors.doubts,
-        ...fence.doubts,
-        ...startDoubts(failover),
-        ...replicationDoubts(replicated, changes, node.name),
-        ...vetoDoubts(report.cib, changes),
-      ]
-    : [];
+  const summary = lossSummary(outlooks, canRecover, blockage, withoutPrimary);
+  const ofRecovery = [...survivors.doubts, ...fence.doubts, ...startDoubts(failover)];
+  const doubts = isSurvived ? doubtsOf(baseline, node, changes, ofRecovery) : [];
   const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
 
   return {
     node: node.name,
     verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
+    ...(isKnown && given({ cause })),
     isSurvived,
-    doubts: [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()],
-    summary: [lossSummary(outlooks, canRecover, blockage), ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
+    doubts,
+    summary: [summary, ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
     ...outlooks,
     ...given({ downtime: longestDowntime(changes) }),
     warnings: [
@@ -229,6 +242,33 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
       ...caused.filter(endsDisabled).map(disabledWarning),
     ],
   };
+}
+
+/** Hanging writes and a lack of capacity count for the verdict, even if the configuration alone causes them. */
+function lacksPlace({ kind, reasons }: Effect): boolean {
+  return kind !== "stalled" && !reasons.some(({ code }) => code === "utilization");
+}
+
+function worstCause(causes: readonly FailureCause[]): FailureCause | undefined {
+  return CAUSE_PRECEDENCE.find((cause) => causes.includes(cause));
+}
+
+function doubtsOf(
+  baseline: Baseline,
+  lost: LostNode,
+  changes: readonly ServiceChange[],
+  ofRecovery: readonly Finding[],
+): Finding[] {
+  const recovered = changes.filter((change) => !isOutage(change));
+  const doubts = [
+    ...(baseline.isBusy ? [BUSY] : []),
+    ...dataDoubts(baseline.data, recovered),
+    ...recovered.flatMap((change) => targetDoubts(baseline, change)),
+    ...ofRecovery,
+    ...replicationDoubts(baseline.replicated, recovered, lost.name),
+    ...vetoDoubts(baseline.report.cib, recovered),
+  ];
+  return [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()];
 }
 
 /** Whether the same, or an outage, would happen without the loss. */

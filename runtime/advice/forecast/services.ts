@@ -3,6 +3,7 @@
 
 import { baseId } from "../../model/cib/resources.ts";
 import type { Cluster, Instance } from "../../services/scheduler/mod.ts";
+import { isWithheld } from "../../services/scheduler/read.ts";
 
 export interface Service {
   readonly id: string;
@@ -50,6 +51,20 @@ function wantedRole({ service, primitive }: Instance): Service["wanted"] {
   if (roleLimit === "Stopped") return "stopped";
   const isPromotable = service.pool?.promotable === true && primitive.implicit === undefined;
   return isPromotable && roleLimit === undefined ? "promoted" : "running";
+}
+
+/** The services that lack a primary, although no target-role, promoted-max or ticket says so. */
+export function servicesWithoutPrimary(services: Services, { instances, ticketDependencies }: Cluster): string[] {
+  const withheld = new Set(ticketDependencies.filter(isWithheld).map(({ subject }) => subject.service));
+  const promotable = instances.filter(({ service }) => (service.pool?.promotedMax ?? 0) > 0 && !withheld.has(service));
+  const wanting = promotable.flatMap(({ id }) => {
+    const service = services.get(serviceId(services, id));
+    return service?.wanted === "promoted" ? [service] : [];
+  });
+
+  // One promoted instance of a unique clone stands for the others.
+  const served = new Set(wanting.filter(({ promoted }) => promoted.size > 0).map(({ id }) => baseId(id)));
+  return [...new Set(wanting.map(({ id }) => baseId(id)))].filter((id) => !served.has(id));
 }
 
 /** The id of the service that an instance belongs to. */

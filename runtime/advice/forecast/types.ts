@@ -66,7 +66,18 @@ export interface Effect {
    * any, and if it lacks a file there.
    */
   readonly basis?: "checked" | "compared" | "proven";
+  /** The configuration gives it no other node. This outage does not count for the verdict. */
+  readonly isByDesign?: boolean;
 }
+
+/**
+ * Why a loss is not survived. Only `defect` is the fault `failover-fails`.
+ * - `configuration`: it would not be with every node in service and no defect either.
+ * - `absence`: of standby, maintenance, an unmanaged service, a patch, or a node that was lost.
+ * - `outage`: even now, the cluster has no quorum, cannot fence a lost node, or has a service without a primary.
+ * - `defect`: anything else.
+ */
+export type FailureCause = "configuration" | "absence" | "outage" | "defect";
 
 export interface Step {
   /** "detect", "fence", or an operation of a resource. */
@@ -89,8 +100,13 @@ export interface Downtime extends Estimate {
 
 export interface NodeLoss {
   readonly node: string;
-  /** `survives`: the other nodes can act, and every service that runs now runs afterwards. `unknown`: see `doubts`. */
+  /**
+   * `survives`: the other nodes can act, and every service that runs now runs afterwards, unless by design it cannot
+   * fail over. `unknown`: see `doubts`.
+   */
   readonly verdict: Verdict;
+  /** Only with the verdict `fails`. */
+  readonly cause?: FailureCause;
   /** Nothing is known that would prevent the recovery. It decides the exit code, so doubts do not change it. */
   readonly isSurvived: boolean;
   /**
@@ -122,6 +138,8 @@ export interface WhatIfReport {
   readonly offlineNodes: readonly string[];
   /** Services that should run or be promoted and are not. No loss is blamed for them. */
   readonly alreadyDown: readonly string[];
+  /** Services that by design cannot fail over. They count for no verdict. Absent in the reports of earlier releases. */
+  readonly pinned?: readonly string[];
   /** What limits this prediction. */
   readonly notes: readonly Finding[];
   /** What the verdict rests on besides the preflight checks. Absent in the reports of earlier releases. */
@@ -134,6 +152,11 @@ export interface WhatIfReport {
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {
   return kind === "down" || kind === "unpromoted" || kind === "stalled";
+}
+
+/** An outage that makes a verdict `fails`. */
+export function isFailure(effect: Pick<Effect, "kind" | "isByDesign">): boolean {
+  return isOutage(effect) && effect.isByDesign !== true;
 }
 
 export function overallVerdict(losses: readonly Pick<NodeLoss, "verdict">[]): Verdict {

@@ -2,7 +2,7 @@
 
 import { abridged, listed, plural } from "../../model/values/wording.ts";
 import type { ServiceChange } from "./changes.ts";
-import { type Effect, type EffectKind, type Estimate, isOutage, type NodeLoss } from "./types.ts";
+import { type Effect, type EffectKind, type Estimate, isFailure, type NodeLoss } from "./types.ts";
 
 const MAX_NAMES = 3;
 
@@ -35,9 +35,10 @@ export function effectText({ kind, from, to, running }: ServiceChange, lost: str
 export function lossSummary(
   { quorum, fencing, effects }: Pick<NodeLoss, "quorum" | "fencing" | "effects">,
   canRecover: boolean,
-  blockage?: string,
+  blockage: string | undefined,
+  withoutPrimary: readonly string[],
 ): string {
-  const outages = effects.filter(isOutage);
+  const outages = effects.filter(isFailure);
   const names = someNames(outages.map(({ resource }) => resource));
   if (!canRecover) {
     const own = quorum.code === "kept" ? fencingCause(fencing.code) : QUORUM_CAUSES[quorum.code];
@@ -48,7 +49,9 @@ export function lossSummary(
 
   // What needs a primary is down only because of it.
   const first = outages.find(({ kind }) => kind === "unpromoted") ?? outages[0];
-  if (first === undefined) return recoverySummary(effects);
+  if (first === undefined && withoutPrimary.length === 0) return recoverySummary(effects);
+  if (first === undefined)
+    return `${someNames(withoutPrimary)} ${plural(withoutPrimary.length, "has", "have")} no primary even now.`;
 
   // A reason that quotes an agent can have sentences of its own.
   const reasons = first.reasons.map(({ text }) => text);
@@ -83,10 +86,22 @@ function recoverySummary(effects: readonly Effect[]): string {
     ...clause("moved", "move"),
     ...clause("restarted", "restart"),
   ];
-  return clauses.length === 0 ? "No service is interrupted." : `${clauses.join("; ")}.`;
+  if (clauses.length > 0) return `${clauses.join("; ")}.`;
+  return effects.some(({ isByDesign }) => isByDesign)
+    ? "Only what by design cannot fail over is interrupted."
+    : "No service is interrupted.";
 }
 
-export function reportSummary(losses: readonly Pick<NodeLoss, "node" | "verdict">[]): string {
+/** `pinned`: the services that by design cannot fail over. */
+export function reportSummary(
+  losses: readonly Pick<NodeLoss, "node" | "verdict">[],
+  pinned: readonly string[],
+): string {
+  const limit = pinned.length === 0 ? "" : ` By design, ${someNames(pinned)} cannot fail over.`;
+  return verdictSentence(losses) + limit;
+}
+
+function verdictSentence(losses: readonly Pick<NodeLoss, "node" | "verdict">[]): string {
   const nodesWith = (wanted: NodeLoss["verdict"]) =>
     losses.filter(({ verdict }) => verdict === wanted).map(({ node }) => node);
   const fatal = nodesWith("fails");

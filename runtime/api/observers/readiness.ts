@@ -55,6 +55,7 @@ export class ReadinessService {
       snapshot: () => this.#snapshot(),
       assess: (snapshot, signal) => this.#assess(snapshot, signal),
       publish: (publication, snapshot) => this.#publish(publication, snapshot),
+      dueInMs: () => this.#confirmations?.dueInMs,
       onError: scope.fail,
     });
     scope.onClose(() => this.#close());

@@ -10,6 +10,8 @@ export const MAX_LOSSES = 1_024;
 export const MAX_EVIDENCE = 1_024;
 /** The code of the faults that the comparison of files finds. */
 export const MISSING_FILE = "missing-file";
+/** The code of the fault for a loss that a defect makes fatal, if no other fault names that defect. */
+export const FAILOVER_FAILS = "failover-fails";
 
 const text = Type.String({ maxLength: MAX_READINESS_CHARACTERS });
 
@@ -66,7 +68,9 @@ export const ReadinessSchema = closed(
       MAX_FAULTS,
       "Defects that endanger a failover. They are among the problems of the status, too.",
     ),
-    unconfirmed: Type.Optional(list(FaultSchema, MAX_FAULTS, "Missing files, until they have lasted for a minute.")),
+    unconfirmed: Type.Optional(
+      list(FaultSchema, MAX_FAULTS, "Missing files and failing failovers, until they have lasted for a minute."),
+    ),
     evidence: Type.Optional(EvidenceSchema),
   },
   { description: "Whether the cluster survives the loss of any one node." },

@@ -8,6 +8,7 @@ import { define } from "./define/define.ts";
 import type { ReadOptions } from "./define/definitions.ts";
 import { observe } from "./observe/observe.ts";
 
+export { isWithheld } from "./compile/tickets.ts";
 export { changeOf, currentDigests } from "./define/changes.ts";
 export { define, primitivesWithin } from "./define/define.ts";
 export { operationOf } from "./define/operations.ts";

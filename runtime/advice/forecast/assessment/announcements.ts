@@ -1,12 +1,12 @@
 // Decides which changes of the assessment are worth an event and an alert: a new fault, and the end of the last one.
 
-import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, type Fault, type Readiness } from "../../../model/status/readiness-schema.ts";
 import type { RiskChange } from "../../../services/alerts/events.ts";
 
 /** Further simultaneous faults are only counted. */
 const MAX_NAMED = 3;
-/** The faults that a drained node or a restarted replica causes. */
-const EXPECTED: ReadonlySet<string> = new Set(["replication", "capacity"]);
+/** The faults that a drained or stopped node or a restarted replica causes. */
+const EXPECTED: ReadonlySet<string> = new Set(["replication", "capacity", FAILOVER_FAILS]);
 
 export class Announcements {
   /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */

@@ -37,6 +37,8 @@ export interface AssessorDeps {
   readonly snapshot: () => Promise<Snapshot | undefined>;
   readonly assess: (snapshot: Snapshot, signal: AbortSignal) => Promise<Readiness>;
   readonly publish: (publication: Publication, snapshot: Snapshot) => void;
+  /** The time until a poll is needed, if that is sooner than usual. */
+  readonly dueInMs?: () => number | undefined;
   readonly onError: (error: unknown) => void;
 }
 
@@ -92,7 +94,7 @@ export class Assessor {
     if (round.signal.aborted) return;
 
     this.#isIdle = true;
-    this.#schedule(this.#isPollWanted ? 0 : pollMs);
+    this.#schedule(this.#isPollWanted ? 0 : Math.min(pollMs, this.#deps.dueInMs?.() ?? pollMs));
   }
 
   async #round(validForMs: number, signal: AbortSignal): Promise<void> {

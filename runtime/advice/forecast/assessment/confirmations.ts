@@ -1,12 +1,14 @@
-// Holds a missing file back from the faults until it is confirmed, so that an edit that reaches the nodes one after the
-// other pages nobody.
+// Holds a missing file and a failing failover back from the faults until they are confirmed, so that an edit that
+// reaches the nodes one after the other, or a replica that restarts, pages nobody.
 //
 // Time alone confirms nothing, because the lists of the nodes differ in age. All nodes must have looked again.
 
-import { type Fault, MISSING_FILE, type Readiness } from "../../../model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, type Fault, MISSING_FILE, type Readiness } from "../../../model/status/readiness-schema.ts";
 
 /** How long an edit may take to reach all nodes. */
 export const ROLLOUT_MS = 60_000;
+
+const HELD_BACK: ReadonlySet<string> = new Set([MISSING_FILE, FAILOVER_FAILS]);
 
 export class Confirmations {
   readonly #nowMs: () => number;
@@ -20,6 +22,12 @@ export class Confirmations {
   constructor(nowMs: () => number, renew: () => Promise<unknown>) {
     this.#nowMs = nowMs;
     this.#renew = renew;
+  }
+
+  /** The time until the next fault is due for its confirmation. Infinite if there is none. */
+  get dueInMs(): number {
+    const nowMs = this.#nowMs();
+    return Math.min(...[...this.#dueMs.values()].filter((dueMs) => dueMs > nowMs).map((dueMs) => dueMs - nowMs));
   }
 
   /** Call before the inputs of an assessment are read. */
@@ -36,7 +44,7 @@ export class Confirmations {
     if (!readiness.isCurrent) return readiness;
 
     const confirmed = new Set(published.map(keyOf));
-    const suspects = readiness.faults.filter((fault) => fault.code === MISSING_FILE && !confirmed.has(keyOf(fault)));
+    const suspects = readiness.faults.filter((fault) => HELD_BACK.has(fault.code) && !confirmed.has(keyOf(fault)));
     const dueMs = (fault: Fault): number => this.#dueMs.get(keyOf(fault)) ?? this.#nowMs() + ROLLOUT_MS;
     this.#dueMs = new Map(suspects.map((fault) => [keyOf(fault), dueMs(fault)]));
 
@@ -47,6 +55,6 @@ export class Confirmations {
 }
 
 /** The command names the resource. */
-function keyOf({ node, command }: Fault): string {
-  return `${node} ${command}`;
+function keyOf({ code, node, command }: Fault): string {
+  return `${code} ${node} ${command}`;
 }

@@ -24,14 +24,13 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
   const { members, remotes } = countOnline(status.nodes);
   const andRemotes = remotes.all === 0 ? "" : ` and ${remotes.online} of ${remotes.all} remote nodes`;
   const good = `${members.online} of ${members.all} nodes${andRemotes} are online, ${running} of ${all} resources run`;
-  const caveat = status.readiness?.verdict === "fails" ? [status.readiness.text] : [];
   const texts = findings.map(({ text }) => text);
   const performanceData = [
     `nodes_online=${members.online};;;0;${members.all}`,
     `resources_running=${running};;;0;${all}`,
     ...(remotes.all === 0 ? [] : [`remote_nodes_online=${remotes.online};;;0;${remotes.all}`]),
   ].join(" ");
-  printResult(io, options, level, level === 0 ? [good, ...caveat] : texts, performanceData);
+  printResult(io, options, level, level === 0 ? [good] : texts, performanceData);
 }
 
 /** A vertical bar starts the performance data, so the text must not contain one. */

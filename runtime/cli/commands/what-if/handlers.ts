@@ -4,7 +4,7 @@ import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
 import {
   type Downtime,
   type Effect,
-  isOutage,
+  isFailure,
   type NodeLoss,
   type WhatIfReport,
 } from "../../../advice/forecast/types.ts";
@@ -79,9 +79,9 @@ function detailSections({ quorum, fencing, effects, downtime, doubts }: NodeLoss
 function effectLines(effects: readonly Effect[], screen: RenderOptions): string[] {
   const rows = effects.map((effect) => [
     span(`  ${effect.resource}`),
-    span(effect.text, isOutage(effect) ? "bad" : "plain"),
+    span(effect.text, isFailure(effect) ? "bad" : "plain"),
     span(effect.downtime === undefined ? "" : `downtime: ${effect.downtime.text}`),
-    span(effect.basis ?? "", "dim"),
+    span(effect.isByDesign ? "by design" : (effect.basis ?? ""), "dim"),
   ]);
   const heads = columns(rows, "  ", screen);
   return effects.flatMap(({ reasons }, at) => [

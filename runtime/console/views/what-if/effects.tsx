@@ -47,7 +47,7 @@ export function Effects({ title, rows }: { title: string; rows: readonly EffectR
   );
 }
 
-function Row({ effect: { resource, kind, text, reasons, downtime, basis }, node }: EffectRow) {
+function Row({ effect: { resource, kind, text, reasons, downtime, basis, isByDesign }, node }: EffectRow) {
   const { word, tone, icon } = KINDS[kind];
   return (
     <li>
@@ -63,6 +63,7 @@ function Row({ effect: { resource, kind, text, reasons, downtime, basis }, node 
           {node !== undefined && <a href={href("what-if", node)}>If {node} fails</a>}
           {node === undefined ? "It" : ", it"} {text}
           {basis !== undefined && ` (${basis})`}
+          {isByDesign && " by design"}
           {reasons.length === 0 ? "." : ","}
         </p>
         {reasons.map((reason, at) => (

@@ -49,11 +49,17 @@ interface Check {
 }
 
 function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: NodeLoss): Check[] {
-  const outages = effects.filter(({ kind }) => KINDS[kind].tone === "bad").length;
-  const recovered = effects.filter(({ kind }) => kind !== "reduced").length - outages;
+  const counting = effects.filter(({ isByDesign }) => !isByDesign);
+  const outages = counting.filter(({ kind }) => KINDS[kind].tone === "bad").length;
+  const recovered = counting.filter(({ kind }) => kind !== "reduced").length - outages;
+  const pinned = effects.length - counting.length;
   const isKept = quorum.code === "kept";
   const none = isSurvived ? "none interrupted" : "none could be recovered";
-  const services = recovered === 0 ? none : counted(recovered, "recovers", "recover");
+  const services = [
+    ...(outages > 0 ? [`${thousands(outages)} down`] : []),
+    ...(pinned > 0 ? [`${thousands(pinned)} down by design`] : []),
+    ...(recovered > 0 ? [counted(recovered, "recovers", "recover")] : []),
+  ];
 
   return [
     {
@@ -71,7 +77,7 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: No
     {
       name: "Services",
       tone: outages > 0 ? "bad" : verdict === "survives" ? "good" : "warn",
-      brief: outages > 0 ? `${thousands(outages)} down${recovered > 0 ? `, ${services}` : ""}` : services,
+      brief: services.length === 0 ? none : services.join(", "),
       text: summary,
     },
   ];

@@ -106,10 +106,10 @@ test("a failed start is followed although another instance serves", OPTIONS, () 
   assert.notEqual(lossOf(observedSnapshot(cluster, { n2: MISSING }), "n1").verdict, "survives");
 });
 
-test("a deliberate configuration fails without a fault, and a lack of capacity with one", OPTIONS, () => {
+test("a deliberate configuration is no fault, but a lack of capacity is", OPTIONS, () => {
   const of = (setup: Setup) => outcome(observedSnapshot(settledCluster(setup)));
   const bans = location("web", "n2", "-INFINITY") + location("web", "n3", "-INFINITY");
-  assert.equal(of({ ...WEB, constraints: bans }), "fails survives survives");
+  assert.equal(of({ ...WEB, constraints: bans }), "survives survives survives");
   assert.equal(of({ resources: service("web"), count: 1 }), "fails");
 
   const cpu = (id: string, count: number) => pairs("utilization", `${id}-use`, { cpu: count });

@@ -139,3 +139,18 @@ test("a report with any invalid member, or from a replica, is dropped whole", ()
   ];
   for (const flaw of flaws) assert.deepEqual(parsed("promoted", { ...SYNCHRONOUS, ...flaw }), [undefined, 1]);
 });
+
+test("hanging writes are a fault only if a replica is missing that the configuration provides", () => {
+  const causes = (base: Snapshot) => {
+    const failover = { candidates: ["n2"], writeQuorum: { count: 1, nodes: ["n2"] } };
+    const snapshot = reporting(failover, { base, scores: ["100", null] });
+    const { faults } = runToCompletion(assess(snapshot));
+    return [lossOf(snapshot, "n2").cause, ...faults.map(({ code }) => code)];
+  };
+  const moved = running(
+    '<rsc_location id="cli-ban-passdb-clone-on-n3" rsc="passdb-clone" node="n3" score="-INFINITY"/>',
+  );
+
+  assert.deepEqual(causes(WITHOUT_N3), ["configuration"]);
+  assert.deepEqual(causes(moved), ["defect", "failover-fails", "failover-fails"]);
+});

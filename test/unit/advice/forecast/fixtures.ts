@@ -103,6 +103,19 @@ export function lose(cluster: Cluster, id: number): void {
   cluster.run(SETTLE_MS);
 }
 
+/** By service: "n1 n2* n3", where the star marks the promoted role. */
+export function placement(cluster: Cluster): Map<string, Set<string>> {
+  const places = new Map<string, Set<string>>();
+  for (const { name, services } of cluster.nodes) {
+    for (const [id, state] of services) {
+      const nodes = places.get(id) ?? new Set();
+      places.set(id, nodes.add(name));
+      if (state === "promoted") nodes.add(`${name}*`);
+    }
+  }
+  return places;
+}
+
 export function redacted(cib: Element): Element {
   return createCibRedactor(childNamed(cib, "configuration") ?? assert.fail(), new Set()).shown(cib);
 }

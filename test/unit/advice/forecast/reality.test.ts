@@ -14,6 +14,7 @@ import {
   lose,
   lossOf,
   pairs,
+  placement,
   redacted,
   SETTLE_MS,
   type Setup,
@@ -79,7 +80,7 @@ const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; r
       location("web", "n2", 100) +
       order("disk", "web"),
     n1: ["disk down location-ban", "web down dependency-blocked"],
-    fatal: "n1",
+    fatal: "",
   },
   "failed starts have banned the other nodes": {
     resources: service("keyserver"),
@@ -189,7 +190,7 @@ const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; r
   "each instance of a unique clone counts": {
     resources: clone("worker", { "globally-unique": true, "clone-max": 3, "clone-node-max": 1 }),
     n1: ["worker:2 down clone-node-max"],
-    fatal: "n1 n2 n3",
+    fatal: "",
   },
   ...Object.fromEntries(
     ["freeze", "ignore"].map((policy) => [
@@ -205,19 +206,6 @@ const CASES: Readonly<Record<string, Setup & { readonly n1: readonly string[]; r
     ]),
   ),
 };
-
-/** By service: "n1 n2* n3", where the star marks the promoted role. */
-function placement(cluster: Cluster): Map<string, Set<string>> {
-  const places = new Map<string, Set<string>>();
-  for (const { name, services } of cluster.nodes) {
-    for (const [id, state] of services) {
-      const nodes = places.get(id) ?? new Set();
-      places.set(id, nodes.add(name));
-      if (state === "promoted") nodes.add(`${name}*`);
-    }
-  }
-  return places;
-}
 
 function predictedPlacement(
   before: ReadonlyMap<string, Set<string>>,

@@ -1,10 +1,10 @@
-// A missing file becomes a fault only if all nodes still see it a minute later.
+// A missing file or a failing failover becomes a fault only if all nodes still see it a minute later.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Confirmations, ROLLOUT_MS } from "../../../../../runtime/advice/forecast/assessment/confirmations.ts";
 import { NOT_ASSESSED } from "../../../../../runtime/advice/forecast/readiness.ts";
-import { type Fault, MISSING_FILE } from "../../../../../runtime/model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, type Fault, MISSING_FILE } from "../../../../../runtime/model/status/readiness-schema.ts";
 
 const MISSING = { code: MISSING_FILE, node: "n2", text: "", command: "systole compare web" };
 const OTHER = { ...MISSING, code: "preflight", command: "systole what-if" };
@@ -45,6 +45,26 @@ test("a file that stays missing is a fault after one renewal", async () => {
 test("a file that the renewal finds gets a minute of its own", async () => {
   const later = { ...MISSING, node: "n3" };
   assert.deepEqual(await polled(TIMES_MS, [MISSING], [later]), { polls: [[], [], [], [later]], renewals: 2 });
+});
+
+test("a failing failover is a fault only if it lasts for a minute", async () => {
+  const failing = { ...MISSING, code: FAILOVER_FAILS, command: "systole what-if n2" };
+  assert.deepEqual((await polled(TIMES_MS, [failing], [failing])).polls, [[], [], [failing], [failing]]);
+  assert.deepEqual((await polled(TIMES_MS, [failing], [])).polls, [[], [], [], []]);
+});
+
+test("a poll is due when the minute ends, and only once", () => {
+  let nowMs = 0;
+  const confirmations = new Confirmations(
+    () => nowMs,
+    async () => undefined,
+  );
+  confirmations.sorted({ ...NOT_ASSESSED, isCurrent: true, faults: [MISSING] }, []);
+
+  nowMs = ROLLOUT_MS - 5;
+  assert.equal(confirmations.dueInMs, 5);
+  nowMs = ROLLOUT_MS;
+  assert.equal(confirmations.dueInMs, Number.POSITIVE_INFINITY);
 });
 
 test("other faults do not wait, nor those of the previous coordinator", async () => {
