@@ -60,7 +60,15 @@ export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
 export { restore } from "./backup/restore.ts";
 export type { Change } from "./change/change.ts";
-export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
+export type {
+  Applied,
+  ApplyOptions,
+  Impact,
+  PreviewOptions,
+  Progress,
+  ReleasedPreview as Preview,
+  WaitOptions,
+} from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";
 export type { ModeChange, ModeOptions, ModeOutlook } from "./cluster/quorum-mode.ts";
 export { initCluster, joinCluster } from "./cluster/setup.ts";

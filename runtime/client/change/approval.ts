@@ -12,7 +12,7 @@ import { isUndisturbed } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
-import { interruptedBy, planChange, settledCib } from "./plan.ts";
+import { planChange, settledCib } from "./plan.ts";
 import { risksOf } from "./risks.ts";
 import type { Applied, Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
 
@@ -96,7 +96,7 @@ export function harmsOf({ before, actions }: Pick<Preview, "before" | "actions">
 /** Whether the users of a service notice it. A fence device has none. */
 export function interrupts(cib: Element, action: PlannedAction): boolean {
   const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.isFenceDevice === true;
-  return !isDevice && interruptedBy([action]).length > 0;
+  return action.interrupts && !isDevice;
 }
 
 /** A change that is refused after its first step has left that step behind. */

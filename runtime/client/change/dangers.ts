@@ -15,6 +15,7 @@ import type { ResourceStatus } from "../../model/status/schema.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { mayRunAnything } from "../../services/footprint.ts";
+import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { leftOffline, leftRunning, withoutEnded } from "../left-running.ts";
 import { unseenDangers } from "../remote/unseen.ts";
 import { isManaged } from "../resources/state.ts";
@@ -22,6 +23,8 @@ import type { Goal } from "../wait/goal.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
 import { unreadyTargets } from "./unready-targets.ts";
+
+const STOPPING: ReadonlySet<PlannedAction["kind"]> = new Set(["stop", "restart", "recover", "move"]);
 
 /** One warning for each. */
 export async function dangersOf(change: CibPair, goal: Goal | undefined): Promise<string[]> {
@@ -51,16 +54,16 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
     .filter(({ attributes }) => attributes["in_ccm"] === "false" && !attributes["remote_node"])
     .filter(({ attributes }) => mayRunAnything(after, attributes["id"] ?? ""))
     .map(({ attributes }) => ({
-      node: attributes["uname"],
+      node: attributes["uname"] ?? "",
       cause: "it was lost, or has restarted without a clean stop",
     }));
   const candidates = [...left, ...unclean];
   if (candidates.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");
-  const fences = planChange(before, after).actions.filter(({ verb }) => verb.startsWith("Fence"));
+  const fences = planChange(before, after).actions.filter(({ kind }) => kind === "fence");
   return candidates
-    .filter(({ node }) => fences.some(({ subject }) => subject === node))
+    .filter(({ node }) => fences.some(({ nodes }) => nodes.includes(node)))
     .map(({ node, cause }) => `${node} will be fenced, because ${cause}.`);
 }
 
@@ -83,9 +86,7 @@ async function endedInGuests({ before, after }: CibPair): Promise<string[]> {
   if (inGuests.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");
-  const stops = planChange(before, after).actions.filter(
-    ({ verb, blocked }) => !blocked && /^(Stop|Restart|Move)/.test(verb),
-  );
+  const stops = planChange(before, after).actions.filter(({ kind, interrupts }) => interrupts && STOPPING.has(kind));
   return inGuests.flatMap(({ node, resources }) => {
     const host = nodes.get(node)?.host;
     if (!stops.some(({ subject }) => subject === host)) return [];
@@ -101,11 +102,11 @@ async function futileStops({ before, after }: CibPair): Promise<string[]> {
   if (!isPossible) return [];
 
   const { planChange } = await import("./plan.ts");
-  const stops = planChange(before, after).actions.filter(({ verb, blocked }) => !blocked && verb !== "Start");
+  const stops = planChange(before, after).actions.filter(({ kind, blocked }) => !blocked && kind !== "start");
   const uncallable = degradations(clusterStatus(before).resources).filter(({ reason }) => isUncallable(reason));
   return uncallable
     .filter(({ resource, node }) =>
-      stops.some(({ subject, detail }) => baseId(subject) === baseId(resource) && detail.split(" ").includes(node)),
+      stops.some(({ subject, nodes }) => baseId(subject) === baseId(resource) && nodes.includes(node)),
     )
     .map(
       ({ resource, node, reason }) =>
@@ -122,7 +123,9 @@ async function resumedRecoveries({ before, after }: CibPair): Promise<string[]> 
   if (unattended.length === 0) return [];
 
   const { planChange } = await import("./plan.ts");
-  const recoveries = planChange(before, after).actions.filter(({ verb, blocked }) => !blocked && verb === "Recover");
+  const recoveries = planChange(before, after).actions.filter(
+    ({ kind, interrupts }) => interrupts && kind === "recover",
+  );
   return unattended
     .filter((id) => recoveries.some(({ subject }) => baseId(subject) === id))
     .map(

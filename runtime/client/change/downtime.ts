@@ -5,9 +5,6 @@ import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import type { Connection } from "../connection.ts";
 import type { CibPair, Interruption } from "./types.ts";
 
-/** Actions that end a role which is taken up again. */
-const INTERRUPTING = /^(?:Move|Restart|Recover|Demote|Re-promote)\b/;
-
 /**
  * `actions`: those that the change adds to the plan. A service whose chain of steps is not on record gets no estimate.
  */
@@ -16,7 +13,9 @@ export async function estimateDowntime(
   change: CibPair,
   actions: readonly PlannedAction[],
 ): Promise<readonly Interruption[]> {
-  const ids = new Set(actions.filter(({ verb }) => INTERRUPTING.test(verb)).map(({ subject }) => baseId(subject)));
+  // Only an interruption that ends has a duration.
+  const temporary = actions.filter(({ kind, interrupts }) => interrupts && kind !== "stop" && kind !== "fence");
+  const ids = new Set(temporary.map(({ subject }) => baseId(subject)));
   if (ids.size === 0) return [];
 
   // The scheduler is large.

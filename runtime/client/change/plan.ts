@@ -27,9 +27,6 @@ import { deferredRestarts, hasNewParameters } from "./deferred-restarts.ts";
 import { causedRollouts } from "./rollouts.ts";
 import type { CibPair, Plan } from "./types.ts";
 
-/** Actions that the users of a service notice. */
-const INTERRUPTS = /^(Stop|Restart|Move|Demote|Re-promote|Fence)\b/;
-
 /** @throws SystoleError `not-allowed` if ACLs hide a part of the CIB */
 export function scheduleNow(cib: Element): Schedule {
   requireWholeCib(cib);
@@ -92,18 +89,22 @@ function afterClearedFailures(cib: Element, { graph, summary }: Schedule): Plann
 /** A service that keeps one of its copies is neither restarted nor moved. */
 function asPerformed(action: PlannedAction): PlannedAction[] {
   const { subject, surplusOn } = action;
-  return (
-    surplusOn?.map((detail) => ({ verb: "Stop", subject, detail, reason: "due to a copy on another node" })) ?? [action]
-  );
+  if (surplusOn === undefined) return [action];
+
+  const stop = { kind: "stop", interrupts: action.interrupts, reason: "due to a copy on another node" } as const;
+  return surplusOn.map((node) => ({ verb: "Stop", subject, detail: node, nodes: [node], ...stop }));
+}
+
+/** Whether it interrupts a service, or migrates it live, which an operator also wants to be asked about. */
+export function isDisruptive({ kind, interrupts, blocked }: PlannedAction): boolean {
+  return interrupts || (kind === "migrate" && !blocked);
 }
 
 /** The actions that stop or move services. Fence devices do not count. */
 export function disruptions(before: Element, after: Element): PlannedAction[] {
   const places = resourcePlaces(before);
   const isDevice = (id: string) => places.get(id)?.isFenceDevice === true;
-  return planChange(before, after).actions.filter(
-    ({ verb, subject }) => (INTERRUPTS.test(verb) || verb === "Migrate") && !isDevice(subject),
-  );
+  return planChange(before, after).actions.filter((action) => isDisruptive(action) && !isDevice(action.subject));
 }
 
 /** A plan keeps the promotion scores, but an agent sets them again when its instance restarts. */
@@ -131,9 +132,9 @@ export function parameterNotes(before: Element, after: Element, actions: readonl
       ?.parents.some((parent) => rolling.includes(idOf(parent)));
 
   const notes = changed.flatMap((id) => {
-    const verbs = actions.filter(({ subject }) => baseId(subject) === id).map(({ verb }) => verb);
-    if (verbs.every((verb) => verb === "Reload")) return `${id} applies the change without a restart.`;
-    const restarts = verbs.filter((verb) => verb === "Restart").length;
+    const kinds = actions.filter(({ subject }) => baseId(subject) === id).map(({ kind }) => kind);
+    if (kinds.every((kind) => kind === "reload")) return `${id} applies the change without a restart.`;
+    const restarts = kinds.filter((kind) => kind === "restart").length;
     return restarts > 1 && !isRolling(id)
       ? `The ${restarts} instances of ${id} restart together, not one at a time.`
       : [];
@@ -143,7 +144,7 @@ export function parameterNotes(before: Element, after: Element, actions: readonl
 
 /** The resources that these actions interrupt, and the nodes that they fence. */
 export function interruptedBy(actions: readonly PlannedAction[]): string[] {
-  return [...new Set(actions.flatMap(({ verb, subject }) => (INTERRUPTS.test(verb) ? [subject] : [])))];
+  return [...new Set(actions.flatMap(({ interrupts, subject }) => (interrupts ? [subject] : [])))];
 }
 
 /** @throws SystoleError if the cluster would refuse this CIB */
@@ -160,8 +161,9 @@ export function diffConfigurations(before: Element, after: Element): readonly Ci
   return old === undefined || next === undefined ? [] : diffElements(old, next);
 }
 
-function keyOf({ verb, subject, detail }: PlannedAction): string {
-  return JSON.stringify([verb, subject, detail]);
+/** Two actions are the same if the operator would see the same line, with the same nodes and roles. */
+function keyOf({ kind, subject, detail }: PlannedAction): string {
+  return JSON.stringify([kind, subject, detail]);
 }
 
 /**
@@ -174,9 +176,9 @@ function guessedActions(cib: Element, { graph, summary }: Schedule): PlannedActi
     graph.synapses.flatMap(({ action }) => (isProbe(action) ? baseId(action.primitive?.id ?? "") : [])),
   );
   const unknown = summary.filter(
-    ({ verb, subject }) => ["Start", "Promote"].includes(verb) && probed.has(baseId(subject)),
+    ({ kind, subject }) => (kind === "start" || kind === "promote") && probed.has(baseId(subject)),
   );
   const related = new Related(cib);
   const sets = new Set(unknown.map(({ subject }) => related.setOf(subject)));
-  return summary.filter(({ verb, subject }) => verb !== "Start" && sets.has(related.setOf(subject)));
+  return summary.filter(({ kind, subject }) => kind !== "start" && sets.has(related.setOf(subject)));
 }

@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import type { EditPlan } from "../../model/edits/plan.ts";
 import type { SystoleError } from "../../os/errors.ts";
-import type { PlannedAction } from "../../services/scheduler/mod.ts";
+import type { PlannedAction, ReleasedAction } from "../../services/scheduler/mod.ts";
 
 /** The CIB without a change and with it, both before the cluster has acted on it. */
 export interface CibPair {
@@ -48,7 +48,7 @@ export interface PreviewOptions extends Pick<WaitOptions, "onProgress"> {
 
 /** The running services that a change would stop or move. */
 export interface Impact {
-  readonly actions: readonly PlannedAction[];
+  readonly actions: readonly ReleasedAction[];
   readonly interruptions: readonly Interruption[];
 }
 
@@ -100,6 +100,12 @@ export interface Preview extends Draft, Plan {
   readonly veto?: SystoleError;
   /** Why ACLs would refuse the change. `warnings` says so too. */
   readonly denial?: string;
+}
+
+/** `Preview`, as `systole/client` exports it. */
+export interface ReleasedPreview extends Omit<Preview, "actions" | "alreadyPlanned"> {
+  readonly actions: readonly ReleasedAction[];
+  readonly alreadyPlanned: readonly ReleasedAction[];
 }
 
 /** An outcome of a change that its author may not expect. */

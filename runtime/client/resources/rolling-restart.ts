@@ -7,7 +7,7 @@ import { findResource } from "../../model/edits/plan.ts";
 import { restartEdits, restartRequests } from "../../model/edits/restart.ts";
 import { endHandoverEdits } from "../../model/records/handover.ts";
 import { errorText, orThrow, refused, SystoleError } from "../../os/errors.ts";
-import type { PlannedAction } from "../../services/scheduler/mod.ts";
+import type { PlannedAction, ReleasedAction } from "../../services/scheduler/mod.ts";
 import { checkApplyOptions } from "../binding/check-arguments.ts";
 import { Change } from "../change/change.ts";
 import { estimateDowntime } from "../change/downtime.ts";
@@ -39,7 +39,7 @@ const THROTTLE_MS = 250;
 
 export interface RollingPreview {
   /** In order, each with the actions that it causes. */
-  readonly steps: readonly (RollingStep & { readonly actions: readonly PlannedAction[] })[];
+  readonly steps: readonly (RollingStep & { readonly actions: readonly ReleasedAction[] })[];
   /** The first veto of a step, if that step began now. */
   readonly veto?: SystoleError;
   /** Why ACLs would refuse a step. */

@@ -7,21 +7,22 @@ import { commandLine } from "../../model/command-line.ts";
 import { named } from "../../model/status/format.ts";
 import { problemText } from "../../model/validate.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { scheduleNow } from "../change/plan.ts";
+import { isDisruptive, scheduleNow } from "../change/plan.ts";
 import { verifyCib } from "../cib/verify.ts";
 import { leftRunning, withoutEnded } from "../left-running.ts";
 import { blocker, type UpgradeFinding, unchecked, warning } from "./types.ts";
-
-const HARMLESS_VERBS = ["Start", "Promote", "Reload"];
 
 /** In a cluster at rest, each action is a difference between the two releases. */
 export function planFindings(cib: Element): UpgradeFinding[] {
   const devices = fenceDevicesOf(configurationAt(cib, momentNow())).map(({ id }) => id);
   const findings = scheduleNow(withoutEnded(cib))
-    .summary.filter(({ verb, subject, blocked }) => verb !== "Leave" && !blocked && !devices.includes(subject))
-    .map(({ verb, subject, detail }) => {
+    .summary.filter(({ subject, interrupts, blocked }) => (interrupts || !blocked) && !devices.includes(subject))
+    .map((action) => {
+      const { kind, verb, subject, detail } = action;
       const text = `An upgraded coordinator would ${verb.toLowerCase()} ${subject}${detail && ` (${detail})`}.`;
-      return HARMLESS_VERBS.includes(verb) ? warning("would-start", text) : blocker("would-interrupt", text);
+      return isDisruptive(action) || kind === "shutdown"
+        ? blocker("would-interrupt", text)
+        : warning("would-start", text);
     });
 
   const unmanaged = [...new Set(leftRunning(cib).flatMap(({ resources }) => resources))];

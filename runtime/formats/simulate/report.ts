@@ -8,7 +8,7 @@ import { formatInstant, parseInstant, type ZoneOffset } from "../../model/values
 import {
   blockedSteps,
   type Cluster,
-  type PlannedAction,
+  type ReleasedAction,
   type Schedule,
   scheduleCluster,
 } from "../../services/scheduler/mod.ts";
@@ -103,7 +103,7 @@ const NARROWEST = 5;
 const MARGIN = 2;
 
 /** The transition summary, with crm_simulate's column widths. */
-export function plannedLines(actions: readonly PlannedAction[]): string[] {
+export function plannedLines(actions: readonly ReleasedAction[]): string[] {
   let subjectWidth = NARROWEST;
   let detailWidth = NARROWEST;
   for (const { subject, detail } of actions) {

@@ -57,12 +57,26 @@ export interface Placement {
   readonly causes: readonly Cause[];
 }
 
+/** `migrate` is a live migration. `recover` restarts or moves what has failed. */
+export type ResourceActionKind =
+  | ("start" | "stop" | "restart" | "recover" | "move" | "migrate" | "reload")
+  | ("promote" | "demote" | "re-promote");
+
+/** A line of the transition summary. `verb`, `detail` and `reason` are only for display. */
 export interface PlannedAction {
-  /** Start, Stop, Restart, Recover, Move, Migrate, Promote, Demote, Reload, Fence, Leave, ... */
+  readonly kind: ResourceActionKind | "fence" | "unfence" | "shutdown";
+  /** The names of the nodes on which it acts: the sources, and then the target. */
+  readonly nodes: readonly string[];
+  /**
+   * It stops or demotes an instance, or fences a node, so users may notice it. A live migration does not count, nor
+   * does a step that is blocked.
+   */
+  readonly interrupts: boolean;
+  /** The kind in Pacemaker's words: "Move", "Fence (reboot)". */
   readonly verb: string;
   /** The resource, or the node for Fence and Shutdown. */
   readonly subject: string;
-  /** Source and target: "( node1 -> node2 )". */
+  /** Source and target: "node1 -> node2". */
   readonly detail: string;
   /** The cause, if known: "due to ...". */
   readonly reason?: string;
@@ -76,6 +90,9 @@ export interface PlannedAction {
    */
   readonly surplusOn?: readonly string[];
 }
+
+/** An action in a released type, which a program may construct with only the members of the first release. */
+export type ReleasedAction = Pick<PlannedAction, "verb" | "subject" | "detail"> & Partial<PlannedAction>;
 
 export interface Problem {
   readonly severity: "error" | "warning";

@@ -81,7 +81,7 @@ async function cleanupApproved(
   await requireBase(connection, base, await queryCib(connection));
   const plan = await planCleanup(connection, resource);
   requireNoNewHarm(harms, harmsOf(plan));
-  const starts = plan.actions.filter((action) => action.verb === "Start" && !action.blocked);
+  const starts = plan.actions.filter((action) => action.kind === "start" && !action.blocked);
   const starting = [...new Set(starts.map(({ subject }) => baseId(subject)))];
   return { text: await cluster.resources.cleanup(resource, signal), starting };
 }

@@ -139,13 +139,13 @@ const EFFECT_VERBS = {
 function stepsOf({ before, actions, interruptions }: Pick<Preview, "before" | "actions" | "interruptions">): Step[] {
   const estimates = new Map(interruptions.map(({ resource, durationMs }) => [resource, durationMs]));
   return actions.map((action) => {
-    const { verb, subject, detail } = action;
+    const { kind, verb, subject, detail } = action;
     return {
       verb,
       subject: baseId(subject),
       detail: `${detail.replace("->", "→")}${action.blocked ? " (blocked)" : ""}`,
       interrupts: interrupts(before, action),
-      ...given({ downtimeMs: verb === "Stop" ? undefined : estimates.get(baseId(subject)) }),
+      ...given({ downtimeMs: kind === "stop" ? undefined : estimates.get(baseId(subject)) }),
     };
   });
 }

@@ -97,7 +97,7 @@ function actionText(verb: string, subject: string, detail: string): string {
 async function tryPlans(cib: Element, lost: string | undefined, epochMs: number, planner: PacemakerPlanner) {
   const simulation = planWithSystole(cib, lost, epochMs);
   const actions = (simulation.schedule?.summary ?? [])
-    .filter(({ verb, blocked }) => verb !== "Leave" && !blocked)
+    .filter(({ blocked }) => !blocked)
     .map(({ verb, subject, detail }) => actionText(verb, subject, detail));
   try {
     const differences = comparePlans(await planner(cib, lost), parseXml(simulation.graphXml()));
@@ -118,7 +118,7 @@ function serviceActions(first: Simulation, services: Services, epochMs: number):
   let simulation = first;
   for (let plans = 0; plans < MAX_SUCCESSIVE_PLANS; plans += 1) {
     const lines = (simulation.schedule?.summary ?? []).filter(
-      ({ verb, subject, blocked }) => verb !== "Leave" && !blocked && services.has(serviceId(services, subject)),
+      ({ subject, blocked }) => !blocked && services.has(serviceId(services, subject)),
     );
     if (lines.length === 0) break;
 

@@ -64,7 +64,7 @@ export function touchedServices(before: Element, after: Element): string[] {
   const places = resourcePlaces(before);
   const isDevice = (id: string) => places.get(baseId(id))?.isFenceDevice === true;
   return scheduleChanged(before, after)
-    .summary.filter(({ verb, subject, blocked }) => verb !== "Leave" && blocked !== true && !isDevice(subject))
+    .summary.filter(({ subject, blocked }) => blocked !== true && !isDevice(subject))
     .map(({ verb, subject, detail, reason = "" }) =>
       `Planned: ${verb} ${subject} ${detail} ${reason}`.replace(/\s+/g, " ").trim(),
     );

@@ -6,7 +6,7 @@ import { byPriority, instancesIn, roleOf } from "../observe/queries.ts";
 import type { Instance } from "../observe/state.ts";
 import { isPromotableRole } from "../place/bond-roles.ts";
 import type { Placement } from "../place/placement.ts";
-import type { PlannedAction } from "../result.ts";
+import type { PlannedAction, ResourceActionKind } from "../result.ts";
 import { leftoverNode } from "./goal.ts";
 import { pathAlong } from "./path.ts";
 import type { NodeStep, Path, RoleStep, Steps } from "./step.ts";
@@ -14,6 +14,19 @@ import { nodeReason, reasonOf } from "./summary-reasons.ts";
 
 /** The steps that could run, but which the verifier has left out of the graph. */
 type Dropped = Pick<ReadonlySet<RoleStep | NodeStep>, "has">;
+
+const VERBS: Readonly<Record<ResourceActionKind, string>> = {
+  start: "Start",
+  stop: "Stop",
+  restart: "Restart",
+  recover: "Recover",
+  move: "Move",
+  migrate: "Migrate",
+  reload: "Reload",
+  promote: "Promote",
+  demote: "Demote",
+  "re-promote": "Re-promote",
+};
 
 export function summaryOf(cluster: Cluster, placement: Placement, steps: Steps, dropped: Dropped): PlannedAction[] {
   const nodeSteps = steps.nodeSteps.filter((step) => runs(step, dropped)).reverse();
@@ -33,51 +46,63 @@ function runs(step: RoleStep | NodeStep, dropped: Dropped): boolean {
 
 function nodeAction(cluster: Cluster, step: NodeStep): PlannedAction {
   const { operation, node } = step;
-  if (operation === "shutdown") return { verb: "Shutdown", subject: node.name, detail: "" };
+  const effect = { kind: operation, nodes: [node.name], interrupts: operation === "fence" };
+  if (operation === "shutdown") return { verb: "Shutdown", subject: node.name, detail: "", ...effect };
 
   const host = operation === "fence" ? cluster.links.get(node)?.host : undefined;
   const action = operation === "unfence" ? "on" : cluster.definitions.properties.fencingAction;
   const subject = host === undefined ? node.name : `${node.name} (resource: ${host.id})`;
-  return { verb: `Fence (${action})`, subject, detail: "", reason: nodeReason(step.why) };
+  return { verb: `Fence (${action})`, subject, detail: "", ...effect, reason: nodeReason(step.why) };
 }
 
 function instanceActions(instance: Instance, path: Path, placement: Placement, dropped: Dropped): PlannedAction[] {
   const subject = instance.id;
   const ifBlocked = (step: RoleStep) => (runs(step, dropped) ? undefined : step);
   const stepOf = (operation: RoleStep["operation"]) => path.steps.find((step) => step.operation === operation);
-  const action = (verb: string, detail: string, step?: RoleStep): PlannedAction => {
-    if (step === undefined) return { verb, subject, detail };
+  const steps = path.steps.filter(({ operation, why }) => operation !== "stop" || !isLeftover(why));
+  const action = (kind: ResourceActionKind, detail: string, step?: RoleStep): PlannedAction => {
+    // Each copy that stops has a line of its own.
+    const covered = kind === "stop" ? steps.filter(({ node }) => node === step?.node) : steps;
+    const nodes = [...new Set(covered.map(({ node }) => node.name))];
+    const interrupts = covered.some((each) => endsRole(each) && runs(each, dropped));
+    const line = { verb: VERBS[kind], subject, detail, kind, nodes, interrupts };
+    if (step === undefined) return line;
+
     const reason = reasonOf(step, placement, dropped.has(step));
-    return runs(step, dropped) ? { verb, subject, detail, reason } : { verb, subject, detail, reason, blocked: true };
+    return runs(step, dropped) ? { ...line, reason } : { ...line, reason, blocked: true };
   };
 
   const [start, promote, demote, reload] = (["start", "promote", "demote", "reload-agent"] as const).map(stepOf);
-  const stops = path.steps.filter(({ operation, why }) => operation === "stop" && !isLeftover(why));
+  const stops = steps.filter(({ operation }) => operation === "stop");
   const stop = stops[0];
   const role = roleOf(instance);
   const placeOf = ({ node }: RoleStep) => (isPromotableRole(role) ? `${role} ${node.name}` : node.name);
 
   if (start?.migration !== undefined)
-    return [action("Migrate", `${start.migration.source.name} -> ${start.migration.target.name}`, ifBlocked(start))];
+    return [action("migrate", `${start.migration.source.name} -> ${start.migration.target.name}`, ifBlocked(start))];
   if (stop !== undefined && (start === undefined || !runs(start, dropped)))
-    return stops.map((step) => action("Stop", placeOf(step), step));
+    return stops.map((step) => action("stop", placeOf(step), step));
   if (stop !== undefined && start !== undefined) {
     const running = path.steps.filter((step) => runs(step, dropped));
     const detail = changeText(instance, stop, start, pathAlong(instance, running));
     const surplusOn = stops.filter(({ implied }) => implied !== "expected").map(({ node }) => node.name);
     const surplus = start.implied === "expected" ? { surplusOn } : {};
-    if (hasFailed(instance, stop)) return [{ ...action("Recover", detail), ...surplus }];
-    if (stop.node !== start.node) return [{ ...action("Move", detail), ...surplus }];
-    const restart = { ...action("Restart", detail, stop), ...surplus };
+    if (hasFailed(instance, stop)) return [{ ...action("recover", detail), ...surplus }];
+    if (stop.node !== start.node) return [{ ...action("move", detail), ...surplus }];
+    const restart = { ...action("restart", detail, stop), ...surplus };
     return [role === "Promoted" ? { ...restart, promoted: true } : restart];
   }
 
   if (promote !== undefined && role === "Promoted")
-    return [action(demote === undefined ? "Promote" : "Re-promote", placeOf(promote), ifBlocked(promote))];
-  if (promote !== undefined) return [action("Promote", `${role} -> Promoted ${promote.node.name}`, ifBlocked(promote))];
-  if (demote !== undefined) return [action("Demote", `Promoted -> Unpromoted ${demote.node.name}`, ifBlocked(demote))];
-  if (start !== undefined && start.why.kind !== "pending") return [action("Start", start.node.name, ifBlocked(start))];
-  return reload === undefined ? [] : [action("Reload", placeOf(reload), ifBlocked(reload))];
+    return [action(demote === undefined ? "promote" : "re-promote", placeOf(promote), ifBlocked(promote))];
+  if (promote !== undefined) return [action("promote", `${role} -> Promoted ${promote.node.name}`, ifBlocked(promote))];
+  if (demote !== undefined) return [action("demote", `Promoted -> Unpromoted ${demote.node.name}`, ifBlocked(demote))];
+  if (start !== undefined && start.why.kind !== "pending") return [action("start", start.node.name, ifBlocked(start))];
+  return reload === undefined ? [] : [action("reload", placeOf(reload), ifBlocked(reload))];
+}
+
+function endsRole({ operation, migration, implied }: RoleStep): boolean {
+  return (operation === "stop" || operation === "demote") && migration === undefined && implied !== "expected";
 }
 
 /** What runs in a guest that is fenced has failed with it. */
