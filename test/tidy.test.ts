@@ -5,6 +5,7 @@ import "./tidy/form.ts";
 import "./tidy/layers.ts";
 import "./tidy/observers.ts";
 import "./tidy/one-mode.ts";
+import "./tidy/output.ts";
 import "./tidy/project.ts";
 import "./tidy/purity.ts";
 import "./tidy/shared-modules.ts";

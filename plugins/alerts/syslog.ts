@@ -39,6 +39,16 @@ const parameters = Type.Object({
   ),
 });
 
+/** A server may store a message as it is, and its readers print it on a terminal (RFC 5424, 8.2). */
+function escapedLine(text: string): string {
+  return text
+    .replace(/\s+/g, " ")
+    .replace(
+      /[\p{Cc}\p{Bidi_Control}]/gu,
+      (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    );
+}
+
 function severityOf(alert: Alert): number {
   if (alert.planned) return NOTICE;
   if (alert.kind === "fencing") return alert.ok ? WARNING : ERROR;
@@ -54,7 +64,7 @@ function messageOf(alert: Alert, facility: string): Uint8Array {
   const priority = (FACILITIES[facility] ?? 0) * 8 + severityOf(alert);
   const time = new Date(alert.epochMs).toISOString();
   const sequence = ((alert.sequence - 1) % MAXIMUM_SEQUENCE) + 1;
-  const text = `${alert.cluster === undefined ? "" : `${alert.cluster}: `}${alert.text.replace(/\s+/g, " ")}`;
+  const text = escapedLine(`${alert.cluster === undefined ? "" : `${alert.cluster}: `}${alert.text}`);
   const mark = /^[\x20-\x7e]*$/.test(text) ? "" : BYTE_ORDER_MARK;
   const header = `<${priority}>1 ${time} ${alert.sender} systole - ${alert.kind} [meta sequenceId="${sequence}"]`;
   return new TextEncoder().encode(`${header} ${mark}${text}`);

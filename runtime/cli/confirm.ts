@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { refused, SystoleError } from "../os/errors.ts";
+import { control } from "../os/terminal.ts";
 import type { CliIo } from "./io.ts";
 
 const COUNTDOWN_SECONDS = 5;
@@ -10,7 +11,7 @@ const COUNTDOWN_SECONDS = 5;
 export async function countDown(io: CliIo): Promise<void> {
   const signal = io.interrupted();
   for (let left = COUNTDOWN_SECONDS; left > 0 && !signal.aborted; left -= 1) {
-    io.err(`\rGoing ahead in ${left} s. Press Ctrl-C to cancel. `);
+    io.err(`${control("\r")}Going ahead in ${left} s. Press Ctrl-C to cancel. `);
     await sleep(1_000, undefined, { signal }).catch(() => undefined);
   }
   io.err("\n");

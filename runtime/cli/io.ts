@@ -4,11 +4,10 @@ import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { readStreamBounded } from "../os/bounded-read.ts";
 import { EXIT, errorText } from "../os/errors.ts";
+import { escaped, type Output, processOutput, terminalSize } from "../os/terminal.ts";
 import type { RenderOptions } from "./render/text.ts";
 
-export interface CliIo {
-  out(text: string): void;
-  err(text: string): void;
+export interface CliIo extends Output {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly outIsTerminal: boolean;
   readonly columns: number;
@@ -27,8 +26,6 @@ export interface CliIo {
   exit(code: number): never;
 }
 
-const DEFAULT_COLUMNS = 80;
-const DEFAULT_ROWS = 24;
 /** Piped output is wrapped only at this generous width. */
 const PIPE_COLUMNS = 240;
 
@@ -46,7 +43,7 @@ export function processIo(): CliIo {
   // A reader that closes the pipe early, such as head, is not an error.
   process.stdout.on("error", (error) => {
     if ("code" in error && error.code === "EPIPE") process.exit(EXIT.ok);
-    process.stderr.write(
+    processOutput.err(
       `systole: The output cannot be written (${errorText(error)}), so it is incomplete. Redirect it elsewhere.\n`,
     );
     process.exit(EXIT.io);
@@ -55,15 +52,14 @@ export function processIo(): CliIo {
   process.stderr.on("error", () => {});
 
   return {
-    out: (text) => void process.stdout.write(text),
-    err: (text) => void process.stderr.write(text),
+    ...processOutput,
     env: process.env,
     outIsTerminal: process.stdout.isTTY === true,
     get columns() {
-      return process.stdout.isTTY === true ? (process.stdout.columns ?? DEFAULT_COLUMNS) : PIPE_COLUMNS;
+      return process.stdout.isTTY === true ? terminalSize().columns : PIPE_COLUMNS;
     },
     get rows() {
-      return process.stdout.rows ?? DEFAULT_ROWS;
+      return terminalSize().rows;
     },
     // Opening the input takes milliseconds, and most commands do not read it.
     get inIsTerminal() {
@@ -80,12 +76,12 @@ async function ask(question: string, { isHidden = false } = {}): Promise<string 
   // As a terminal, readline does the echo itself.
   const nowhere = { output: new Writable({ write: (_chunk, _encoding, done) => done() }), terminal: true };
   const lines = createInterface({ input: process.stdin, ...(isHidden ? nowhere : { output: process.stderr }) });
-  if (isHidden) process.stderr.write(question);
+  if (isHidden) processOutput.err(question);
 
   const ended = new Promise<undefined>((resolve) => lines.once("close", () => resolve(undefined)));
-  const answer = await Promise.race([lines.question(question), ended]);
+  const answer = await Promise.race([lines.question(escaped(question)), ended]);
   lines.close();
-  if (isHidden) process.stderr.write("\n");
+  if (isHidden) processOutput.err("\n");
   return answer;
 }
 

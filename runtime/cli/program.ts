@@ -2,6 +2,7 @@
 // its handlers only when they run: see docs/internals/optimisations.md.
 
 import { Command, CommanderError } from "commander";
+import { asLines } from "../model/one-line.ts";
 import { EXIT } from "../os/errors.ts";
 import { buildVersion } from "../os/version.ts";
 import { aliasHelp, withoutAlias } from "./aliases.ts";
@@ -192,5 +193,5 @@ function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
   const { code, message, details, exitCode, review } = report;
   if (message === "") return;
   if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review })}\n`);
-  else io.err(`${[`systole: ${message}`, ...details.map((detail) => `  ${detail}`)].join("\n")}\n`);
+  else io.err(`systole: ${message}\n${asLines(details.map((detail) => `  ${detail}`))}`);
 }

@@ -2,6 +2,7 @@
 
 import { connectApi } from "../client/connection.ts";
 import { createSession, type Session } from "../client/session.ts";
+import { asLines } from "../model/one-line.ts";
 import { hasCode, SystoleError } from "../os/errors.ts";
 import { readExitReason } from "../os/exit-reason.ts";
 import { DEFAULT_SOCKET } from "../os/paths.ts";
@@ -70,7 +71,7 @@ export function printUnchanged<Found extends { readonly summary: string }>(
   printResult(io, options, { changed: false, ...found }, found.summary);
 }
 
-/** Prints `lines` and then `text`; with --json, `data` instead. */
+/** Prints `lines`, each on one line, and then `text`; with --json, `data` instead. */
 export function printResult(
   io: CliIo,
   options: SessionOptions,
@@ -79,7 +80,7 @@ export function printResult(
   lines: readonly string[] = [],
 ): void {
   if (options.json) io.out(`${JSON.stringify({ ok: true, ...data })}\n`);
-  else io.out(`${[...lines, text].join("\n")}\n`);
+  else io.out(`${asLines(lines)}${text}\n`);
 }
 
 /** Each replaces the final period of the message. */

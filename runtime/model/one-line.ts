@@ -15,6 +15,20 @@ export function plainText(text: string): string {
   return text.replace(UNSAFE_CHARACTERS, "\ufffd");
 }
 
+/** Writes unsafe characters, except line feeds and tabs, as `\u001b`. JSON thereby keeps its value. */
+export function escapeControls(text: string): string {
+  return text.replace(UNSAFE_CHARACTERS, (character) =>
+    character === "\n" || character === "\t"
+      ? character
+      : `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** Formats a list with one line for each entry, so that no value with a line break passes for another entry. */
+export function asLines(entries: readonly string[]): string {
+  return entries.map((entry) => `${entry.replace(/[\r\n]+/g, " ")}\n`).join("");
+}
+
 /** Input beyond this is ignored: a plugin's text may be very long. */
 const MAX_INPUT_CHARACTERS = 16_384;
 

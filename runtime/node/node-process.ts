@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import { writeSync } from "node:fs";
+import { escapeControls } from "../model/one-line.ts";
 import { withDeadline } from "../os/deadline.ts";
 import { EXIT, errorText, systemCode } from "../os/errors.ts";
 import { openFileHelper } from "../os/files/helper-process.ts";
@@ -91,7 +92,7 @@ export function exitForBug(log: ProcessLog, error: unknown): never {
 /** The immediate exit comes before Node.js would print the error. */
 function reportFailedStart(error: unknown): void {
   const cause = systemCode(error) === "" ? stackOf(error) : errorText(error);
-  writeSync(process.stderr.fd, `systole: The node cannot start: ${cause}\n`);
+  writeSync(process.stderr.fd, escapeControls(`systole: The node cannot start: ${cause}\n`));
 }
 
 function handleBugs(log: ProcessLog): void {

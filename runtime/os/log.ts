@@ -1,4 +1,6 @@
-// The node's log: JSON lines or a human-readable format, to stderr or a file.
+// The node's log: JSON lines or a human-readable format, to stderr or a file. An entry is one line, with its control
+// characters escaped.
+//
 // Writes are asynchronous with a bounded backlog, so that a full pipe never stops the cluster; lines that do not fit
 // are dropped.
 //
@@ -8,6 +10,7 @@
 import { closeSync, constants, openSync, writeSync } from "node:fs";
 import pino from "pino";
 import type { EventCoding } from "../kernel/event-codes.ts";
+import { asLines, escapeControls } from "../model/one-line.ts";
 import { nowMs } from "./clock.ts";
 import { errorText, systemCode } from "./errors.ts";
 import { setNonBlocking } from "./native.ts";
@@ -158,7 +161,7 @@ function openStderr(): number {
 }
 
 function writerOf({ node, level, format, redact }: LogOptions, emit: (line: string) => void): Log["write"] {
-  const stream = { write: (line: string) => emit(format === "json" ? line : humanLine(line)) };
+  const stream = { write: (line: string) => emit(escapeControls(format === "json" ? line : humanLine(line))) };
   const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, stream);
 
   return (level, text, fields = {}) => {
@@ -175,5 +178,5 @@ function humanLine(json: string): string {
   const clock = typeof time === "string" ? time.slice(11, 23) : "";
   const levelName = typeof level === "number" ? (LEVEL_NAMES[level] ?? "") : "";
   const from = typeof code === "string" ? `${code}: ` : "";
-  return `${clock} ${String(node)} ${levelName} ${from}${String(msg)}\n`;
+  return asLines([`${clock} ${String(node)} ${levelName} ${from}${String(msg)}`]);
 }

@@ -1,6 +1,7 @@
 // The program behind Pacemaker's command names: `pacemaker-tools.mjs TOOL [OPTION...]`.
 
 import { systemCode } from "../os/errors.ts";
+import { processOutput } from "../os/terminal.ts";
 import { runTool } from "./run.ts";
 
 // Scripts pipe the output into `grep -q` and `head`.
@@ -15,8 +16,9 @@ const [name = "", ...args] = process.argv.slice(2);
 export const finished = runTool(name, args, {
   env: process.env,
   stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
-  print: (text) => process.stdout.write(text),
-  printError: (text) => process.stderr.write(text),
+  // Scripts read all of the tools' output.
+  print: processOutput.data,
+  printError: processOutput.err,
 }).then((code) => {
   process.exitCode = code;
 });

@@ -32,6 +32,7 @@ const OPENING = `# Commands
 export const SILENT: CliIo = {
   out: () => {},
   err: () => {},
+  data: () => {},
   env: {},
   outIsTerminal: false,
   columns: 80,

@@ -10,9 +10,18 @@ my $SOCK_STREAM = 1;
 my ($javascript, $program, $tool, @words) = @ARGV;
 my $path = $ENV{SYSTOLE_SOCKET} || '/run/systole/control.sock';
 
+# The rule of escapeControls in runtime/model/one-line.ts.
+sub escaped {
+  my ($text) = @_;
+  utf8::decode($text);
+  $text =~ s/([\x00-\x08\x0b-\x1f\x7f-\x9f\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}\x{fffe}\x{ffff}])/sprintf('\\u%04x', ord $1)/ge;
+  utf8::encode($text);
+  return $text;
+}
+
 sub fail {
   my ($text) = @_;
-  print STDERR "$tool: $text\n";
+  print STDERR escaped("$tool: $text\n");
   exit 102;
 }
 
@@ -44,8 +53,8 @@ while (my $line = <$node>) {
   my ($out) = $line =~ /"out":"([0-9a-f]*)"/;
   my ($err) = $line =~ /"err":"([0-9a-f]*)"/;
   next unless defined $code && defined $out && defined $err;
-  print STDOUT pack('H*', $out);
-  print STDERR pack('H*', $err);
+  print STDOUT (-t STDOUT ? escaped(pack('H*', $out)) : pack('H*', $out));
+  print STDERR escaped(pack('H*', $err));
   exit $code;
 }
 fail('The Systole node closed the connection without a response.');

@@ -1,8 +1,9 @@
-// Fallback for ask.pl where Perl is missing. It imports nothing from the project, because every module would slow down
+// Fallback for ask.pl where Perl is missing. It imports little from the project, because every module would slow down
 // each monitor.
 
 import { spawnSync } from "node:child_process";
 import { connect } from "node:net";
+import { processOutput } from "../../os/terminal.ts";
 
 const [program = "", tool = "", ...args] = process.argv.slice(2);
 const path = process.env["SYSTOLE_SOCKET"] || "/run/systole/control.sock";
@@ -10,7 +11,7 @@ const resource = process.env["OCF_RESOURCE_INSTANCE"];
 const toHex = (text: string): string => Buffer.from(text, "utf8").toString("hex");
 
 function fail(text: string): never {
-  process.stderr.write(`${tool}: ${text}\n`);
+  processOutput.err(`${tool}: ${text}\n`);
   process.exit(102);
 }
 
@@ -45,8 +46,8 @@ node.setEncoding("utf8").on("data", (text: string) => {
     const [, err = ""] = /"err":"([0-9a-f]*)"/.exec(line) ?? [];
     node.removeAllListeners().destroy();
     process.exitCode = Number(code);
-    process.stdout.write(Buffer.from(out, "hex"));
-    process.stderr.write(Buffer.from(err, "hex"));
+    processOutput.data(Buffer.from(out, "hex").toString());
+    processOutput.err(Buffer.from(err, "hex").toString());
     return;
   }
 });

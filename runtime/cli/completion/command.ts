@@ -15,9 +15,9 @@ export function completionCommand(outline: (io: CliIo, name: string | undefined)
     .choice("<shell>", "your shell", SHELLS)
     .argument("[words...]", "the command line so far, when the script asks for completions")
     .action(async (io, options: SessionOptions, shell, words) => {
-      if (words.length === 0) return io.out((await import("./scripts.ts")).SCRIPTS[shell]);
+      if (words.length === 0) return io.data((await import("./scripts.ts")).SCRIPTS[shell]);
       const { complete } = await import("./complete.ts");
       const found = await complete(io, options, (name) => outline(io, name), shell, words);
-      io.out(found.map((word) => `${word}\n`).join(""));
+      io.data(found.map((word) => `${word}\n`).join(""));
     });
 }

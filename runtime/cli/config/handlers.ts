@@ -21,7 +21,8 @@ const DIFFERS = 2;
 
 export async function printFile(io: CliIo, options: SessionOptions, what: "export" | "types"): Promise<void> {
   const text = await withClient(io, options, what === "export" ? exportConfiguration : configurationTypes);
-  io.out(options.json ? `${JSON.stringify({ ok: true, text })}\n` : text);
+  if (options.json) io.out(`${JSON.stringify({ ok: true, text })}\n`);
+  else io.data(text);
 }
 
 async function renderRedacted(io: CliIo, { plugins }: ConfigurationChange, preview: Preview) {

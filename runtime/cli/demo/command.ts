@@ -2,6 +2,7 @@
 
 import { Command, InvalidArgumentError, Option } from "commander";
 import { given } from "../../kernel/objects.ts";
+import { processOutput } from "../../os/terminal.ts";
 import { CommandExit } from "../failure.ts";
 
 const MIN_DETECTION_MS = 100;
@@ -50,9 +51,9 @@ export function demoCommand(): Command {
         }
 
         const { runOnce } = await import("./once.ts");
-        const write = flags.json ? () => {} : (line: string) => void process.stdout.write(`${line}\n`);
+        const write = flags.json ? () => {} : (line: string) => processOutput.out(`${line}\n`);
         const result = await runOnce(flags.kill, options, write);
-        process.stdout.write(`${JSON.stringify(result)}\n`);
+        processOutput.out(`${JSON.stringify(result)}\n`);
         if (!result.ok) throw new CommandExit(1);
       },
     );

@@ -2,7 +2,9 @@
 // prints events as lines.
 
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import { asLines } from "../../model/one-line.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
+import { control, processOutput, terminalSize } from "../../os/terminal.ts";
 import type { ClusterEvent } from "../../services/messages.ts";
 import type { DemoAction, DemoNodeState } from "../../web/contract.ts";
 import { startWeb } from "../../web/server.ts";
@@ -24,10 +26,11 @@ const SHOWN_EVENTS = 4;
 const CONSOLE_LABEL = "Web console: ";
 
 const ESCAPE = "\u001b[";
-const ENTER_SCREEN = `${ESCAPE}?1049h${ESCAPE}?25l`;
-const LEAVE_SCREEN = `${ESCAPE}?25h${ESCAPE}?1049l`;
-const CLEAR_LINE = `${ESCAPE}K`;
-const CLEAR_BELOW = `${ESCAPE}J`;
+const ENTER_SCREEN = control(`${ESCAPE}?1049h${ESCAPE}?25l`);
+const LEAVE_SCREEN = control(`${ESCAPE}?25h${ESCAPE}?1049l`);
+const HOME = control(`${ESCAPE}H`);
+const END_LINE = control(`${ESCAPE}K\r\n`);
+const CLEAR_BELOW = control(`${ESCAPE}J`);
 
 interface Live {
   readonly cluster: DemoCluster;
@@ -45,7 +48,7 @@ export async function runLive(options: DemoOptions): Promise<number> {
   const notes: string[] = [];
   const note = (text: string): void => {
     notes.push(text);
-    if (!terminal) process.stdout.write(`${new Date().toISOString()} ${text}\n`);
+    if (!terminal) processOutput.out(`${new Date().toISOString()} ${text}\n`);
   };
 
   const quit = untilQuit();
@@ -62,12 +65,12 @@ export async function runLive(options: DemoOptions): Promise<number> {
     await quit.asked;
 
     screen?.close();
-    process.stdout.write("Stopping the three nodes cleanly ...\n");
+    processOutput.out("Stopping the three nodes cleanly ...\n");
     return await end(live);
   } catch (error) {
     screen?.close();
     if (!(error instanceof SystoleError)) throw error;
-    process.stderr.write(`${error.message}\n`);
+    processOutput.err(`${error.message}\n`);
     return 1;
   } finally {
     for (const cleanup of cleanups.reverse()) await cleanup();
@@ -104,7 +107,7 @@ function eventPrinter(): (event: ClusterEvent) => void {
     const before = printed.get(event.text);
     if (before !== undefined && event.epochMs - before < SAME_EVENT_MS) return;
     printed.set(event.text, event.epochMs);
-    process.stdout.write(`${new Date(event.epochMs).toISOString()} ${event.text}\n`);
+    processOutput.out(asLines([`${new Date(event.epochMs).toISOString()} ${event.text}`]));
   };
 }
 
@@ -149,7 +152,7 @@ async function end({ cluster, watch, faults }: Live): Promise<number> {
   let status = 0;
   for (const node of cluster.nodes) {
     if (await cluster.exited(node, cluster.progress)) continue;
-    process.stderr.write(`${node.name} did not stop, ${IDLE_TIMEOUT_TEXT}: it was killed.\n`);
+    processOutput.err(`${node.name} did not stop, ${IDLE_TIMEOUT_TEXT}: it was killed.\n`);
     status = 1;
   }
   return status;
@@ -175,7 +178,7 @@ class Screen {
   }
 
   open(): void {
-    process.stdout.write(ENTER_SCREEN);
+    processOutput.out(ENTER_SCREEN);
     process.stdin.setRawMode(true);
     process.stdin.resume();
     process.stdin.on("data", this.#onKey);
@@ -194,7 +197,7 @@ class Screen {
       // The terminal is gone.
     }
     process.stdin.pause();
-    process.stdout.write(LEAVE_SCREEN);
+    processOutput.out(LEAVE_SCREEN);
   }
 
   #key(key: string): void {
@@ -238,17 +241,16 @@ class Screen {
   }
 
   #draw(): void {
-    const columns = process.stdout.columns ?? 80;
-    const rows = process.stdout.rows ?? 24;
+    const { columns, rows } = terminalSize();
     const colour = process.env["NO_COLOR"] === undefined;
     const options: RenderOptions = { width: columns, colour, unicode: /utf-?8/i.test(process.env["LANG"] ?? "UTF-8") };
     const footer = this.#footer(options);
     // The terminal wraps the link: cut or split here, it could not be opened.
     const link = `${CONSOLE_LABEL}${this.#live.loginLink}`;
-    const bodyRows = rows - footer.length - Math.ceil(link.length / Math.max(columns, 1)) - 1;
+    const bodyRows = rows - footer.length - Math.ceil(link.length / columns) - 1;
     const body = this.#body(options).slice(0, Math.max(bodyRows, 1));
     const lines = [...body, ...Array.from({ length: bodyRows - body.length }, () => ""), ...footer, link];
-    process.stdout.write(`${ESCAPE}H${lines.join(`${CLEAR_LINE}\r\n`)}${CLEAR_BELOW}`);
+    processOutput.out(`${HOME}${lines.join(END_LINE)}${CLEAR_BELOW}`);
   }
 
   #body(options: RenderOptions): string[] {

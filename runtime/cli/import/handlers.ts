@@ -4,11 +4,11 @@ import { existsSync } from "node:fs";
 import { TextDecoder } from "node:util";
 import { writing } from "../../client/errors.ts";
 import { readText, TextError } from "../../formats/text.ts";
+import { asLines } from "../../model/one-line.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
 import { readInput } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
-import { printable } from "../render/text.ts";
 import type { Backend } from "./backends.ts";
 import { importCorosync } from "./corosync.ts";
 import { type Kind, kindOf } from "./detect-format.ts";
@@ -103,11 +103,11 @@ export async function importFile(io: CliIo, options: ImportFlags, file: string):
     { ...localHost(), ...keepalivedMachine(readFile) },
   );
   const { kind, findings, gaps, content, summary, steps } = result;
-  const report = [`${called} is a ${kind}.`, ...reportLines(findings)].map((line) => `${printable(line)}\n`).join("");
+  const report = asLines([`${called} is a ${kind}.`, ...reportLines(findings)]);
   if (gaps.length > 0) {
     if (!options.json) io.err(report);
     const what = gaps.length === 1 ? "Something is missing" : `${gaps.length} things are missing`;
-    throw invalidData("import-incomplete", `${what}, so nothing was written:`, gaps.map(printable));
+    throw invalidData("import-incomplete", `${what}, so nothing was written:`, gaps);
   }
   if (options.out !== undefined) write(options.out, content, options.force === true);
   if (options.json) {
@@ -118,7 +118,7 @@ export async function importFile(io: CliIo, options: ImportFlags, file: string):
   const next = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join("");
   if (options.out === undefined) {
     io.err(`${report}Next:\n${next}`);
-    io.out(content);
+    io.data(content);
   } else io.out(`${report}${options.out} is ${summary}. Next:\n${next}`);
 }
 

@@ -4,7 +4,7 @@ import { didYouMean } from "../../model/nearest.ts";
 import { refused } from "../../os/errors.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import type { SessionOptions } from "../session.ts";
-import { columns, printable, span } from "./text.ts";
+import { columns, span } from "./text.ts";
 
 /** Prints `none` if there are no pairs. */
 export function printPairs(
@@ -30,5 +30,6 @@ export function printOne(
 ): void {
   const value = Object.hasOwn(pairs, name) ? pairs[name] : undefined;
   if (value === undefined) throw refused("not-found", `${what} is not set.${didYouMean(name, Object.keys(pairs))}`);
-  io.out(options.json ? `${JSON.stringify({ [name]: value })}\n` : `${printable(value)}\n`);
+  if (options.json) io.out(`${JSON.stringify({ [name]: value })}\n`);
+  else io.data(`${value}\n`);
 }

@@ -1,9 +1,8 @@
 // Terminal text layout: colour, aligned columns, wrapping and truncation.
-//
-// Text from agents and peers passes through here, so control characters are removed: an escape sequence in a failure
-// reason must not reach the terminal.
 
+import { escapeControls } from "../../model/one-line.ts";
 import type { Tone as StatusTone } from "../../model/status/format.ts";
+import { control } from "../../os/terminal.ts";
 
 export interface RenderOptions {
   /** No returned line is wider. */
@@ -23,15 +22,13 @@ export interface Span {
   readonly tone: Tone;
 }
 
-/** Replaces control characters. */
 export function span(text: string, tone: Tone = "plain"): Span {
   return { text: printable(text), tone };
 }
 
-/** The text without control characters (C0, DEL, C1, line and paragraph separators, direction overrides). */
+/** The text as it appears in a cell: on one line, and with its escapes, which take up columns. */
 export function printable(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: taking them out is the purpose
-  return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]+/g, " ");
+  return escapeControls(text.replace(/[\t\r\n]+/g, " "));
 }
 
 /** The width in terminal columns: 0 for combining marks, 2 for East Asian wide characters and emoji. */
@@ -81,7 +78,7 @@ function cut(text: string, width: number): string {
 
 function paint(text: string, tone: Tone, options: { readonly colour: boolean }): string {
   const code = SGR[tone];
-  return options.colour && code !== "" ? `\u001b[${code}m${text}\u001b[0m` : text;
+  return options.colour && code !== "" ? `${control(`\u001b[${code}m`)}${text}${control("\u001b[0m")}` : text;
 }
 
 function pad(text: string, width: number): string {

@@ -3,6 +3,7 @@
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import type { DescribedChange, ReportData, ReportTime } from "../../client/report/data.ts";
 import { formatXml } from "../../formats/xml.ts";
+import { asLines, escapeControls } from "../../model/one-line.ts";
 import { formatInstant } from "../../model/values/iso8601.ts";
 import { atMoment } from "../../node/diagnostics/node-report.ts";
 import { buildVersion } from "../../os/version.ts";
@@ -41,7 +42,7 @@ function diffLines({ diff }: DescribedChange): readonly string[] {
 }
 
 function lines(texts: readonly string[], otherwise: string): string {
-  return `${(texts.length === 0 ? [otherwise] : texts).join("\n")}\n`;
+  return escapeControls(asLines(texts.length === 0 ? [otherwise] : texts));
 }
 
 function about({ cluster, takenEpochMs, silent }: ReportData, { sinceEpochMs, untilEpochMs }: ReportTime): string {

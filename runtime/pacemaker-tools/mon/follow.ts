@@ -5,6 +5,7 @@ import { connectApi } from "../../client/connection.ts";
 import { queryReport } from "../../client/session.ts";
 import { watch } from "../../client/watch.ts";
 import { updateLine } from "../../formats/status/summary.ts";
+import { control, terminalSize } from "../../os/terminal.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { ToolContext } from "../context.ts";
 import { toToolError } from "../exit-codes.ts";
@@ -12,7 +13,7 @@ import { toToolError } from "../exit-codes.ts";
 /** Faster than this, nobody can read the screen. */
 const THROTTLE_MS = 250;
 const RECONNECT_MS = 1_000;
-const CLEAR_SCREEN = "\u001b[H\u001b[2J";
+const CLEAR_SCREEN = control("\u001b[H\u001b[2J");
 /** Monitoring scripts match these phrases. */
 const WAITING = "Waiting until cluster is available on this node ...\n";
 const LOST = "Connection to the cluster-daemons terminated\n";
@@ -57,7 +58,7 @@ function screen(context: ToolContext, redraws: boolean): (text: string, timestam
   return (text, timestamp = "") => {
     if (redraws) {
       // Cut at the bottom, or the summary would scroll out of sight.
-      const lines = text.split("\n").slice(0, process.stdout.rows || undefined);
+      const lines = text.split("\n").slice(0, terminalSize().rows);
       context.print(CLEAR_SCREEN + lines.join("\n"));
       return;
     }

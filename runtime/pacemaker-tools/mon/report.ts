@@ -14,6 +14,7 @@ import { managementWarning, summaryElements, summarySection } from "../../format
 import { listedResources, showsNode, type View, viewOf } from "../../formats/status/view.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { tagsOf } from "../../model/edits/tag.ts";
+import { asLines, escapeControls } from "../../model/one-line.ts";
 import type { FenceRecord } from "../../services/fencer/types.ts";
 import type { Cluster } from "../../services/scheduler/mod.ts";
 import { describeEvent, eventElement, summarizeEvent } from "../fencing/events.ts";
@@ -80,7 +81,7 @@ export function reportText(snapshot: Snapshot, options: MonOptions, selection: S
 
   return [summary, ...lists.map((list) => outlineLines([list]))]
     .filter((lines) => lines.length > 0)
-    .map((lines) => `${lines.join("\n")}\n`)
+    .map((lines) => escapeControls(asLines(lines)))
     .join("\n");
 }
 

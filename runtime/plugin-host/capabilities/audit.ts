@@ -7,6 +7,7 @@ import { finished } from "node:stream/promises";
 import { type GrantRequest, needsFlag, scopeSuffix } from "../../../sdk/grants/requests.ts";
 import { PERMISSION_KINDS, type Permissions } from "../../../sdk/permissions.ts";
 import { isRecord } from "../../kernel/objects.ts";
+import { escapeControls } from "../../model/one-line.ts";
 import { tryParseJson } from "../../model/values/text.ts";
 import { errorText } from "../../os/errors.ts";
 import { isFlag } from "./grants.ts";
@@ -86,7 +87,7 @@ export function openAudit(file: string, warn: (text: string) => void): Audit {
         if (dropped === 1 && !broken) warn(`The disk is too slow for the audit log: lines of ${file} are dropped.`);
         return;
       }
-      stream.write(`${JSON.stringify(line)}\n`);
+      stream.write(`${escapeControls(JSON.stringify(line))}\n`);
     },
     reopen() {
       const before = [renamed, end(stream)];

@@ -4,6 +4,7 @@
 import { OCF_EXIT_CODES } from "../../../sdk/errors.ts";
 import type { Alert } from "../../../sdk/mod.ts";
 import { given } from "../../kernel/objects.ts";
+import { escapeControls, joinLines } from "../../model/one-line.ts";
 import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { findAccount } from "../../os/programs/user.ts";
 import type { AlertSink } from "../../services/calls.ts";
@@ -97,13 +98,15 @@ function alertVariables(alert: Alert, version: string): Readonly<Record<string, 
     ...factsOf(alert),
   };
   return Object.fromEntries(
-    PREFIXES.flatMap((prefix) => Object.entries(facts).map(([name, value]) => [prefix + name, asVariable(value)])),
+    PREFIXES.flatMap((prefix) =>
+      Object.entries(facts).map(([name, value]) => [prefix + name, asVariable(name, value)]),
+    ),
   );
 }
 
-/** A variable ends at a zero byte. */
-function asVariable(text: string): string {
-  return text.replaceAll("\0", "\ufffd");
+/** Agents write descriptions to syslog or a file as they are. Other values are data, but end at a zero byte. */
+function asVariable(name: string, text: string): string {
+  return name === "desc" || name === "text" ? escapeControls(joinLines(text)) : text.replaceAll("\0", "\ufffd");
 }
 
 /** Without an alert, only checks that the program could run. */

@@ -6,6 +6,7 @@ import { AgentError } from "../../../sdk/mod.ts";
 import { MAX_CREDENTIAL_BYTES, readStreamBounded } from "../../os/bounded-read.ts";
 import { createController } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { processOutput } from "../../os/terminal.ts";
 import type { InProcessContext } from "../../plugin-host/in-process.ts";
 import { createInstance, type InstanceDeps, inProcessContextOf, openLimits } from "../../plugin-host/in-process.ts";
 import type { Manifest } from "../../plugin-host/manifests.ts";
@@ -42,7 +43,7 @@ export async function runAgent(exported: Exported): Promise<never> {
     const { plugin, manifest } = await loadDevice(exported.name, exported.device);
     process.exit(await perform(exported, plugin, manifest, process.argv.slice(2)));
   } catch (error) {
-    process.stderr.write(`${exported.name}: ${errorText(error)}\n`);
+    processOutput.err(`${exported.name}: ${errorText(error)}\n`);
     process.exit(EXIT.failed);
   }
 }
@@ -117,7 +118,7 @@ async function withDevice(task: Task, plugin: LoadedDevice["plugin"], manifest: 
     check: (signal) => call(signal, (context) => spec.check?.(context)),
     list: async (signal) => (await call(signal, (context) => spec.list?.(context))) ?? [],
   };
-  const warn = (text: string): void => void process.stderr.write(`${name}: ${instance.redact(text)}\n`);
+  const warn = (text: string): void => processOutput.err(`${name}: ${instance.redact(text)}\n`);
 
   try {
     switch (action) {
@@ -233,7 +234,7 @@ function instanceDeps(nodeName: string, isVerbose: boolean): InstanceDeps {
     daemons: { of: noDaemon, has: () => false, describe: async () => undefined },
     limits: openLimits(() => undefined),
     childEnvironment: {},
-    log: ({ text }) => void (isVerbose && process.stderr.write(`${text}\n`)),
+    log: ({ text }) => void (isVerbose && processOutput.err(`${text}\n`)),
     onEvent: () => undefined,
     onAttribute: () => undefined,
   };

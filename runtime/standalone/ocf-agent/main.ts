@@ -10,6 +10,7 @@ import { OCF_EXIT_CODES } from "../../../sdk/mod.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { processOutput } from "../../os/terminal.ts";
 import { AgentCalls, openDaemons, openStateStore, runOperation } from "../../plugin-host/agent-operations.ts";
 import type { InstanceDeps } from "../../plugin-host/in-process.ts";
 import { openLimits } from "../../plugin-host/in-process.ts";
@@ -52,7 +53,7 @@ export async function runAgent(exported: Exported): Promise<never> {
  */
 function printLine(text: string): void {
   const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  process.stderr.write(`${text.replaceAll("…", "...").replace(/[\u0080-\uffff]/g, escaped)}\n`);
+  processOutput.err(`${text.replaceAll("…", "...").replace(/[\u0080-\uffff]/g, escaped)}\n`);
 }
 
 /** Pacemaker shows the last such line in its status. */

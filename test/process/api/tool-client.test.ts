@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
+import { onTerminal } from "../terminal.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-tools-"));
 const path = join(directory, "control.sock");
@@ -74,5 +75,16 @@ for (const [name, { program, args }] of Object.entries(CLIENTS)) {
       answer = `{"id":1,"error":{"code":"${code}","message":"No."}}\n`;
       assert.deepEqual(await run(program, args), ofProgram);
     }
+  });
+
+  test(`${name} passes a value exactly into a pipe, and escapes it on a terminal and in errors`, {
+    skip: existsSync(program) ? false : `${program} is missing`,
+  }, async () => {
+    const value = "ü\t\u001b[2J\r\u007f\u009b\u061c\u200f\u2028\u202e\u2069";
+    const shown = "ü\t\\u001b[2J\\u000d\\u007f\\u009b\\u061c\\u200f\\u2028\\u202e\\u2069";
+    answer = `{"id":1,"result":{"code":0,"out":"${hexadecimal(value)}","err":"${hexadecimal(value)}"}}\n`;
+
+    assert.deepEqual(await run(program, args), { code: 0, out: value, err: shown });
+    assert.equal(await onTerminal([program, ...args, "crm_attribute"], { SYSTOLE_SOCKET: path }), shown + shown);
   });
 }

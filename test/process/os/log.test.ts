@@ -82,3 +82,19 @@ test("the last line is in the file although the process dies at once", (t) => {
 test("the last line goes to stderr if the file cannot take it", () => {
   assert.deepEqual(codesIn(stderrOf("/dev/full", 'log.writeLast("error", "down", { code: "bug" });')), ["bug"]);
 });
+
+test("an entry is one line without control characters, in both formats", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "systole-log-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const text = "a\n12:00:00.000 n1 ERROR forged\u001b[2J\u009b\u202e";
+  const written = (format: "json" | "human"): Promise<string> => {
+    const file = join(directory, format);
+    openLog({ node: "n1", level: "info", format, file }).write("info", text);
+    return eventually(() => readFileSync(file, "utf8") || undefined, "the line is written");
+  };
+
+  assert.equal((await written("human")).slice(13), "n1 info a 12:00:00.000 n1 ERROR forged\\u001b[2J\\u009b\\u202e\n");
+  const json = await written("json");
+  assert.match(json, /^[ -~]+\n$/);
+  assert.equal(JSON.parse(json).msg, text);
+});

@@ -32,6 +32,7 @@ import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
 import { changedAt, documentAt, historyOf } from "../../../runtime/node/store/history.ts";
 import { readStreamBounded } from "../../../runtime/os/bounded-read.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
+import { outputTo } from "../../../runtime/os/terminal.ts";
 import { bundledManifest } from "../../../runtime/plugin-host/catalogue/bundled.ts";
 import { checkUse } from "../../../runtime/plugin-host/catalogue/use-check.ts";
 import type { ApiParams, ApiResult, StatusReport } from "../../../runtime/protocol/control/schema.ts";
@@ -139,17 +140,22 @@ export async function systole(words: readonly string[], options: RunOptions = {}
   let out = "";
   let err = "";
   const interrupt = new AbortController();
-  const io: CliIo = {
-    out(text) {
+  const outIsTerminal = options.terminal ?? false;
+  const output = outputTo({
+    outIsTerminal,
+    writeOut(text) {
       out += text;
       options.onOut?.(out, () => interrupt.abort());
     },
-    err(text) {
+    writeErr(text) {
       err += text;
       options.onErr?.(err, () => interrupt.abort());
     },
+  });
+  const io: CliIo = {
+    ...output,
     env: { LANG: "C.UTF-8", ...options.env },
-    outIsTerminal: options.terminal ?? false,
+    outIsTerminal,
     columns: options.columns ?? 100,
     rows: 30,
     inIsTerminal: options.answer !== undefined,

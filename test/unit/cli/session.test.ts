@@ -184,8 +184,7 @@ describe("status", () => {
       },
     });
     assert.equal(code, 0);
-    // The escape character is gone; what is left of the sequence moves no cursor.
-    assert.equal(out, "12:00:00 n1, n2 form view 4\n12:00:01 warning: n3 is  [2Joff\n");
+    assert.equal(out, "12:00:00 n1, n2 form view 4\n12:00:01 warning: n3 is \\u001b[2Joff\n");
   });
 
   test("--watch exits with 69 when the node exits", async () => {

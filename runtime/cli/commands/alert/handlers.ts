@@ -4,6 +4,7 @@ import * as library from "../../../client/alerts.ts";
 import type { IfMissing } from "../../../client/existing/compare.ts";
 import { given } from "../../../kernel/objects.ts";
 import type { AlertKind } from "../../../model/edits/alert-kinds.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
 import { readPairs } from "../../pairs.ts";
@@ -55,7 +56,6 @@ export async function sendTest(io: CliIo, options: SessionOptions, id: string): 
       : `${to} did not accept the test from ${node}: ${problem}`;
   });
   if (options.json) io.out(`${JSON.stringify({ ok: isGood, node, sent })}\n`);
-  else
-    io.out(`${[...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])].join("\n")}\n`);
+  else io.out(asLines([...lines, ...(sent.length === 0 ? [`"${id}" is disabled, so nothing was sent.`] : [])]));
   if (!isGood) throw refused("not-told", "");
 }

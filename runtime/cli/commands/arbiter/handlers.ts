@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { given } from "../../../kernel/objects.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { createKeyFile, readKeyFile } from "../../../node/config/key.ts";
 import { epochMs } from "../../../os/clock.ts";
 import { EXIT } from "../../../os/errors.ts";
@@ -37,7 +38,7 @@ export async function runArbiter(io: CliIo, options: ArbiterFlags): Promise<numb
       token,
       store: new RegisterStore(options.dir),
       ...given({ tls }),
-      log: (text) => io.out(`${text}\n`),
+      log: (text) => io.out(asLines([text])),
       onBroken: () => broken.abort(),
     });
 

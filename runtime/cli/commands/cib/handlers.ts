@@ -11,6 +11,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";
 import type { Patchset } from "../../../kernel/messages.ts";
 import { validateChangedView } from "../../../model/acl/validate.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { problemText, validateCib } from "../../../model/validate.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { readCibFile, refuse } from "../../cib-file.ts";
@@ -24,7 +25,8 @@ const INDENT = { indent: "  " };
 
 export async function queryText(io: CliIo, options: SessionOptions & { readonly section?: string }): Promise<void> {
   const result = await withClient(io, options, (session) => querySection(session, options.section));
-  io.out(options.json ? `${JSON.stringify(result)}\n` : formatXml(result.element, INDENT));
+  if (options.json) io.out(`${JSON.stringify(result)}\n`);
+  else io.data(formatXml(result.element, INDENT));
 }
 
 const UNCHANGED = "Nothing to change: the running configuration is the same.";
@@ -93,7 +95,7 @@ export async function diffFiles(
   };
 
   if (options.json) io.out(`${JSON.stringify(patchset)}\n`);
-  else if (patchset.changes.length > 0) io.out(formatXml(patchsetToXml(patchset, after), INDENT));
+  else if (patchset.changes.length > 0) io.data(formatXml(patchsetToXml(patchset, after), INDENT));
 }
 
 /** A <configuration> that stood alone in its file says nothing of the root, so the other's root counts. */
@@ -123,7 +125,8 @@ export async function verifyFile(io: CliIo, options: { readonly json?: true }, f
     if (!valid) throw new SystoleError("invalid", "");
     return;
   }
-  for (const problem of problems) if (problem.severity === "warning") io.out(`warning: ${problemText(problem)}\n`);
+  for (const problem of problems)
+    if (problem.severity === "warning") io.out(asLines([`warning: ${problemText(problem)}`]));
   refuse(problems, file);
   io.out(problems.length === 0 ? "The CIB is valid.\n" : "The CIB is valid, with warnings.\n");
 }

@@ -3,6 +3,7 @@
 import * as library from "../../../client/cib/history.ts";
 import * as undo from "../../../client/cib/undo.ts";
 import { formatVersion } from "../../../kernel/cib/version.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { formatInstant } from "../../../model/values/iso8601.ts";
 import { counted } from "../../../model/values/wording.ts";
 import { SystoleError } from "../../../os/errors.ts";
@@ -32,7 +33,7 @@ export async function showHistory(io: CliIo, options: SessionOptions & { readonl
   const changes = await withClient(io, options, (session) => library.readHistory(session, limit));
   if (options.json) io.out(`${JSON.stringify({ ok: true, changes })}\n`);
   else if (changes.length === 0) io.out("The configuration was never changed.\n");
-  else io.out(`${changes.flatMap(changeLines).join("\n")}\n`);
+  else io.out(asLines(changes.flatMap(changeLines)));
 }
 
 export function changeLines({ number, version, who, why, epochMs, changes }: library.HistoryEntry): string[] {
@@ -49,7 +50,7 @@ export async function showChange(io: CliIo, options: SessionOptions, argument: s
   const { entry, before, after } = await withClient(io, options, (session) => library.readChange(session, number));
   const { plain, lines } = renderDiff(io, { before, after });
   if (options.json) io.out(`${JSON.stringify({ ok: true, ...entry, did: plain })}\n`);
-  else io.out(`${[...changeLines(entry), ...lines].join("\n")}\n`);
+  else io.out(asLines([...changeLines(entry), ...lines]));
 }
 
 export interface UndoFlags extends ChangeOptions {

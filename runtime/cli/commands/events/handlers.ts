@@ -1,13 +1,13 @@
 // `systole events`: parses the time range and prints the events.
 
 import { queryEvents } from "../../../client/diagnostics/events.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { formatInstant, parseInstant } from "../../../model/values/iso8601.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { localZone } from "../../../os/time-zone.ts";
 import type { ApiResult } from "../../../protocol/control/schema.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
 export interface EventOptions extends SessionOptions {
@@ -25,7 +25,7 @@ export async function showEvents(io: CliIo, options: EventOptions): Promise<void
   if (options.json) return io.out(`${JSON.stringify({ events, silent })}\n`);
   const lines = events.length === 0 ? ["No events in that period."] : events.map(lineOf);
   const missing = silent.length === 0 ? [] : [`No answer from ${silent.join(", ")}: their events are missing.`];
-  io.out(`${[...lines, ...missing].join("\n")}\n`);
+  io.out(asLines([...lines, ...missing]));
 }
 
 export function timeOf({ since, until }: Pick<EventOptions, "since" | "until">): {
@@ -55,5 +55,5 @@ function parseLimit(text: string): number {
 
 export function lineOf({ epochMs, severity, text }: ApiResult<"events">["events"][number]): string {
   const mark = severity === "info" ? "" : `${severity}: `;
-  return `${formatInstant(Math.floor(epochMs / 1000))}  ${mark}${printable(text)}`;
+  return `${formatInstant(Math.floor(epochMs / 1000))}  ${mark}${text}`;
 }

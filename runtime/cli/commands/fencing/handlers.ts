@@ -8,10 +8,10 @@ import {
   type RatedFencing,
   rateFencing,
 } from "../../../client/fencing.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { refused } from "../../../os/errors.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { applyOptions, printDangers } from "../../run-change.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
@@ -49,7 +49,7 @@ export async function runConfirm(io: CliIo, options: FenceFlags, name: string): 
 
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {
   const rated = await withClient(io, options, rateFencing);
-  io.out(`${options.json ? JSON.stringify(rated.board) : statusLines(rated).map(printable).join("\n")}\n`);
+  io.out(asLines(options.json ? [JSON.stringify(rated.board)] : statusLines(rated)));
   const text = "Not every node can be fenced from every other node. Correct the problems listed above.";
   if (!rated.ready) throw refused("not-ready", options.json ? "" : text);
 }

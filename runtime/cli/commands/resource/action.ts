@@ -2,6 +2,7 @@
 
 import * as library from "../../../client/resources/action.ts";
 import { given } from "../../../kernel/objects.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { askForName } from "../../confirm.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
@@ -18,7 +19,7 @@ async function listActions(io: CliIo, options: SessionOptions, id: string): Prom
     `${resource} ${name}: ${summary}`,
     ...(warning === undefined ? [] : [`  Warning: ${warning}`]),
   ]);
-  printResult(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : lines.join("\n"));
+  printResult(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : asLines(lines).trimEnd());
 }
 
 export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string | undefined): Promise<void> {

@@ -3,8 +3,8 @@
 import type { LogNotice } from "../../../client/resources/log-sources.ts";
 import { followLogs, type LogLine, readLogs } from "../../../client/resources/logs.ts";
 import { given } from "../../../kernel/objects.ts";
+import { asLines } from "../../../model/one-line.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export interface LogFlags extends SessionOptions {
@@ -18,18 +18,18 @@ export async function showLogs(io: CliIo, flags: LogFlags, id: string): Promise<
     lines: /^\d+$/.test(flags.lines) ? Number(flags.lines) : Number.NaN,
     ...given({ node: flags.node }),
   };
-  const printNotice = ({ text }: LogNotice): void => io.err(`${printable(text)}\n`);
+  const printNotice = ({ text }: LogNotice): void => io.err(asLines([text]));
   const formatLine = ({ node, resource, text }: LogLine): string => {
     // Only what the command line has not named.
     const source = [...(flags.node === undefined ? [node] : []), ...(resource === id ? [] : [resource])];
-    return `${source.length === 0 ? "" : `${printable(source.join(" "))} | `}${text}\n`;
+    return `${source.length === 0 ? "" : `${source.join(" ")} | `}${text}`;
   };
 
   await withClient(io, flags, async (session) => {
     if (flags.follow) {
       for await (const entry of followLogs(session, id, { ...options, signal: io.interrupted() })) {
         if (flags.json) io.out(`${JSON.stringify(entry)}\n`);
-        else if (entry.type === "line") io.out(formatLine(entry));
+        else if (entry.type === "line") io.out(asLines([formatLine(entry)]));
         else printNotice(entry);
       }
       return;
@@ -37,8 +37,8 @@ export async function showLogs(io: CliIo, flags: LogFlags, id: string): Promise<
 
     const result = await readLogs(session, id, options);
     if (flags.json) return printResult(io, flags, result, "");
-    io.out(result.lines.map(formatLine).join(""));
+    io.out(asLines(result.lines.map(formatLine)));
     result.notices.forEach(printNotice);
-    if (result.lines.length === 0 && options.lines > 0) io.err(`"${printable(id)}" has printed nothing.\n`);
+    if (result.lines.length === 0 && options.lines > 0) io.err(`"${id}" has printed nothing.\n`);
   });
 }

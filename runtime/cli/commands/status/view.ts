@@ -3,15 +3,16 @@
 import { statusWithEvents, watchStatus } from "../../../client/diagnostics/status.ts";
 import { clockTime } from "../../../model/status/format.ts";
 import type { ClusterStatus, StatusEvent } from "../../../model/status/schema.ts";
+import { control } from "../../../os/terminal.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { renderStatus } from "../../render/status.ts";
 import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
 /** Each line is overwritten in place, because clearing the screen first would flicker. */
-const HOME = "\u001b[H";
-const CLEAR_LINE = "\u001b[K";
-const CLEAR_BELOW = "\u001b[J";
+const HOME = control("\u001b[H");
+const CLEAR_LINE = control("\u001b[K");
+const CLEAR_BELOW = control("\u001b[J");
 
 interface StatusOptions extends SessionOptions {
   readonly full?: true;

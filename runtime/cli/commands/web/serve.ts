@@ -3,6 +3,7 @@
 import { fstatSync, readdirSync } from "node:fs";
 import { isIP } from "node:net";
 import { constants, getPriority, setPriority } from "node:os";
+import { asLines } from "../../../model/one-line.ts";
 import { EXIT, errorText, SystoleError } from "../../../os/errors.ts";
 import type { ProxyOptions } from "../../../web/auth/origin.ts";
 import { TokenDirectory } from "../../../web/auth/token-directory.ts";
@@ -27,7 +28,7 @@ export async function serve(io: CliIo, flags: ServeFlags): Promise<number> {
     io.interrupted().addEventListener("abort", resolve);
   });
 
-  const log = (text: string) => io.err(`${text}\n`);
+  const log = (text: string) => io.err(asLines([text]));
   const printsLink = flags.link && !writesToJournal(io);
   const tokens = new TokenDirectory(flags.dir);
   // A user who may not read the stored tokens can still run a console of their own.

@@ -271,6 +271,29 @@ test("a program can tell the loss of quorum from the test of an alert", async ()
   assert.equal(readFileSync(file, "utf8"), "member false no quorum\n");
 });
 
+test("syslog and a program get a description on one line, with its control characters escaped", async (t) => {
+  const file = join(directory, "hostile.txt");
+  writeFileSync(file, "");
+  chmodSync(file, 0o666);
+  const alert = { ...exampleAlerts(file).node, text: "a\nb\u001b[2J\u009b\u202e" };
+  const shown = "a b\\u001b[2J\\u009b\\u202e";
+  const deliver = (path: string, parameters: Record<string, string>) => {
+    nextId += 1;
+    const sink = { id: "ops", path, parameters };
+    return host.call("alert", { id: nextId, sink, timeoutMs: 120_000, verb: "deliver", alert });
+  };
+
+  const server = createSocket("udp4").bind(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const datagram = once(server, "message");
+  await deliver("systole:syslog", { address: "127.0.0.1", port: `${server.address().port}`, transport: "udp" });
+  assert.equal(String((await datagram)[0]).slice(-shown.length), shown);
+
+  await deliver(program("hostile.sh", `printf %s "$CRM_alert_text" > ${file}`), {});
+  assert.equal(readFileSync(file, "utf8"), shown);
+});
+
 test("a program that fails or times out is reported; one with unsuitable permissions is refused", async () => {
   const fails = await call({ path: program("fails.sh", "echo broken >&2; exit 3") });
   assert.equal(fails.outcome, "error");

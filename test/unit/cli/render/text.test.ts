@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { columns, displayWidth, line, printable, span, wrap } from "../../../../runtime/cli/render/text.ts";
+import { escaped } from "../../../../runtime/os/terminal.ts";
 
 const options = { width: 20, colour: false, unicode: true };
 
@@ -11,8 +12,9 @@ test("widths: combining marks take none, wide characters two", () => {
   assert.equal(displayWidth("🔥"), 2);
 });
 
-test("control characters and bidirectional overrides do not reach a terminal", () => {
-  assert.equal(printable("a\u001b[31mb\r\nc\u202ed\u0007"), "a [31mb c d ");
+test("a cell has one line, and its escapes count towards its width", () => {
+  assert.equal(printable("a\u001b[31mb\r\nc\u202ed\u0007"), "a\\u001b[31mb c\\u202ed\\u0007");
+  assert.equal(line([span("\u0007".repeat(4))], options), "\\u0007\\u0007\\u0007\\…");
 });
 
 describe("lines", () => {
@@ -25,7 +27,7 @@ describe("lines", () => {
   });
 
   test("have colour only on request", () => {
-    assert.equal(line([span("a", "bad"), span("b")], { ...options, colour: true }), "\u001b[31ma\u001b[0mb");
+    assert.equal(escaped(line([span("a", "bad"), span("b")], { ...options, colour: true })), "\u001b[31ma\u001b[0mb");
   });
 
   test("wrap at words, indented", () => {
