@@ -5,7 +5,9 @@ import "./ui/components.css";
 import { startLive } from "./shell/start-live.tsx";
 import { startReport } from "./shell/start-report.tsx";
 import { restoreTheme } from "./shell/theme.tsx";
+import { keepWordsWhole } from "./ui/words.tsx";
 
+keepWordsWhole();
 restoreTheme();
 const root = document.getElementById("app") ?? document.body;
 const report = document.getElementById("report")?.textContent;

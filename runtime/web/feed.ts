@@ -8,25 +8,23 @@ import type { FeedMessage } from "./contract.ts";
 import type { DemoControls } from "./demo-controls.ts";
 import { Broadcast } from "./feed/broadcast.ts";
 import { Follower, type FollowerSink } from "./feed/follower.ts";
-import { connectAs } from "./feed/node-connection.ts";
+import { type Audience, connectAs } from "./feed/node-connection.ts";
 import { QueryPool } from "./query-threads/pool.ts";
 
 /** The page's watchdog (runtime/console/data/watchdog.ts) expects this. */
 const PING_INTERVAL_MS = 1_000;
 
-interface FeedOptions {
+interface FeedOptions extends Audience {
   readonly demo?: DemoControls | undefined;
-  /** Whose ACLs apply. Default: those of this process. */
-  readonly aclUser?: string | undefined;
   readonly queries?: QueryPool;
 }
 
-/** One feed for each user, because ACLs may show each another cluster. They share the query threads. */
+/** One feed for each audience, because ACLs and roles show each another cluster. They share the query threads. */
 export class Feeds {
   readonly #sockets: readonly string[];
   readonly #demo: DemoControls | undefined;
   readonly #queries = new QueryPool();
-  readonly #all = new Map<string | undefined, Feed>();
+  readonly #all = new Map<string, Feed>();
   #isClosed = false;
 
   constructor(sockets: readonly string[], demo: DemoControls | undefined) {
@@ -35,11 +33,12 @@ export class Feeds {
   }
 
   /** @throws SystoleError `stopping` */
-  of(aclUser: string | undefined): Feed {
+  of(audience: Audience): Feed {
     if (this.#isClosed) throw new SystoleError("stopping", "The console's server is stopping.");
+    const key = JSON.stringify([audience.aclUser, audience.keepOutput]);
     const feed =
-      this.#all.get(aclUser) ?? new Feed(this.#sockets, { demo: this.#demo, aclUser, queries: this.#queries });
-    this.#all.set(aclUser, feed);
+      this.#all.get(key) ?? new Feed(this.#sockets, { ...audience, demo: this.#demo, queries: this.#queries });
+    this.#all.set(key, feed);
     return feed;
   }
 
@@ -53,7 +52,7 @@ export class Feed {
   readonly #sockets: readonly string[];
   readonly #demo: DemoControls | undefined;
   readonly #listeners = new Set<(json: string) => void>();
-  readonly #aclUser: string | undefined;
+  readonly #audience: Audience;
   readonly #queries: QueryPool;
   #socket: string;
   /** Counts the changes that the node has announced. */
@@ -63,8 +62,8 @@ export class Feed {
   #isClosed = false;
 
   /** Follows one of the control sockets; of several, it prefers the coordinator's, then one with quorum. */
-  constructor(sockets: readonly string[], { demo, aclUser, queries = new QueryPool() }: FeedOptions = {}) {
-    this.#aclUser = aclUser;
+  constructor(sockets: readonly string[], { demo, queries = new QueryPool(), ...audience }: FeedOptions = {}) {
+    this.#audience = audience;
     this.#queries = queries;
     this.#sockets = sockets;
     this.#demo = demo;
@@ -92,14 +91,14 @@ export class Feed {
 
   /** Connects to the followed node, with the ACLs of this feed's user. The caller closes it. */
   async connect(who?: string): Promise<Cluster> {
-    return await connect({ connection: await connectAs(this.socket(), this.#aclUser), ...given({ who }) });
+    return await connect({ connection: await connectAs(this.socket(), this.#audience.aclUser), ...given({ who }) });
   }
 
   /** Runs the query in another thread. */
-  async query(name: string, input: unknown, keepOutput = false): Promise<unknown> {
+  async query(name: string, input: unknown): Promise<unknown> {
     // Without a subscription, the cluster may have changed at any time.
     if (this.#active?.broadcast.link === undefined) this.#revision += 1;
-    const request = { socket: this.socket(), name, input, keepOutput, aclUser: this.#aclUser };
+    const request = { socket: this.socket(), name, input, ...this.#audience };
     return await this.#queries.answer(request, this.#revision);
   }
 
@@ -124,7 +123,7 @@ export class Feed {
       },
       lost: (reason) => broadcast.lost(reason),
     };
-    const follower = new Follower(this.#sockets, this.#socket, sink, this.#aclUser);
+    const follower = new Follower(this.#sockets, this.#socket, sink, this.#audience);
     const timer = setInterval(() => broadcast.ping(), PING_INTERVAL_MS);
     const stopListening = this.#demo?.listen((nodes) => this.#send({ type: "demo", nodes }));
     const stop = (): void => {

@@ -5,10 +5,12 @@ import { isIP, type Socket } from "node:net";
 import { hostname } from "node:os";
 import { getRequestListener } from "@hono/node-server";
 import { Hono } from "hono";
+import { asLines } from "../model/one-line.ts";
 import { epochMs, nowMs } from "../os/clock.ts";
 import { SystoleError } from "../os/errors.ts";
 import { isLoopback, urlHost } from "../os/http/address.ts";
 import { openHttpServer, type TlsIdentity } from "../os/http/server.ts";
+import { processOutput } from "../os/terminal.ts";
 import { actionRoutes, demoRoutes } from "./actions/routes.ts";
 import { ClusterTokens } from "./auth/cluster-tokens.ts";
 import { type ProxyOptions, requireOwnHost, requireOwnOrigin, securityHeaders } from "./auth/origin.ts";
@@ -73,8 +75,7 @@ function readRoutes(): Hono<ApiEnv> {
       return c.body(stream, 200, STREAM_HEADERS);
     })
     .post("/query/:name", async (c) => {
-      const keepOutput = c.get("viewer").role === "administrator";
-      return Response.json(await c.get("feed").query(c.req.param("name"), await c.req.json(), keepOutput));
+      return Response.json(await c.get("feed").query(c.req.param("name"), await c.req.json()));
     });
 }
 
@@ -92,7 +93,7 @@ function apiRoutes({ demo }: WebOptions, closing: AbortSignal): Hono<ApiEnv> {
 
 /** @throws SystoleError `tls-required`, and those of `openHttpServer` */
 export async function startWeb(options: WebOptions): Promise<WebServer> {
-  const { address = "127.0.0.1", port = 0, tls, logError = console.error } = options;
+  const { address = "127.0.0.1", port = 0, tls, logError = (text) => processOutput.err(asLines([text])) } = options;
   if (tls === undefined && !isLoopback(address)) {
     const text = `${address} is not a loopback address, so tokens would cross the network unencrypted. Give --cert and --key, or use an SSH tunnel.`;
     throw new SystoleError("tls-required", text);

@@ -71,7 +71,8 @@ export function requireSession(
       sessions.authenticate(session.id);
     });
     c.set("viewer", session.viewer);
-    c.set("feed", feeds.of(tokens.aclUserOf(session.tokenId, session.viewer.name)));
+    const aclUser = tokens.aclUserOf(session.tokenId, session.viewer.name);
+    c.set("feed", feeds.of({ aclUser, keepOutput: session.viewer.role === "administrator" }));
     return next();
   };
 }

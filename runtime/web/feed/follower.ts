@@ -8,7 +8,7 @@ import { errorText, hasCode, SystoleError } from "../../os/errors.ts";
 import type { Push } from "../../protocol/control/schema.ts";
 import type { Snapshot } from "../contract.ts";
 import { readSnapshot } from "../snapshot.ts";
-import { connectReadOnly, monitorLiveness, SILENCE_TIMEOUT_MS } from "./node-connection.ts";
+import { type Audience, connectReadOnly, monitorLiveness, SILENCE_TIMEOUT_MS } from "./node-connection.ts";
 import { type Notice, ReadSchedule } from "./read-schedule.ts";
 
 /** After every socket has failed. */
@@ -29,13 +29,13 @@ export interface FollowerSink {
 export class Follower {
   readonly #sockets: readonly string[];
   readonly #sink: FollowerSink;
-  readonly #aclUser: string | undefined;
+  readonly #audience: Audience;
   #session: NodeSession | undefined;
   #isStopped = false;
 
   /** Begins with the socket `first`. */
-  constructor(sockets: readonly string[], first: string, sink: FollowerSink, aclUser: string | undefined) {
-    this.#aclUser = aclUser;
+  constructor(sockets: readonly string[], first: string, sink: FollowerSink, audience: Audience) {
+    this.#audience = audience;
     this.#sockets = sockets;
     this.#sink = sink;
     void this.#run(first);
@@ -64,7 +64,7 @@ export class Follower {
 
   /** Resolves to the socket of a better node. */
   async #follow(socket: string): Promise<string> {
-    const cluster = await connectReadOnly(socket, { timeoutMs: SILENCE_TIMEOUT_MS, aclUser: this.#aclUser });
+    const cluster = await connectReadOnly(socket, { timeoutMs: SILENCE_TIMEOUT_MS, ...this.#audience });
     try {
       if (this.#isStopped) return socket;
       const others = this.#sockets.filter((other) => other !== socket);

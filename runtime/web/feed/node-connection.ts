@@ -12,11 +12,16 @@ const SILENT_INTERVALS = 6;
 /** About the time after which its peers give up a node whose main thread hangs. A busy node responds much sooner. */
 export const SILENCE_TIMEOUT_MS = SILENT_INTERVALS * PROBE_INTERVAL_MS;
 
-interface ReadOptions {
-  readonly timeoutMs?: number;
+/** What a viewer may see. */
+export interface Audience {
   /** For an administrator: failures still quote a service's output. */
   readonly keepOutput?: boolean | undefined;
+  /** Whose ACLs apply. Default: those of this process. */
   readonly aclUser?: string | undefined;
+}
+
+interface ReadOptions extends Audience {
+  readonly timeoutMs?: number;
 }
 
 /** A connection to which the ACLs of `aclUser` apply; without one, those of this process. */

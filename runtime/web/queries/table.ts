@@ -45,7 +45,7 @@ export const QUERIES = {
   resource: defineQuery(closed({ id: Type.String({ maxLength: 1_024 }) }), (cluster, { id }) =>
     inspectResource(cluster.connection, id),
   ),
-  /** Those of the feed, which all viewers share, lack the output of services. */
+  /** For other clients: the page has them from the feed. */
   failedOperations: defineQuery(none, async (cluster) => (await cluster.status()).failedOperations),
 
   plugins: defineQuery(none, (cluster) => pluginInventory(cluster.connection)),

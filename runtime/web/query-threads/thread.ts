@@ -4,20 +4,18 @@ import { SystoleError } from "../../os/errors.ts";
 import { ThreadChannel } from "../../os/thread-channel.ts";
 import { startOrdinaryWorker } from "../../os/threads.ts";
 import type { ApiFailure } from "../contract.ts";
+import type { Audience } from "../feed/node-connection.ts";
 
 /** An idle thread holds tens of megabytes, and a new one costs a fraction of a second. */
 const IDLE_TIMEOUT_MS = 300_000;
 /** The longest query, a what-if of the largest cluster, takes a fraction of this. */
 const REPLY_TIMEOUT_MS = 300_000;
 
-export interface QueryRequest {
+export interface QueryRequest extends Audience {
   /** The control socket of the node to ask. */
   readonly socket: string;
   readonly name: string;
   readonly input: unknown;
-  /** Set for an administrator: failures quote the output of services. */
-  readonly keepOutput?: boolean;
-  readonly aclUser?: string | undefined;
 }
 
 /** The result is JSON, because parsing is faster than a structured clone. */

@@ -5,9 +5,10 @@ import { after, before, describe, test } from "node:test";
 import type { Page } from "playwright-core";
 import { eventually } from "../../eventually.ts";
 import { operatorChanges } from "../../lab/history.ts";
-import { chromiumMissing, PHONE, show, WAIT_TIMEOUT_MS } from "./browser.ts";
+import { chromiumMissing, DESKTOP, PHONE, show, WAIT_TIMEOUT_MS } from "./browser.ts";
 import { type Console, startConsole } from "./harness.ts";
 import { addHostileResources, LONG_ID, MARKUP, PASSWORDS } from "./hostile.ts";
+import { brokenWords } from "./line-breaks.ts";
 
 const limit = { timeout: 3 * WAIT_TIMEOUT_MS };
 const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
@@ -129,14 +130,44 @@ describe("resources, changes and plugins in the console", { skip: chromiumMissin
 
     for (const role of ["administrator", "reader"] as const) {
       const { page, errors } = await web.open(role);
+      const received = await recordTraffic(page);
       const cause = role === "administrator" ? /exit code 3.*record of ann/ : /exit code 3/;
-      for (const path of ["resources/crash", "timeline", `incidents/${incident.id}`]) {
+      const places = [
+        ["", card(page, "Problems")],
+        ["nodes/n1", card(page, "Problems")],
+        ["resources/crash", card(page, "Failures")],
+        ["timeline", page],
+        [`incidents/${incident.id}`, page],
+      ] as const;
+      for (const [path, place] of places) {
         await show(page, path);
-        await (path.startsWith("resources") ? card(page, "Failures") : page).getByText(cause).first().waitFor();
-        if (role === "reader") assert.doesNotMatch((await page.locator("main").textContent()) ?? "", /record of ann/);
+        await place.getByText(cause).first().waitFor();
       }
       assert.deepEqual(errors, []);
-      await page.context().close();
+      // The administrator's page stays open, so that both feeds are active at once.
+      if (role === "reader") assert.doesNotMatch(received.join(), /record of ann/);
     }
+    await Promise.all(web.browser.contexts().map((context) => context.close()));
+  });
+
+  test("no view breaks a word that fits a line, on a phone or a desktop", limit, async () => {
+    const { page } = await web.open();
+    const { incidents } = await web.client.diagnostics.incidents();
+    const paths = [
+      ...["", "resources", "resources/talker", "resources/database-everywhere", `resources/${LONG_ID}`, "nodes"],
+      ...["nodes/n1", "timeline", "what-if", "changes", "plugins", "plugins/process"],
+      ...incidents.map(({ id }) => `incidents/${id}`),
+    ];
+
+    for (const viewport of [PHONE, DESKTOP]) {
+      await page.setViewportSize(viewport);
+      for (const path of paths) {
+        await show(page, path);
+        const place = `"${path}" at ${viewport.width} pixels`;
+        assert.deepEqual(await brokenWords(page), [], place);
+        assert.ok((await page.evaluate<number>("document.documentElement.scrollWidth")) <= viewport.width, place);
+      }
+    }
+    await page.context().close();
   });
 });

@@ -132,7 +132,7 @@ function Attributes({ node }: { node: NodeStatus }) {
       ) : (
         <Table label="Table of attributes" columns={["Name", "Value"]}>
           {shown.map(([name, value]) => (
-            <tr key={name} class="nodes-attribute">
+            <tr key={name}>
               <th scope="row">{name}</th>
               <td>
                 <code>{value}</code>

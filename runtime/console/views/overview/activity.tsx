@@ -69,7 +69,10 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
   // The events of other nodes are not pushed, but come with a change of the status.
   const version = isClusterBusy.value ? Math.floor(epochMs / BUSY_RELOAD_MS) : epochMs;
   const { data = [], failure, loading } = useQuery("recentEvents", {}, `${localNode} ${version}`);
-  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS)]);
+  // The query's copy of an event wins: only it quotes a service's output to an administrator.
+  const isQueried = ({ epochMs, code }: StatusEvent) =>
+    data.some((event) => event.epochMs === epochMs && event.code === code);
+  const events = latest([...data, ...liveEvents.value.slice(-MAX_EVENTS).filter((event) => !isQueried(event))]);
   if (events.length === 0 && failure !== undefined) return <Failure failure={failure} />;
   if (events.length === 0) return <p class="loading">{loading ? "Loading…" : "No events yet."}</p>;
   return (
@@ -91,7 +94,7 @@ function Events({ status: { localNode, epochMs } }: { status: ClusterStatus }) {
 }
 
 /**
- * Newest first, by key. The query and the feed overlap, and each node has its own record of some events, with its own
+ * Newest first, by key. Each node has its own record of some events, with its own
  * time.
  */
 function latest(events: readonly StatusEvent[]): [string, StatusEvent][] {

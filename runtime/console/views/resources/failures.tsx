@@ -2,8 +2,6 @@
 
 import type { ClusterStatus, FailedOperation, Failure, ResourceStatus } from "../../../model/status/schema.ts";
 import { CleanupButton } from "../../actions/buttons.tsx";
-import { useQuery } from "../../data/queries.ts";
-import { isAdministrator } from "../../data/state.ts";
 import { NodeLink, usePaged } from "../../ui/controls.tsx";
 import { counted, duration, Time } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
@@ -20,20 +18,6 @@ interface Props {
 
 export function Failures({ resource, status }: Props) {
   const failed = status.failedOperations.filter(concerning(resource));
-  const List = isAdministrator.value && failed.length > 0 ? FailuresWithOutput : FailureList;
-  return <List resource={resource} status={status} failed={failed} />;
-}
-
-/** The snapshot lacks the output that a reason quotes, so an administrator's page reads the reasons again. */
-function FailuresWithOutput({ failed, ...props }: Props & { failed: FailedOperation[] }) {
-  const keyOf = (one: FailedOperation): string =>
-    JSON.stringify([one.resource, one.node, one.operation, one.epochSeconds]);
-  const { data = [] } = useQuery("failedOperations", {}, JSON.stringify(failed));
-  const complete = new Map(data.map((one) => [keyOf(one), one]));
-  return <FailureList {...props} failed={failed.map((one) => complete.get(keyOf(one)) ?? one)} />;
-}
-
-function FailureList({ resource, status, failed }: Props & { failed: FailedOperation[] }) {
   const counts = status.failures.filter(concerning(resource));
   const operations = failed.toSorted((a, b) => (b.epochSeconds ?? 0) - (a.epochSeconds ?? 0));
   const places = Map.groupBy([...operations, ...counts], (one) => `${one.resource} ${one.node}`);
