@@ -52,6 +52,7 @@ import { ticketOperations } from "./tickets.ts";
 import { checkUpgrade } from "./upgrade/check.ts";
 
 export type { NodeLoss, WhatIfReport } from "../advice/forecast/types.ts";
+export type { GroupAvailability } from "../advice/history/availability/groups.ts";
 export type { ServiceAvailability } from "../advice/history/availability/totals.ts";
 export type { Incident } from "../advice/history/incidents/types.ts";
 export type { QuorumMode } from "../model/records/quorum.ts";

@@ -3,19 +3,21 @@
 import { baseId } from "../../model/cib/resources.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { type AvailabilityRecord, WINDOW_DAYS } from "../../model/records/availability/record.ts";
+import { configuredIn } from "../../model/records/availability/wanted.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
+import { groupAvailabilityOf } from "../history/availability/groups.ts";
 import { availabilityOf, type ServiceAvailability } from "../history/availability/totals.ts";
 
 const KINDS = ["planned", "unplanned"] as const;
 
 export function availabilityMetrics(record: AvailabilityRecord, { cib, epochMs }: StatusReport) {
-  const configured = resourcePlaces(cib);
-  const windows = WINDOW_DAYS.map((days) => ({
-    window: `${days}d`,
-    services: availabilityOf(record, { sinceEpochMs: epochMs - days * 86_400_000, untilEpochMs: epochMs }).filter(
-      ({ id }) => configured.has(baseId(id)),
-    ),
-  }));
+  const places = resourcePlaces(cib);
+  const configured = configuredIn(cib);
+  const windows = WINDOW_DAYS.map((days) => {
+    const period = { sinceEpochMs: epochMs - days * 86_400_000, untilEpochMs: epochMs };
+    const primitives = availabilityOf(record, period).filter(({ id }) => places.has(baseId(id)));
+    return { window: `${days}d`, services: [...primitives, ...groupAvailabilityOf(record, configured, period)] };
+  });
   const each = (samples: (service: ServiceAvailability) => { labels?: object; value: number }[]) =>
     windows.flatMap(({ window, services }) =>
       services.flatMap((one) =>

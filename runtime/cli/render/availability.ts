@@ -1,7 +1,12 @@
 // Renders the availability of the services, and their outages.
 
-import { formatAvailability, formatTotal, STATE_LABELS } from "../../advice/history/availability/format.ts";
-import { downtimeIn } from "../../advice/history/availability/totals.ts";
+import {
+  formatAvailability,
+  formatTotal,
+  STATE_LABELS,
+  shownServices,
+} from "../../advice/history/availability/format.ts";
+import { downtimeIn, type Interval, type ServiceAvailability } from "../../advice/history/availability/totals.ts";
 import { formatRange } from "../../advice/history/incidents/format.ts";
 import type { AvailabilityReport } from "../../client/diagnostics/availability.ts";
 import { timeText } from "./incident.ts";
@@ -9,9 +14,10 @@ import { columns, type RenderOptions, span, wrap } from "./text.ts";
 
 export function renderAvailability(report: AvailabilityReport, withOutages: boolean, options: RenderOptions): string[] {
   const period = `from ${timeText(report.sinceEpochMs)} to ${timeText(report.untilEpochMs)}`;
-  if (report.services.length === 0) return wrap(`No service is on record ${period}.`, "", options);
+  const services = shownServices(report.services, report.groups);
+  if (services.length === 0) return wrap(`No service is on record ${period}.`, "", options);
 
-  const rows = report.services.map(({ id, state, availability, unplanned, planned }) => [
+  const rows = services.map(({ id, state, availability, unplanned, planned }) => [
     span(id),
     span(STATE_LABELS[state].text, STATE_LABELS[state].tone),
     ...[formatAvailability(availability), formatTotal(unplanned), formatTotal(planned)].map((text) => span(text)),
@@ -19,16 +25,16 @@ export function renderAvailability(report: AvailabilityReport, withOutages: bool
   return [
     ...wrap(`Availability ${period}`, "", options),
     ...columns([header("SERVICE", "STATE", "AVAILABILITY", "UNPLANNED", "PLANNED"), ...rows], "  ", options),
-    ...(withOutages ? outageLines(report, options) : []),
+    ...(withOutages ? outageLines(services, report, options) : []),
   ];
 }
 
-function outageLines(report: AvailabilityReport, options: RenderOptions): string[] {
-  const rows = report.services.flatMap(({ id, outages }) =>
+function outageLines(services: readonly ServiceAvailability[], period: Interval, options: RenderOptions): string[] {
+  const rows = services.flatMap(({ id, outages }) =>
     outages.map((outage) => {
       const { lastGoodEpochMs, endEpochMs, incident = "planned" } = outage;
       const end = endEpochMs === undefined ? "still down" : timeText(endEpochMs);
-      return [id, timeText(lastGoodEpochMs), end, formatRange(downtimeIn(outage, report)), incident].map((text) =>
+      return [id, timeText(lastGoodEpochMs), end, formatRange(downtimeIn(outage, period)), incident].map((text) =>
         span(text),
       );
     }),

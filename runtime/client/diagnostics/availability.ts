@@ -1,10 +1,12 @@
 // Reads the availability record, and sums it up for each service.
 
+import { leastAvailableFirst } from "../../advice/history/availability/format.ts";
+import { type GroupAvailability, groupAvailabilityOf } from "../../advice/history/availability/groups.ts";
 import { availabilityOf, type ServiceAvailability } from "../../advice/history/availability/totals.ts";
-import { baseId, primitivesIn } from "../../model/cib/resources.ts";
+import { baseId, resourceIds } from "../../model/cib/resources.ts";
 import { findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
-import { compareNames } from "../../model/values/text.ts";
+import { configuredIn } from "../../model/records/availability/wanted.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import type { Connection } from "../connection.ts";
 import { queryCib } from "../session.ts";
@@ -25,8 +27,10 @@ export interface AvailabilityReport {
   /** Later than was asked if the record begins later. */
   readonly sinceEpochMs: number;
   readonly untilEpochMs: number;
-  /** The configured services that are on record, the least available first. */
+  /** The configured services that are on record, the least available first. It has the members of groups. */
   readonly services: readonly ServiceAvailability[];
+  /** The same for the groups, each as one service. */
+  readonly groups: readonly GroupAvailability[];
 }
 
 /** @throws SystoleError `not-found` for an unknown resource, `invalid-date` for an empty period, `node-too-old` */
@@ -42,13 +46,16 @@ export async function readAvailability(
   const record = await readRecord(connection, wantedEpochMs);
   const { cib } = await queryCib(connection);
   const only = query.resource === undefined ? undefined : orThrow(findResource(cib, query.resource)).element;
-  const ids = new Set(only ? primitivesIn(only).map(({ attributes }) => attributes["id"]) : resourcePlaces(cib).keys());
+  const ids = new Set(only ? resourceIds(only) : resourcePlaces(cib).keys());
 
   const sinceEpochMs = Math.min(untilEpochMs, Math.max(wantedEpochMs, record.sinceEpochMs));
-  const services = availabilityOf(record, { sinceEpochMs, untilEpochMs })
-    .filter(({ id }) => ids.has(baseId(id)))
-    .sort((one, other) => one.availability.min - other.availability.min || compareNames(one.id, other.id));
-  return { sinceEpochMs, untilEpochMs, services };
+  const period = { sinceEpochMs, untilEpochMs };
+  const isAsked = ({ id }: ServiceAvailability): boolean => ids.has(baseId(id));
+  return {
+    ...period,
+    services: availabilityOf(record, period).filter(isAsked).sort(leastAvailableFirst),
+    groups: groupAvailabilityOf(record, configuredIn(cib), period).filter(isAsked).sort(leastAvailableFirst),
+  };
 }
 
 function readRecord(connection: Connection, sinceEpochMs: number): Promise<AvailabilityRecord> {

@@ -1,7 +1,13 @@
 // The queries of the timeline: a page of events, incidents and availability. They carry the wording of the commands.
 
 import * as Type from "typebox";
-import { formatAvailability, formatTotal, STATE_LABELS } from "../../advice/history/availability/format.ts";
+import {
+  formatAvailability,
+  formatTotal,
+  STATE_LABELS,
+  shownServices,
+} from "../../advice/history/availability/format.ts";
+import type { ServiceAvailability } from "../../advice/history/availability/totals.ts";
 import {
   formatDowntime,
   formatMissing,
@@ -67,22 +73,26 @@ export const openIncidents = defineQuery(closed({}), async ({ connection }) => (
   incidents: (await readOpenIncidents(connection)).map(summaryOf),
 }));
 
-/** Of the last `days`, the least available service first. */
+/** Of the last `days`, the least available service first. `rows` has each group in place of its members. */
 export const availability = defineQuery(
   closed({ days: Type.Integer({ minimum: 1, maximum: MAX_DAYS }) }),
   async (cluster, { days }) => {
-    const report = await cluster.diagnostics.availability({ sinceEpochMs: Date.now() - days * 86_400_000 });
-    const services = report.services.map(({ id, state, availability: share, planned, unplanned, outages }) => ({
-      id,
-      label: STATE_LABELS[state],
-      availability: formatAvailability(share),
-      planned: formatTotal(planned),
-      unplanned: formatTotal(unplanned),
-      ...given({ lastIncident: outages.findLast((outage) => outage.incident !== undefined)?.incident }),
-    }));
-    return { ...report, services };
+    const sinceEpochMs = Date.now() - days * 86_400_000;
+    const { services, groups, ...period } = await cluster.diagnostics.availability({ sinceEpochMs });
+    return { ...period, services: services.map(rowOf), rows: shownServices(services, groups).map(rowOf) };
   },
 );
+
+function rowOf({ id, state, availability: share, planned, unplanned, outages }: ServiceAvailability) {
+  return {
+    id,
+    label: STATE_LABELS[state],
+    availability: formatAvailability(share),
+    planned: formatTotal(planned),
+    unplanned: formatTotal(unplanned),
+    ...given({ lastIncident: outages.findLast((outage) => outage.incident !== undefined)?.incident }),
+  };
+}
 
 export type ShownSummary = ReturnType<typeof summaryOf>;
 export type ShownIncident = ReturnType<typeof detailsOf>;

@@ -1,7 +1,9 @@
 // The wording of availability, shared by `systole availability` and the console.
 
 import type { StyledText } from "../../../model/status/format.ts";
+import { compareNames } from "../../../model/values/text.ts";
 import { formatRange } from "../incidents/format.ts";
+import type { GroupAvailability } from "./groups.ts";
 import type { ServiceAvailability } from "./totals.ts";
 
 export const STATE_LABELS: Readonly<Record<ServiceAvailability["state"], StyledText>> = {
@@ -9,6 +11,19 @@ export const STATE_LABELS: Readonly<Record<ServiceAvailability["state"], StyledT
   planned: { text: "stopped", tone: "dim" },
   unplanned: { text: "down", tone: "bad" },
 };
+
+export function leastAvailableFirst(first: ServiceAvailability, second: ServiceAvailability): number {
+  return first.availability.min - second.availability.min || compareNames(first.id, second.id);
+}
+
+/** The rows of a table: a group takes the place of its members. */
+export function shownServices(
+  services: readonly ServiceAvailability[],
+  groups: readonly GroupAvailability[],
+): ServiceAvailability[] {
+  const members = new Set(groups.flatMap((group) => group.members));
+  return [...groups, ...services.filter(({ id }) => !members.has(id))].sort(leastAvailableFirst);
+}
 
 /** "99.982 %", or "99.950 to 99.982 %". Rounded down, so that any downtime shows. */
 export function formatAvailability({ min, max }: ServiceAvailability["availability"]): string {

@@ -96,8 +96,11 @@ export class Outages {
   }
 
   /** An instance has stopped or failed. */
-  down(mark: Pick<MarkOf<"up">, "resource" | "node" | "epochMs" | "isPromotable">, ending: Ending): void {
-    const { resource, node } = mark;
+  down(
+    mark: Pick<MarkOf<"down">, "resource" | "node" | "epochMs" | "isPromotable" | "isLeftOut">,
+    ending: Ending,
+  ): void {
+    const { resource, node, isLeftOut } = mark;
     const service = this.#register(mark);
     const nodes = this.#nodes.get(resource);
     const hasServed = nodes?.delete(node) === true;
@@ -119,7 +122,7 @@ export class Outages {
     const previousEndMs = service.outages.at(-1)?.endEpochMs ?? service.sinceEpochMs;
     const lastGoodEpochMs = hasServed ? Math.max(service.lastGoodEpochMs, previousEndMs) : mark.epochMs;
     const downEpochMs = Math.max(lastGoodEpochMs, ending.downEpochMs);
-    const outage = { lastGoodEpochMs, downEpochMs, fromNode: node, ...given({ incident }) };
+    const outage = { lastGoodEpochMs, downEpochMs, fromNode: node, ...given({ incident, isLeftOut }) };
     service.outages.push(outage);
     presumption.outage = outage;
   }
@@ -139,11 +142,13 @@ export class Outages {
   }
 
   /** The rest of an unplanned outage is planned. */
-  disable({ resource, epochMs }: MarkOf<"disabled">): void {
+  disable({ resource, epochMs, isLeftOut }: MarkOf<"disabled">): void {
     const outage = this.open(resource);
     if (outage?.incident === undefined) return;
     close(outage, epochMs, "disabled");
-    this.#services.get(resource)?.outages.push({ lastGoodEpochMs: epochMs, downEpochMs: epochMs });
+    this.#services
+      .get(resource)
+      ?.outages.push({ lastGoodEpochMs: epochMs, downEpochMs: epochMs, ...given({ isLeftOut }) });
   }
 
   #confirm(key: string, epochMs: number): void {

@@ -1,7 +1,7 @@
 // Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of
 // its own unless it is a consequence of an earlier one.
 
-import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
+import { instanceKey, type Mark, type MarkOf } from "../../../model/records/availability/marks.ts";
 import type { GrowingIncident, RecordedFault } from "../../../model/records/availability/record.ts";
 import { incidentId } from "../incidents/ids.ts";
 import { type Ending, Outages } from "./outages.ts";
@@ -10,7 +10,7 @@ import { type Ending, Outages } from "./outages.ts";
  * Nodes that fall silent within this time have one fault in common, and a resource that fails again so soon has not
  * recovered.
  */
-const SAME_FAULT_MS = 2_000;
+export const SAME_FAULT_MS = 2_000;
 /** The longest pause between two steps of one reaction. */
 const NEXT_STEP_MS = 5_000;
 /** The same while a service is down: a fence or a promotion may take this long before the next step. */
@@ -37,12 +37,25 @@ interface Absence {
   isOver?: boolean;
 }
 
+/** An instance that the cluster restarts, or has started, in reaction to an incident. */
+interface Recovery {
+  readonly incident: GrowingIncident;
+  /** Absent until it serves. */
+  readonly startEpochMs?: number;
+}
+
 export class Replay {
   readonly outages = new Outages();
   readonly incidents = new Map<string, GrowingIncident>();
   readonly absences = new Map<string, Absence>();
   /** The latest incident in which each resource has failed. */
   readonly #failures = new Map<string, GrowingIncident>();
+  /** By instance. */
+  readonly #recoveries = new Map<string, Recovery>();
+  /** The newest incident that has taken each service down. */
+  readonly #newest = new Map<string, GrowingIncident>();
+  /** The order in which the incidents were opened. */
+  readonly #ranks = new Map<GrowingIncident | undefined, number>();
   /** For each resource, the latest failure of one that depends on it. */
   readonly #symptoms = new Map<string, MarkOf<"down">>();
   /** The incident in which a rule has moved services off each node, until one of them is back. */
@@ -77,6 +90,7 @@ export class Replay {
   #add(fault: RecordedFault, known: GrowingIncident | undefined): GrowingIncident {
     const id = known?.id ?? this.#newId(fault);
     const incident = this.incidents.get(id) ?? { id, faults: [], lastEpochMs: fault.epochMs, unaccounted: [] };
+    if (!this.incidents.has(id)) this.#ranks.set(incident, this.incidents.size);
     this.incidents.set(id, incident);
     if (!incident.faults.some(({ title }) => title === fault.title)) incident.faults.push(fault);
     this.#touch(incident, fault);
@@ -100,7 +114,18 @@ export class Replay {
   #blame(incident: GrowingIncident, resource: string): string {
     for (const resources of [this.#affected, this.#unrecovered])
       resources.set(incident, (resources.get(incident) ?? new Set<string>()).add(resource));
+    if (!this.#isSuperseded(incident, resource)) this.#newest.set(resource, incident);
     return incident.id;
+  }
+
+  /** A newer incident has taken the service down since, so this one explains none of its further failures. */
+  #isSuperseded(incident: GrowingIncident, resource: string): boolean {
+    return (this.#ranks.get(this.#newest.get(resource)) ?? 0) > (this.#ranks.get(incident) ?? 0);
+  }
+
+  /** The first of the candidates that can still explain a failure of the service. */
+  #firstCurrent(resource: string, candidates: readonly (GrowingIncident | undefined)[]): GrowingIncident | undefined {
+    return candidates.find((incident) => incident !== undefined && !this.#isSuperseded(incident, resource));
   }
 
   #hasOpenOutage(incident: GrowingIncident): boolean {
@@ -127,11 +152,20 @@ export class Replay {
   // --- resources ---
 
   #up(mark: MarkOf<"up">): void {
-    const incident = this.incidents.get(this.outages.up(mark)?.incident ?? "");
+    const outage = this.outages.up(mark);
+    const incident = this.incidents.get(outage?.incident ?? "");
     this.#touch(incident, mark);
     this.#moves.delete(mark.resource);
     if (this.#evictionOf(mark.resource, mark.node)) this.#evictions.delete(mark.node);
-    if (!mark.isFound) this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
+    if (mark.isFound) return;
+    this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
+
+    // A start belongs to the outage that it ends. An instance of a clone may end none, and follows its own failure.
+    const key = instanceKey(mark.resource, mark.node);
+    const recovery = this.#recoveries.get(key);
+    const cause = outage === undefined && recovery?.startEpochMs === undefined ? recovery?.incident : incident;
+    if (cause === undefined) this.#recoveries.delete(key);
+    else this.#recoveries.set(key, { incident: cause, startEpochMs: mark.epochMs });
   }
 
   #down(mark: MarkOf<"down">): void {
@@ -170,11 +204,28 @@ export class Replay {
     const title = `${OPERATION_NAMES[operation] ?? operation} of ${resource} failed on ${node}`;
     const fault = { kind: "operation-failed", epochMs, earliestEpochMs, title, text, node, resource } as const;
 
-    const known = this.#openIncident(resource) ?? this.#causeOfFailure(mark) ?? this.#incidentOfDependency(mark);
-    const incident = this.#add(fault, known);
+    const causes = [this.#failedRecovery(mark), this.#causeOfFailure(mark), this.#incidentOfDependency(mark)];
+    const incident = this.#add(fault, this.#openIncident(resource) ?? this.#firstCurrent(resource, causes));
     for (const id of mark.prerequisites ?? []) this.#symptoms.set(id, mark);
     this.#failures.set(resource, incident);
+    this.#recoveries.set(instanceKey(resource, node), { incident });
     return incident;
+  }
+
+  /** The incident for which the instance was being restarted, or had been started without lasting. */
+  #failedRecovery(mark: MarkOf<"down">): GrowingIncident | undefined {
+    const { resource, node, operation = "monitor", epochMs, earliestEpochMs } = mark;
+    const recovery = this.#recoveries.get(instanceKey(resource, node));
+    if (recovery === undefined) return undefined;
+
+    const { incident, startEpochMs } = recovery;
+    // The stop before a restart may be slow, and leaves no mark.
+    if (operation !== "monitor")
+      return startEpochMs === undefined && earliestEpochMs - incident.lastEpochMs < REACTION_MS ? incident : undefined;
+
+    // No monitor has seen the start last, however late this one comes.
+    const hasLasted = startEpochMs === undefined || earliestEpochMs - startEpochMs >= SAME_FAULT_MS;
+    return !hasLasted && epochMs - incident.lastEpochMs < REACTION_MS ? incident : undefined;
   }
 
   /** The incident from which the failure of an instance follows, although its service is not down. */
@@ -186,16 +237,8 @@ export class Replay {
 
     const last = this.#failures.get(resource);
     const lastEpochMs = last?.lastEpochMs ?? 0;
-    if (operation !== "monitor") {
-      // The stop before a restart may be slow, and leaves no mark.
-      const isRestart = last?.faults.at(-1)?.node === node && (this.#starts.get(resource)?.epochMs ?? 0) < lastEpochMs;
-      return earliestEpochMs - lastEpochMs < (isRestart ? REACTION_MS : NEXT_STEP_MS) ? last : undefined;
-    }
+    if (operation !== "monitor") return earliestEpochMs - lastEpochMs < NEXT_STEP_MS ? last : undefined;
     if (last !== undefined && epochMs - lastEpochMs < SAME_FAULT_MS) return last;
-
-    // A repeated failure: no monitor has seen the restart last, however late this one comes.
-    const uptimeMs = earliestEpochMs - (this.#starts.get(resource)?.epochMs ?? 0);
-    if (last && uptimeMs >= 0 && uptimeMs < SAME_FAULT_MS && epochMs - lastEpochMs < REACTION_MS) return last;
 
     // A primary may miss its replica, and go on without it, before the replica's own monitor fails.
     const blockage = this.#blockage?.faults.at(-1);
@@ -234,9 +277,10 @@ export class Replay {
   #blocked(mark: MarkOf<"down">): void {
     const { resource, node, text, epochMs, earliestEpochMs } = mark;
     const losses = [...this.absences.values()].filter(({ isOver }) => !isOver).map(({ incident }) => incident);
-    const replica = [this.#failures.get(resource), ...losses].find(
-      (one) => one !== undefined && earliestEpochMs - (one.faults[0]?.epochMs ?? 0) < REACTION_MS && mark.isPromotable,
+    const recent = [this.#failures.get(resource), ...losses].filter(
+      (incident) => earliestEpochMs - (incident?.faults[0]?.epochMs ?? 0) < REACTION_MS,
     );
+    const replica = mark.isPromotable ? this.#firstCurrent(resource, recent) : undefined;
     const lastGoodEpochMs = Math.min(earliestEpochMs, replica?.faults[0]?.earliestEpochMs ?? epochMs);
 
     // A new primary that waits for its first replica has not served yet, so this has the cause of its start.
@@ -266,8 +310,14 @@ export class Replay {
 
     // A fault after the last change explains the stop better than that change.
     const isConsequence = reacting?.faults.some((fault) => fault.epochMs >= triggerEpochMs) === true;
-    if (isConsequence) this.#touch(reacting, mark);
-    if (isConsequence || cause === "requested") return isConsequence ? reacting : undefined;
+    if (isConsequence) {
+      // The cluster may be reacting to several incidents. A service stops for the one that its prerequisite is down in.
+      const ongoing = mark.prerequisites?.map((id) => this.#openIncident(id));
+      const incident = ongoing?.find((other) => epochMs - (other?.lastEpochMs ?? 0) < REACTION_MS) ?? reacting;
+      this.#touch(incident, mark);
+      return incident;
+    }
+    if (cause === "requested") return undefined;
     if (mark.improvedNode !== undefined) return this.#evictionOf(resource, mark.improvedNode);
 
     const title = `The cluster stopped ${resource} on ${node}`;

@@ -1,5 +1,5 @@
 // Presents the incidents of the availability record. The current status decides nothing but whether the cluster is
-// still reacting.
+// still reacting, and which resources form a group.
 
 import { given, groupBy } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -11,6 +11,8 @@ import type {
 } from "../../../model/records/availability/record.ts";
 import { needsFence } from "../../../model/status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
+import { SAME_FAULT_MS } from "../availability/replay.ts";
+import { withGroupOutcomes } from "./groups.ts";
 import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "./parts.ts";
 import { coveredMs, endOf } from "./periods.ts";
 import { StepFinder } from "./steps.ts";
@@ -49,9 +51,10 @@ export function incidentsOf(record: AvailabilityRecord, events: readonly History
   const all = record.services.flatMap((service) => service.outages.map((outage) => ({ service, outage })));
   const affected = groupBy(all, ({ outage }) => outage.incident);
 
-  return record.incidents
-    .map((incident, at) => incidentOf(incident, affected.get(incident.id) ?? [], record.incidents[at + 1], present))
-    .reverse();
+  const incidents = record.incidents.map((incident, at) =>
+    incidentOf(incident, affected.get(incident.id) ?? [], record.incidents[at + 1], present),
+  );
+  return withGroupOutcomes(incidents, status).reverse();
 }
 
 function busyIds({ id, activities, members }: ResourceStatus): string[] {
@@ -84,7 +87,10 @@ function incidentOf(
     lastEpochMs,
   );
   const isBusy = untilEpochMs === present.epochMs && [...involved].some((one) => present.busy.has(baseId(one)));
-  const isRecovering = unfenced.length > 0 || isBusy || (isDown && present.epochMs - lastStepEpochMs < NEXT_STEP_MS);
+  const isUnsettled = isDown
+    ? present.epochMs - lastStepEpochMs < NEXT_STEP_MS
+    : resources.some((resource) => mayFailAgain(resource, recorded, present.epochMs));
+  const isRecovering = unfenced.length > 0 || isBusy || isUnsettled;
   const isOpen = isBlocked || isRecovering || isDown;
 
   const periods = resources.flatMap((resource) => resource.periods);
@@ -111,6 +117,21 @@ function incidentOf(
     resources,
     notes: notesOf(recorded, resources, unfenced, lacksQuorum),
   };
+}
+
+/** In a crash loop, a start proves nothing until it has outlasted the one before. */
+function mayFailAgain(
+  { id, outages = [] }: AffectedResource,
+  { faults }: RecordedIncident,
+  nowEpochMs: number,
+): boolean {
+  const startEpochMs = outages.at(-2)?.endEpochMs;
+  const last = outages.at(-1);
+  if (startEpochMs === undefined || last?.end !== "recovered" || last.endEpochMs === undefined) return false;
+
+  const hasFailed = faults.findLast(({ resource }) => resource === id)?.kind === "operation-failed";
+  const isLoop = hasFailed && last.lastGoodEpochMs - startEpochMs < SAME_FAULT_MS;
+  return isLoop && nowEpochMs - last.endEpochMs < last.downEpochMs - startEpochMs + NEXT_STEP_MS;
 }
 
 function withoutPending(step: Step): Step {

@@ -101,7 +101,10 @@ export interface IncidentSummary {
   readonly title: string;
   /** `open`: the cluster is still reacting, or a resource is down, or a fence or quorum is outstanding. */
   readonly state: "open" | "closed";
-  /** `recovered`: every affected resource is known, and recovered. `unaffected`: it is known that none was down. */
+  /**
+   * `recovered`: every affected resource is known and recovered, and its group has served since. `unaffected`: it is
+   * known that none was down.
+   */
   readonly outcome: "recovering" | "blocked" | "down" | "recovered" | "unaffected" | "disabled" | "unknown";
   readonly startEpochMs: number;
   /** Until now if it is open. */

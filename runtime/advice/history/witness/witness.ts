@@ -9,8 +9,6 @@ import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../../model/agent-names.ts";
-import { configurationAt } from "../../../model/cib/configuration.ts";
-import { lastWritten } from "../../../model/cib/moment.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { nodeState } from "../../../model/cib/status-section.ts";
@@ -24,10 +22,9 @@ import {
   type Mark,
   type MarkOf,
 } from "../../../model/records/availability/marks.ts";
-import { isWanted } from "../../../model/records/availability/wanted.ts";
+import { configuredIn, isLeftOut, isWanted } from "../../../model/records/availability/wanted.ts";
 import { REPORT_PREFIX, readReport } from "../../../model/records/resource-report.ts";
-import { Configured } from "../../../model/status/configured.ts";
-import { runToCompletion } from "../../../model/steps.ts";
+import type { Configured } from "../../../model/status/configured.ts";
 import { PlannedWork } from "../../../services/alerts/planned-work.ts";
 import { latestEndEpochMs, NODE_RETURN } from "../../../services/alerts/triggers.ts";
 import { transientPairs } from "../../../services/attributes/edits.ts";
@@ -70,7 +67,7 @@ interface Instance {
 
 type Cause = Pick<
   MarkOf<"down">,
-  "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs" | "improvedNode"
+  "cause" | "text" | "operation" | "triggerEpochMs" | "earliestEpochMs" | "improvedNode" | "prerequisites" | "isLeftOut"
 >;
 
 export class Witness {
@@ -189,7 +186,10 @@ export class Witness {
 
     const dropped = this.#isSpeaker ? record.failedServices.filter((id) => !isWanted(this.#configured, id)) : [];
     const times = { earliestEpochMs: epochMs, epochMs };
-    return [...found, ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times }))];
+    return [
+      ...found,
+      ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times, ...this.#leftOut(id) })),
+    ];
   }
 
   /**
@@ -219,8 +219,7 @@ export class Witness {
   }
 
   get #configured(): Configured {
-    const { cib } = this.#state;
-    return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
+    return configuredIn(this.#state.cib);
   }
 
   get #viewpoint() {
@@ -305,9 +304,8 @@ export class Witness {
     if (failure !== undefined) {
       const earliestEpochMs =
         operation === "monitor" && instance.serves ? (lastGoodEpochMs ?? startEpochMs) : startEpochMs;
-      const mark = this.#down(instance, epochMs, { cause: "failed", operation, text: failure, earliestEpochMs });
-      const prerequisites = [...prerequisitesOf(this.#state.cib, baseId(resource))].slice(0, MAX_PREREQUISITES);
-      if (prerequisites.length > 0) mark.prerequisites = prerequisites;
+      const cause = { cause: "failed", operation, text: failure, earliestEpochMs } as const;
+      const mark = this.#down(instance, epochMs, { ...cause, ...this.#prerequisites(resource) });
       return [{ ...mark, ...given({ isDevice: isDevice || undefined, guest: guestOf(this.#state.cib, resource) }) }];
     }
     if (!instance.hasRole)
@@ -372,8 +370,10 @@ export class Witness {
       return { cause: "failed", operation, text, earliestEpochMs: goodEpochMs ?? startEpochMs };
     }
 
-    const stop = { text: "", earliestEpochMs: startEpochMs };
-    if (!isWanted(this.#configured, resource)) return { ...stop, cause: "disabled" };
+    if (!isWanted(this.#configured, resource))
+      return { cause: "disabled", text: "", earliestEpochMs: startEpochMs, ...this.#leftOut(resource) };
+
+    const stop = { text: "", earliestEpochMs: startEpochMs, ...this.#prerequisites(resource) };
     if (this.#isStopping && node === this.#config.name)
       return { ...stop, cause: "requested", triggerEpochMs: startEpochMs };
     const trigger = this.work.triggerAt(startEpochMs);
@@ -387,6 +387,17 @@ export class Witness {
     const isFailback = trigger?.isImprovement && trigger.node !== node;
     const failback = given({ improvedNode: isFailback ? trigger.node : undefined });
     return { ...triggered, ...failback, cause: "rule", text: `${resource} was stopped on ${node} ${why}` };
+  }
+
+  #prerequisites(resource: string): Pick<Cause, "prerequisites"> {
+    const prerequisites: string[] = [];
+    for (const id of prerequisitesOf(this.#state.cib, baseId(resource)))
+      if (prerequisites.push(id) === MAX_PREREQUISITES) break;
+    return prerequisites.length === 0 ? {} : { prerequisites };
+  }
+
+  #leftOut(resource: string): Pick<Cause, "isLeftOut"> {
+    return isLeftOut(this.#configured, resource) ? { isLeftOut: true } : {};
   }
 
   #suffices(resource: string, role: Sighting["role"]): boolean {

@@ -39,9 +39,9 @@ export function Availability({ search }: { search: URLSearchParams }) {
   return (
     <Card title="Availability" aside={aside} flush>
       <Loaded of={report}>
-        {({ services }) =>
-          services.length > 0 ? (
-            <Rows services={services} />
+        {({ rows }) =>
+          rows.length > 0 ? (
+            <Rows rows={rows} />
           ) : (
             <Empty icon="clock" title="No service on record">
               A service appears here once it has run.
@@ -53,8 +53,8 @@ export function Availability({ search }: { search: URLSearchParams }) {
   );
 }
 
-function Rows({ services }: Pick<QueryResult<"availability">, "services">) {
-  const [shown, more] = usePaged(services, 5);
+function Rows({ rows }: Pick<QueryResult<"availability">, "rows">) {
+  const [shown, more] = usePaged(rows, 5);
   return (
     <>
       <Table label="Downtime by service" columns={["Service", "State", "Available", "Unplanned", "Planned"]}>

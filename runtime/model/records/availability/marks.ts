@@ -40,8 +40,10 @@ export const markSchema = Type.Union([
     triggerEpochMs: Type.Optional(time),
     /** Of a stop by a rule: the other node whose attribute has improved, as before a failback. */
     improvedNode: Type.Optional(name),
-    /** Of a failure: the nearest resources that this one depends on. */
+    /** Of a failure or a stop: the nearest resources that this one depends on. */
     prerequisites: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_PREREQUISITES }))),
+    /** Of a disabled member of a group: the group goes on without it. */
+    isLeftOut: flag,
     /** A blockage that began as planned has lasted too long, or something has failed meanwhile. */
     isOverdue: flag,
     /** A fence device fails like a resource, but is no service. */
@@ -55,7 +57,7 @@ export const markSchema = Type.Union([
     addresses: Type.Optional(Type.Immutable(Type.Array(name, { maxItems: MAX_ADDRESSES }))),
   }),
   /** A service that was down is no longer wanted. */
-  Type.Object({ kind: Type.Literal("disabled"), ...moment, resource: name }),
+  Type.Object({ kind: Type.Literal("disabled"), ...moment, resource: name, isLeftOut: flag }),
   /**
    * `by` has lost `node`, which it last heard at the earliest time. `overdueEpochMs`: by then a monitor there has been
    * missed.

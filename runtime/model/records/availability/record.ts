@@ -44,6 +44,8 @@ const outageSchema = Type.Object({
   end: Type.Optional(Type.Enum(["recovered", "found", "disabled", "continued"])),
   /** The cause: the id of an incident. Absent if the outage was planned. */
   incident: optionalName,
+  /** The service was disabled, and its group went on without it. */
+  isLeftOut: Type.Optional(Type.Literal(true)),
   fromNode: optionalName,
   toNode: optionalName,
 });

@@ -1,11 +1,26 @@
 // Whether the configuration asks for a resource to run.
 
+import type { Element } from "../../../kernel/cib/element.ts";
 import { memoize } from "../../../kernel/objects.ts";
+import { configurationAt } from "../../cib/configuration.ts";
+import { lastWritten } from "../../cib/moment.ts";
 import { baseId } from "../../cib/resources.ts";
-import type { Configured } from "../../status/configured.ts";
+import { Configured } from "../../status/configured.ts";
 import type { ResourceStatus } from "../../status/schema.ts";
+import { runToCompletion } from "../../steps.ts";
+import { groupOf } from "./groups.ts";
 
 const enabledIn = memoize(({ tree }: Configured) => new Set(tree.flatMap(enabledIds)));
+
+export function configuredIn(cib: Element): Configured {
+  return runToCompletion(Configured.of(configurationAt(cib, lastWritten(cib))));
+}
+
+/** It is a member of a group that is to run without it. */
+export function isLeftOut(configured: Configured, resource: string): boolean {
+  const [first] = groupOf(configured.tree, resource)?.members ?? [];
+  return first !== undefined && isWanted(configured, first.id) && !isWanted(configured, resource);
+}
 
 /** False if it is disabled or deleted. */
 export function isWanted(configured: Configured, resource: string): boolean {

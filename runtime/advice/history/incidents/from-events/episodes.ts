@@ -1,6 +1,7 @@
 // Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and
 // the cluster's reaction.
 
+import { baseId } from "../../../../model/cib/resources.ts";
 import type { RecoveryCode } from "../../../../model/records/availability/recovery-codes.ts";
 import { OPERATIONS } from "../parts.ts";
 import type { AffectedResource, Fault, Step } from "../types.ts";
@@ -69,8 +70,9 @@ export interface Episode {
   hasGap?: boolean;
 }
 
-export function episodesOf(evidence: readonly Evidence[]): readonly Episode[] {
-  const sorter = new Sorter(new Set(evidence.map(({ by }) => by)));
+/** `needPrimary`: the resources that serve only while an instance is promoted. */
+export function episodesOf(evidence: readonly Evidence[], needPrimary: ReadonlySet<string>): readonly Episode[] {
+  const sorter = new Sorter(new Set(evidence.map(({ by }) => by)), needPrimary);
   for (const event of evidence) sorter.add(event);
   return sorter.episodes;
 }
@@ -109,9 +111,11 @@ class Sorter {
 
   /** The nodes whose events are available. */
   readonly #recorders: ReadonlySet<string>;
+  readonly #needPrimary: ReadonlySet<string>;
 
-  constructor(recorders: ReadonlySet<string>) {
+  constructor(recorders: ReadonlySet<string>, needPrimary: ReadonlySet<string>) {
     this.#recorders = recorders;
+    this.#needPrimary = needPrimary;
   }
 
   add(event: Evidence): void {
@@ -353,7 +357,7 @@ class Sorter {
   /**
    * The event of an operation says how long ago the outage began. That of a lost node does not: it began with the loss.
    */
-  #down({ epochMs, node, durationMs }: Evidence, resources: readonly string[], role: Outage["role"]): void {
+  #down({ epochMs, node, durationMs }: Evidence, resources: readonly string[], lostRole: Outage["role"]): void {
     const loss = durationMs === undefined ? this.#losses.get(node ?? "") : undefined;
     // It is about a later loss of that node, whose own record follows.
     if (loss?.state === "off" && loss.episode.isIdle && epochMs - loss.episode.lastMs >= RELAPSE_MS) return;
@@ -368,12 +372,13 @@ class Sorter {
     const since = loss ?? { sinceMs: epochMs - Math.round(durationMs ?? 0) };
     for (const resource of resources) {
       const known = this.#outageOf(resource, epochMs);
-      // A new coordinator repeats what the last one has recorded.
-      if (known?.episode === episode && (known.role === role || known.role === "promoted")) continue;
+      // A new coordinator repeats what the last one has recorded, and the loss of a replica does not end an outage.
+      const hasServed = loss !== undefined && (known?.role === lostRole || lostRole === "promoted");
+      if (known !== undefined && (known.episode === episode || !hasServed)) continue;
+
       this.#end(resource, { outcome: "unknown", atMs: epochMs });
-      const outage = { resource, role, episode, node, since, loss };
-      episode.outages.push(outage);
-      this.#outages.set(resource, outage);
+      const role = this.#needPrimary.has(baseId(resource)) ? "promoted" : lostRole;
+      this.#begin({ resource, role, episode, node, since, loss });
     }
   }
 
@@ -383,16 +388,23 @@ class Sorter {
    */
   #restored({ epochMs, node }: Evidence, resource: string): void {
     const episode = this.#current(epochMs);
-    if (episode === undefined || node === undefined) return;
+    if (episode === undefined || node === undefined || this.#outages.get(resource)?.role === "promoted") return;
     const isKnown = (one: Outage): boolean =>
       one.resource === resource &&
       (one.episode === episode || (one.end?.outcome === "recovered" && one.end.atMs === epochMs));
     if (this.episodes.some(({ outages }) => outages.some(isKnown))) return;
     const steps = episode.steps.filter((step) => step.resource === resource);
-    const role = steps.at(-1)?.kind === "promote" ? "promoted" : "started";
+    const isPromotion = steps.at(-1)?.kind === "promote";
+    const role = isPromotion || this.#needPrimary.has(baseId(resource)) ? "promoted" : "started";
     const since = { sinceMs: Math.min(epochMs, ...steps.map(({ startEpochMs }) => startEpochMs)) };
-    const end = { outcome: "recovered", atMs: epochMs, node } as const;
-    episode.outages.push({ resource, role, episode, node: undefined, since, loss: undefined, isPartial: true, end });
+
+    this.#begin({ resource, role, episode, node: undefined, since, loss: undefined, isPartial: true });
+    if (isPromotion || role === "started") this.#end(resource, { outcome: "recovered", atMs: epochMs, node });
+  }
+
+  #begin(outage: Outage): void {
+    outage.episode.outages.push(outage);
+    this.#outages.set(outage.resource, outage);
   }
 
   #end(resource: string, end: NonNullable<Outage["end"]>): void {

@@ -6,6 +6,7 @@ import { given, groupBy } from "../../../../kernel/objects.ts";
 import { baseId } from "../../../../model/cib/resources.ts";
 import { needsFence } from "../../../../model/status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../../model/status/schema.ts";
+import { withGroupOutcomes } from "../groups.ts";
 import { incidentId } from "../ids.ts";
 import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "../parts.ts";
 import { coveredMs, endOf } from "../periods.ts";
@@ -37,9 +38,12 @@ export function incidentsOf({ events, sinceEpochMs, status }: History): Incident
     unclean: new Set(status.nodes.filter(needsFence).map(({ name }) => name)),
     primitives: new Map(status.resources.flatMap(primitivesOf).map((one) => [one.id, one])),
   };
-  return episodesOf(evidenceOf(events, fences))
-    .flatMap((episode) => incidentOf(episode, present) ?? [])
-    .reverse();
+  const promotable = status.resources.filter(({ kind }) => kind === "promotable").flatMap(primitivesOf);
+  const needPrimary = new Set(promotable.filter(({ keptUnpromoted }) => !keptUnpromoted).map(({ id }) => id));
+
+  const episodes = episodesOf(evidenceOf(events, fences), needPrimary);
+  const incidents = episodes.flatMap((episode) => incidentOf(episode, present) ?? []);
+  return withGroupOutcomes(incidents, status).reverse();
 }
 
 function primitivesOf(resource: ResourceStatus): ResourceStatus[] {
