@@ -6,6 +6,7 @@ import type { TestContext } from "node:test";
 import { type ClusterSetup, type TestCluster, testCluster } from "systole/testing";
 import { MarkSet } from "../../../../../runtime/advice/history/availability/mark-set.ts";
 import { Replayer } from "../../../../../runtime/advice/history/availability/replayer.ts";
+import { incidentsOf as incidentsOfEvents } from "../../../../../runtime/advice/history/incidents/from-events/incidents.ts";
 import { incidentsOf } from "../../../../../runtime/advice/history/incidents/incidents.ts";
 import type { Incident } from "../../../../../runtime/advice/history/incidents/types.ts";
 import { monitoredRole } from "../../../../../runtime/advice/history/witness/sightings.ts";
@@ -13,6 +14,7 @@ import { Witness } from "../../../../../runtime/advice/history/witness/witness.t
 import type { Mark } from "../../../../../runtime/model/records/availability/marks.ts";
 import type { AvailabilityRecord } from "../../../../../runtime/model/records/availability/record.ts";
 import { clusterStatus } from "../../../../../runtime/model/status.ts";
+import { mergeEvents } from "../../../../../runtime/node/rpc/events.ts";
 import type { AgentCall } from "../../../../../runtime/services/calls.ts";
 import type { ClusterEvent } from "../../../../../runtime/services/messages.ts";
 import type { NodeMachine } from "../../../../../runtime/services/node.ts";
@@ -36,12 +38,16 @@ export interface WitnessedCluster {
   record(node: string): AvailabilityRecord;
   /** Oldest first. */
   incidents(node: string): Incident[];
+  /** The same without the record, from the events of all nodes. */
+  incidentsOfEvents(node: string): Incident[];
   marks(node: string): number;
+  now(): number;
 }
 
 export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Promise<WitnessedCluster> {
   const nodes = new Map<string, WitnessedNode>();
   const events: ClusterEvent[] = [];
+  const histories = new Map<string, ClusterEvent[]>();
   const crashed = new Set<string | undefined>();
   const clock = { nowMs: (): number => 0, offsetMs: 0 };
   const now = (): number => Math.round(clock.nowMs() + clock.offsetMs);
@@ -61,6 +67,8 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
       clock.nowMs = () => this.queue.nowMs;
       const node = startWitness(machine, name, nodes.get(name), now());
       nodes.set(name, node);
+      const history = histories.get(name) ?? [];
+      histories.set(name, history);
 
       const write = (marks: readonly Mark[]): void => {
         node.marks.add(marks);
@@ -77,6 +85,7 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
         for (const effect of effects) {
           if (effect.type === "event") {
             events.push(effect.event);
+            history.push(effect.event);
             if (effect.event.code === "stop-done") crashed.delete(effect.event.resource);
             node.witness.event(effect.event);
             node.lastEpochMs = now();
@@ -105,9 +114,14 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
   exchange();
 
   const record = (name: string): AvailabilityRecord => new Replayer(nodeOf(name).marks).record;
+  const statusOf = (name: string) => {
+    const { cib, standing, fencingHistory } = nodeOf(name).machine;
+    return { ...clusterStatus(cib, standing), epochMs: now(), fencingHistory: [...fencingHistory] };
+  };
   return {
     cluster,
     record,
+    now,
     crash(resource, node) {
       crashed.add(resource);
       cluster.crash(resource, node);
@@ -126,11 +140,9 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
       }
       return down;
     },
-    incidents(name) {
-      const { cib, standing, fencingHistory } = nodeOf(name).machine;
-      const status = { ...clusterStatus(cib, standing), epochMs: now(), fencingHistory: [...fencingHistory] };
-      return incidentsOf(record(name), events, status).reverse();
-    },
+    incidents: (name) => incidentsOf(record(name), events, statusOf(name)).reverse(),
+    incidentsOfEvents: (name) =>
+      incidentsOfEvents({ events: mergeEvents(histories), sinceEpochMs: 0, status: statusOf(name) }).reverse(),
   };
 }
 
