@@ -91,3 +91,32 @@ test(
     assert.equal(JSON.parse((await node.run(LIST)).out).error.code, "node-too-old");
   },
 );
+
+test("a group is one service, and no incident recovers while the group stays down", options, async (t) => {
+  const node = await nodeWith(t, []);
+  const on = (resource: string, seconds: number) => {
+    const epochMs = START_EPOCH_MS + seconds * 1_000;
+    return { resource, node: "n2", epochMs, earliestEpochMs: epochMs };
+  };
+  const failed = { kind: "down", cause: "failed", text: "" } as const;
+  const marks = new MarkSet();
+  marks.add([
+    { kind: "up", ...on("basket", 0) },
+    { kind: "up", ...on("till", 0) },
+    { ...failed, ...on("till", 100) },
+    { ...failed, ...on("basket", 300) },
+    { kind: "up", ...on("basket", 310) },
+  ]);
+  node.record = new Replayer(marks).record;
+
+  const command = "availability --since 2024-01-01 --until 2024-12-19T22:19:53Z";
+  const { services, groups } = JSON.parse((await node.run(`${command} --json`)).out);
+  assert.deepEqual([services.length, groups[0].unplanned], [2, { minMs: 900_000, maxMs: 900_000, outages: 1 }]);
+  assert.deepEqual((await node.run(command, { columns: 120 })).out.match(/^(desk|basket|till)/gm), ["desk"]);
+
+  const { incidents }: IncidentList = JSON.parse((await node.run(LIST)).out);
+  assert.deepEqual(
+    incidents.map(({ state }) => state),
+    ["open", "open"],
+  );
+});
