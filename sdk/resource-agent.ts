@@ -136,6 +136,10 @@ export interface ResourcePaths {
   readonly user?: string;
   /** The user who reads `content`, if that is another. */
   readonly contentUser?: string;
+  /** The user who owns `data`, if that is not `user`. It must have the same uid wherever the data moves. */
+  readonly dataUser?: string;
+  /** The id of each container image on this node, by the name that the service uses. */
+  readonly images?: Readonly<Record<string, string>>;
   /**
    * The directories, files and devices that hold its state, and that it needs after a failover. They need no
    * permission. The cluster warns of those that are local to a node.

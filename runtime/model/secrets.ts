@@ -13,6 +13,7 @@ import { embeddedPasswords, REDACTED, redactPasswords, redactPasswordsInValue } 
 import { ENTRY } from "./history/entries.ts";
 import { parseKeptState } from "./records/kept-state.ts";
 import { KEPT_STATE } from "./records/node-records.ts";
+import { withoutPrivateNames } from "./records/preflight/private-names.ts";
 import { WEB_TOKEN } from "./records/safety-state.ts";
 import { isSecretName, resourceOfAttribute } from "./values/secret-name.ts";
 
@@ -138,7 +139,7 @@ export function createCibRedactor(
     if (each === configuration) return redacted;
     return ABOVE_HISTORIES.has(each.name) ? mapChildren(each, shown) : clean(each);
   };
-  return { secrets: [...found], shown };
+  return { secrets: [...found], shown: (cib) => shown(withoutPrivateNames(cib)) };
 }
 
 const ABOVE_HISTORIES: ReadonlySet<string> = new Set(["cib", "status", "node_state", "lrm", "lrm_resources"]);

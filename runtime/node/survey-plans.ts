@@ -54,9 +54,10 @@ export function digestKey(clusterKey: Uint8Array, resource: string): string {
   return Buffer.from(hkdfSync("sha256", clusterKey, resource, "systole-file-digests", KEY_BYTES)).toString("hex");
 }
 
-function outline({ keyId, entries }: SurveyedFiles): string {
+function outline({ keyId, entries, identities = [] }: SurveyedFiles): string {
   const checked = entries.filter(({ kind }) => kind !== "unchecked");
-  return JSON.stringify([keyId, checked.map(({ path, state, summary }) => [path, state, summary])]);
+  const devices = identities.filter(({ kind }) => kind === "device");
+  return JSON.stringify([keyId, checked.map(({ path, state, summary }) => [path, state, summary?.present]), devices]);
 }
 
 /** Whether the survey has failed, or may be taken for a fault because another node lists other files. */
@@ -80,7 +81,13 @@ export function withoutSecrets({ files, ...rest }: Survey, redact: (text: string
   const survey = isPublic(rest.failure) && rest.data.every(hasPublicPath) ? rest : { data: [], failure: HAS_SECRET };
   if (files === undefined) return survey;
 
-  const entries = files.entries.filter(hasPublicPath);
-  const isWhole = entries.length === files.entries.length && isPublic(files.incomplete);
-  return { ...survey, files: isWhole ? files : { ...files, entries, incomplete: HAS_SECRET } };
+  const lists = given({
+    entries: files.entries.filter(hasPublicPath),
+    extras: files.extras?.filter(hasPublicPath),
+    identities: files.identities?.filter(({ name, mountPoints = [] }) => [name, ...mountPoints].every(isPublic)),
+    privateDirectories: files.privateDirectories?.filter(isPublic),
+  });
+  const shown = { ...files, ...lists };
+  const isWhole = JSON.stringify(shown) === JSON.stringify(files) && isPublic(files.incomplete);
+  return { ...survey, files: isWhole ? files : { ...shown, incomplete: HAS_SECRET } };
 }

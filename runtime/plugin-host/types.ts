@@ -208,7 +208,7 @@ export interface StrayCall extends Pick<AgentCall, "resource" | "parameters" | "
 }
 
 export interface CheckedPath {
-  readonly kind: Exclude<keyof ResourcePaths, "user" | "contentUser" | "incomplete">;
+  readonly kind: Exclude<keyof ResourcePaths, "user" | "contentUser" | "dataUser" | "images" | "incomplete">;
   /** As declared, and so comparable between nodes. */
   readonly path: string;
   /** With its links resolved at the time of the check. A reader must follow no link in it. */
@@ -222,6 +222,8 @@ export interface PathsFinding {
   readonly paths: readonly CheckedPath[];
   readonly user?: string;
   readonly contentUser?: string;
+  readonly dataUser?: string;
+  readonly images?: Readonly<Record<string, string>>;
   /** Why paths may be missing. Only without any is the list complete. */
   readonly problems: readonly string[];
   /** The problem by which the call has failed, or a data path was left out. */

@@ -5,6 +5,7 @@ import { sanitizeMessage } from "../kernel/cib/content.ts";
 import { Driver } from "../kernel/driver.ts";
 import type { Machine } from "../kernel/machine.ts";
 import { given } from "../kernel/objects.ts";
+import { withoutDetails } from "../model/records/preflight/survey.ts";
 import { withoutMarked } from "../model/secrets.ts";
 import { Link, type LinkHandlers } from "../node/remote/link.ts";
 import { trialRunner } from "../node/rpc/plugin-trial.ts";
@@ -71,6 +72,10 @@ export class DaemonHost {
       preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       survey: async ({ files, ...call }) => {
+        const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
+        return survey === undefined ? {} : { survey: withoutDetails(survey) };
+      },
+      "detailed-survey": async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));
         return survey === undefined ? {} : { survey };
       },

@@ -145,6 +145,7 @@ test("the data paths are the writable mounts, with volumes where Podman has or w
   const podman = (args: readonly string[]) => {
     const found = objects[args.at(-1) ?? ""];
     if (args[0] === "info") return { stdout: "/v\n" };
+    if (args.includes("--format={{json .ID}}")) return { stdout: '"3f1a"' };
     return found ? { stdout: JSON.stringify(found) } : { code: 125, stderr: "Error: no such container" };
   };
   const pathsOf = (volumes: string[], options: string[] = []) =>
@@ -154,6 +155,7 @@ test("the data paths are the writable mounts, with volumes where Podman has or w
   const options = ["--mount=type=bind,src=/srv/f,dst=/f", "--mount=type=tmpfs,dst=/g", "--env-file=/etc/shop"];
   assert.deepEqual(await pathsOf(volumes, options), {
     configuration: ["/etc/shop"],
+    images: { shop: "3f1a" },
     data: ["/srv/a", "/srv/f", "/srv/bound", "/v/new/_data"],
   });
   assert.deepEqual((await pathsOf([]))?.data, ["/v"]);

@@ -93,13 +93,18 @@ async function dataPaths(ctx: Ctx, mounts: readonly Mount[]): Promise<string[]> 
 }
 
 export async function paths(ctx: Ctx): Promise<ResourcePaths> {
-  const configuration = optionValues(ctx, "env-file");
-  const container = await inspect(ctx, ctx.remainingMs() / 2);
-  if (container?.isOwn && container.pid > 0) return { configuration, data: await dataPaths(ctx, container.mounts) };
-
   const { image } = ctx.params;
+  const id = await query(ctx, "image", image, "ID");
+  const files = {
+    configuration: optionValues(ctx, "env-file"),
+    ...(typeof id === "string" && { images: { [image]: id } }),
+  };
+
+  const container = await inspect(ctx, ctx.remainingMs() / 2);
+  if (container?.isOwn && container.pid > 0) return { ...files, data: await dataPaths(ctx, container.mounts) };
+
   const volumes = await query(ctx, "image", image, "Config.Volumes");
-  const known = { configuration, data: await dataPaths(ctx, plannedMounts(ctx, Object.keys(volumes ?? {}))) };
+  const known = { ...files, data: await dataPaths(ctx, plannedMounts(ctx, Object.keys(volumes ?? {}))) };
   if (volumes === undefined)
     return { ...known, incomplete: `This node lacks the image ${image}, which may have volumes.` };
   if (optionValues(ctx, "volumes-from").length === 0) return known;

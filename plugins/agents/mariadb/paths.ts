@@ -62,6 +62,7 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
 
   const [incomplete] = problems;
   return {
+    dataUser: ctx.params.user,
     programs: settings ? [settings.program] : [],
     configuration: [...files, ...(settings ? keyFiles(settings) : [])],
     data: [started?.directories, directories, tables?.map(({ path }) => path)].flatMap((list) => list ?? []),

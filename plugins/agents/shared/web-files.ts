@@ -152,6 +152,15 @@ function errorPages(http: readonly Directive[]): string[] {
     });
 }
 
+/** The index files of the roots. Not all need exist: nginx takes the first that does. */
+function indexFiles(directives: readonly Directive[]): string[] {
+  const names = withNested(directives).flatMap(({ name, args }) => (name === "index" ? args : []));
+  const files = documentRoots(directives).flatMap((root) =>
+    (names.length === 0 ? ["index.html"] : names).map((name) => `${root}/${name}`),
+  );
+  return files.filter((path) => /^\/[^$]+$/.test(path)).map((path) => resolvePath(path));
+}
+
 /** The directories and files that a block serves. `location`: its arguments, if it is one. */
 function documentRoots(block: readonly Directive[], location: readonly string[] = []): string[] {
   const [first = "", uri = first] = location;
@@ -180,6 +189,8 @@ export async function nginxPaths(fs: FileReader, configuration: string): Promise
     if (NGINX_WORKER_FILE.test(name)) served.push(resolvePath(base, file));
     if (name === "http") served.push(...errorPages(block));
   }
+
+  for (const path of new Set(indexFiles(directives))) if ((await listing.typeOf(path)) === "file") served.push(path);
 
   const content = served.filter((path) => /^\/[^$]+$/.test(path)).map((path) => resolvePath(path));
   return { ...listing.result(), optional, content, contentUser: argumentOf(directives, "user") ?? "nobody" };

@@ -2,7 +2,7 @@
 // without the storage that moves. See docs/compare.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
-import { groupBy } from "../../kernel/objects.ts";
+import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { baseId, type ConfiguredResource } from "../../model/cib/resources.ts";
@@ -11,16 +11,28 @@ import { commandLine } from "../../model/command-line.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { couldSupply, isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { SurveyedFile } from "../../model/records/preflight/survey.ts";
-import { declaredPaths, isPromotable, presencesIn, targetsOn } from "../../model/records/preflight/targets.ts";
+import {
+  declaredPaths,
+  isOnOneNode,
+  isPromotable,
+  presencesIn,
+  targetsOn,
+} from "../../model/records/preflight/targets.ts";
 import { definitionOn, hasSurveys, preflightOf, primitivesById } from "../../model/records/preflight.ts";
 import { type Fault, MISSING_FILE } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";
+import { compareIdentities } from "./identity-differences.ts";
 import { cached, LocalData } from "./local-data.ts";
 
+const COMPARE_PATHS = "compare-paths";
 export const COMPARE_ACCEPT = "compare-accept";
 export const COMPARE_IGNORE = "compare-ignore";
+
+/** The codes of faults, besides `MISSING_FILE`. */
+export const DATA_OWNER = "data-owner";
+export const OTHER_FILESYSTEM = "other-filesystem";
 
 export const LATE_RENEWAL =
   "The nodes did not finish their checks in time, so the lists of files may be outdated. Try again in a minute.";
@@ -36,7 +48,7 @@ export interface Comparison {
   /** Where it works. */
   readonly active: string;
   readonly standby: string;
-  /** How many files and directories of the active node were compared. */
+  /** How many files, directories, images and devices of the active node were compared. */
   readonly paths: number;
   readonly differences: readonly FileDifference[];
   /** Why the comparison is incomplete, in sentences. */
@@ -88,7 +100,7 @@ export class Comparisons {
 
   /** Whether some node lists the path, a file below it, or a directory above it. */
   covers(resource: ConfiguredResource, path: string): boolean {
-    const listed = this.#nodes.flatMap((node) => this.#listOf(resource, node)?.entries.map((file) => file.path) ?? []);
+    const listed = this.#nodes.flatMap((node) => pathsOf(this.#listOf(resource, node)));
     return isAnyWithin(listed, [path]) || isAnyWithin([path], listed);
   }
 
@@ -117,6 +129,8 @@ export class Comparisons {
       .flatMap((node) => this.#listOf(resource, node) ?? [])
       .sort((first, second) => present(second) - present(first));
     if (active === undefined) return [];
+    // Each instance of a clone may have a disk of its own.
+    if (active.entries.length === 0 && active.identities?.[0]?.kind === "device" && !isOnOneNode(resource)) return [];
 
     return this.#nodes
       .filter((node) => node !== active.node && this.#data.mayRun(resource, node))
@@ -136,10 +150,16 @@ export class Comparisons {
     const ignored = declaredPaths(resource, COMPARE_IGNORE);
     const skipped = [...ignored, ...moving.map(({ path }) => path)];
     const isCompared = ({ path }: SurveyedFile): boolean => !isAnyWithin([path], skipped);
-    const here = { ...active, entries: active.entries.filter(isCompared) };
-    const there = { ...standby, entries: standby.entries.filter(isCompared) };
+    const compared = ({ entries, extras, ...list }: FileList): FileList => ({
+      ...list,
+      entries: entries.filter(isCompared),
+      ...given({ extras: extras?.filter(isCompared) }),
+    });
+    const here = compared(active);
+    const there = compared(standby);
+    const identities = compareIdentities(here, there, this.#data.storageUse(resource, active.node, node));
 
-    const limits = limitsOf(here, there);
+    const limits = [...limitsOf(here, there), ...identities.limits];
     if (this.#isRenewalLate) limits.push(LATE_RENEWAL);
     const hidden = moving.find(({ kind }) => kind === "configuration");
     if (hidden !== undefined)
@@ -148,25 +168,29 @@ export class Comparisons {
     const [parameters, otherParameters] = targets.map((target) => JSON.stringify([...(target?.parameters ?? [])]));
     const differences = fileDifferences(here, there, {
       accepted: declaredPaths(resource, COMPARE_ACCEPT),
+      declared: declaredPaths(resource, COMPARE_PATHS),
       isSymmetric: this.#provenNodes(resource).includes(node),
       mayUseOthers: hidden !== undefined || here.keyId !== there.keyId || parameters !== otherParameters,
     });
     return {
-      paths: here.entries.length,
-      differences: hidden === undefined ? differences : differences.filter(({ code }) => code !== "unused"),
+      paths: here.entries.length + identities.count,
+      differences: [
+        ...identities.differences,
+        ...differences.filter(({ code }) => hidden === undefined || code !== "unused"),
+      ],
       limits,
     };
   }
 
   /** Those on a file system resource, and the absent ones that a resource before this one could bring along. */
-  #movingFiles(resource: ConfiguredResource, { node, entries }: FileList): SurveyedFile[] {
+  #movingFiles(resource: ConfiguredResource, { node, entries, extras = [] }: FileList): SurveyedFile[] {
     const mountPoints = this.#data.mountPointsOn(node);
     const suppliers = [...prerequisitesOf(this.#cib, resource.id)]
       .flatMap((id) => this.#primitives.get(id) ?? [])
       .filter((supplier) => !this.activeNodes(supplier).includes(node))
       .map((supplier) => definitionOn(this.#cib, supplier, node, this.#moment));
 
-    return entries.filter(({ path, realPath = path, kind, state, isDirectory }) => {
+    return [...entries, ...extras].filter(({ path, realPath = path, kind, state, isDirectory }) => {
       if (kind === "damaged") return false;
 
       const paths = [path, realPath];
@@ -179,12 +203,21 @@ export class Comparisons {
   }
 }
 
+function pathsOf(list: FileList | undefined): string[] {
+  return [...(list?.entries ?? []), ...(list?.extras ?? [])].map(({ path }) => path);
+}
+
 function limitsOf(active: FileList, standby: FileList): string[] {
-  const limits = [active, standby].flatMap(({ node, entries, incomplete }) => {
-    const unknown = entries.filter(({ state }) => state === "unknown").map(({ path }) => path);
+  const hasDetails = (active.extras ?? standby.extras) !== undefined;
+  const limits = [active, standby].flatMap(({ node, entries, extras, incomplete }) => {
+    const files = [...entries, ...(extras ?? [])];
+    const unknown = files.filter(({ state }) => state === "unknown").map(({ path }) => path);
+    const unread = files.filter(({ isUnread }) => isUnread).map(({ path }) => path);
     return [
+      ...(hasDetails && extras === undefined ? [`${node} runs an earlier release, which examines less.`] : []),
       ...(incomplete === undefined ? [] : [`The list of ${node} is incomplete. ${incomplete}`]),
       ...(unknown.length === 0 ? [] : [`${node} could not examine ${abridged(unknown, MAX_PATHS)}.`]),
+      ...(unread.length === 0 ? [] : [`${node} has not read all of ${abridged(unread, MAX_PATHS)}.`]),
     ];
   });
   return active.keyId === standby.keyId
@@ -209,11 +242,22 @@ export function summariesOf(comparisons: readonly Comparison[], severity: FileDi
   });
 }
 
+function faultCodeOf({ code }: FileDifference): string {
+  if (code === "user") return DATA_OWNER;
+  return code === "device" ? OTHER_FILESYSTEM : MISSING_FILE;
+}
+
 export function fileFaults(comparisons: readonly Comparison[]): Required<Fault>[] {
-  return summariesOf(comparisons, "fault").map(({ resource, node, text }) => ({
-    code: MISSING_FILE,
-    node,
-    text: `${resource} may not work on ${node}: ${text}`,
-    command: commandLine("compare", resource),
-  }));
+  return [MISSING_FILE, DATA_OWNER, OTHER_FILESYSTEM].flatMap((code) => {
+    const ofCode = comparisons.map((pair) => ({
+      ...pair,
+      differences: pair.differences.filter((found) => faultCodeOf(found) === code),
+    }));
+    return summariesOf(ofCode, "fault").map(({ resource, node, text }) => ({
+      code,
+      node,
+      text: `${resource} may not work on ${node}: ${text}`,
+      command: commandLine("compare", resource),
+    }));
+  });
 }

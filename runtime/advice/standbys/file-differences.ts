@@ -1,16 +1,31 @@
-// Compares the file lists that two nodes have made for one resource. See docs/compare.md.
+// Compares the file lists that two nodes have made for one resource. Only a file that a declaration or a configuration
+// names can be a fault. See docs/compare.md.
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
-import { MAX_SURVEYED_FILES, type SurveyedFile, type SurveyedFiles } from "../../model/records/preflight/survey.ts";
+import {
+  MAX_SURVEYED_FILES,
+  type NamedIdentity,
+  type SurveyedFile,
+  type SurveyedFiles,
+} from "../../model/records/preflight/survey.ts";
 import { compareText } from "../../model/values/text.ts";
 import { counted } from "../../model/values/wording.ts";
 
 const PACKAGE_DIRECTORIES = ["/usr", "/lib", "/opt"];
 
 export interface FileDifference {
+  /** For the codes `user`, `group` and `image`, it is a name instead. */
   readonly path: string;
   /** `unused`: the node does not list it, and may not need it. `access`: the mode, owner or group. */
-  readonly code: "missing" | "empty" | "unreadable" | "damaged" | "unused" | "content" | "access";
+  readonly code:
+    | "missing"
+    | "empty"
+    | "unreadable"
+    | "damaged"
+    | "unused"
+    | "content"
+    | "access"
+    | NamedIdentity["kind"];
   readonly severity: "fault" | "difference" | "accepted";
   /** The node that lacks the file, or else the standby. */
   readonly node: string;
@@ -25,6 +40,8 @@ export interface FileList extends SurveyedFiles {
 export interface ComparisonRules {
   /** Paths that may differ, with all below them. */
   readonly accepted: readonly string[];
+  /** Paths that the administrator has declared, with all below them. */
+  readonly declared: readonly string[];
   /** Both nodes serve, so each needs what the other has. */
   readonly isSymmetric: boolean;
   /** The parameters or an unseen configuration file may make the nodes use different files. */
@@ -69,19 +86,38 @@ export function fileDifferences(active: FileList, standby: FileList, rules: Comp
   const paths = damaged.map(({ path }) => path);
   const comparable = (list: FileList): FileList => ({
     ...list,
-    entries: list.entries.filter(({ kind, path }) => kind !== "unchecked" && !paths.includes(path)),
+    entries: withNaming(list, rules).filter(({ kind, path }) => kind !== "unchecked" && !paths.includes(path)),
   });
   return [...damaged, ...compareLists(comparable(active), comparable(standby), rules)];
+}
+
+/** A list without details does not say who names a file. What it has in a directory may be stray. */
+function withNaming({ entries, extras }: FileList, { declared }: ComparisonRules): readonly SurveyedFile[] {
+  if (extras !== undefined) return entries;
+
+  const directories = entries.filter(({ isDirectory }) => isDirectory);
+  return entries.map((file) => {
+    const isDeclared = isAnyWithin([file.path], declared);
+    if (file.summary !== undefined && isDeclared)
+      return { ...file, summary: { ...file.summary, named: file.summary.present } };
+
+    const isFound = file.state !== "missing" && directories.some(({ path }) => isBelow(file.path, path));
+    return isFound && !isDeclared ? { ...file, isUnnamed: true } : file;
+  });
 }
 
 /** At most one for each path. */
 function compareLists(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
   const isAccepted = (path: string): boolean => isAnyWithin([path], rules.accepted);
   const changed = changedFiles(active, standby);
-  const edited = changed.filter(({ code, kind }) => code === "content" && kind === "configuration");
+  const edited = changed.filter(
+    ({ code, file }) => code === "content" && file.kind === "configuration" && !file.isUnnamed && !file.summary,
+  );
 
   // A configuration that differs on purpose explains a file only if the other node has one instead.
-  const hasSubstitutes = unlistedFiles(active, standby).length > 0 && unlistedFiles(standby, active).length > 0;
+  const hasOwnFile = (source: FileList, target: FileList) =>
+    unlistedFiles(source, target).some((file) => !file.isUnnamed);
+  const hasSubstitutes = hasOwnFile(active, standby) && hasOwnFile(standby, active);
   const mayUseOthers = rules.mayUseOthers || edited.some(({ path }) => hasSubstitutes || !isAccepted(path));
 
   // Another version of a package brings other files along.
@@ -90,11 +126,18 @@ function compareLists(active: FileList, standby: FileList, rules: ComparisonRule
   );
   const isNeeded = (path: string): boolean => !isOtherVersion || !isAnyWithin([path], PACKAGE_DIRECTORIES);
 
+  const forward = { isNeeded, mayUseOthers, declared: rules.declared };
+  const backward = { ...forward, isNeeded: (path: string) => rules.isSymmetric && isNeeded(path) };
+
   // The last one for a path counts.
   const found = [
-    ...changed.map(({ kind: _, ...difference }) => difference),
-    ...absentFiles(standby, active, { isNeeded: (path) => rules.isSymmetric && isNeeded(path), mayUseOthers }),
-    ...absentFiles(active, standby, { isNeeded, mayUseOthers }),
+    ...[...changedFiles(extrasOf(active), extrasOf(standby)), ...changed].map(
+      ({ file: _, ...difference }) => difference,
+    ),
+    ...absentExtras(standby, active, backward),
+    ...absentExtras(active, standby, forward),
+    ...absentFiles(standby, active, backward),
+    ...absentFiles(active, standby, forward),
   ];
   return [...new Map(found.map((difference) => [difference.path, difference])).values()]
     .map((difference): FileDifference => {
@@ -104,17 +147,32 @@ function compareLists(active: FileList, standby: FileList, rules: ComparisonRule
     .sort((first, second) => compareText(first.path, second.path));
 }
 
+function extrasOf(list: FileList): FileList {
+  return { ...list, entries: list.extras ?? [] };
+}
+
+function differ(first?: string, second?: string): boolean {
+  return first !== undefined && second !== undefined && first !== second;
+}
+
+/** A special file has only a full digest. */
+function hasOtherContent(file: SurveyedFile, other: SurveyedFile): boolean {
+  return (
+    differ(file.digest ?? file.fullDigest, other.digest ?? other.fullDigest) ||
+    differ(file.fullDigest, other.fullDigest)
+  );
+}
+
 /** Those that both nodes have. */
-function changedFiles(active: FileList, standby: FileList): (FileDifference & Pick<SurveyedFile, "kind">)[] {
+function changedFiles(active: FileList, standby: FileList): (FileDifference & { readonly file: SurveyedFile })[] {
   const others = byPath(standby);
-  const differ = (first?: string, second?: string) => first !== undefined && second !== undefined && first !== second;
 
   return active.entries.flatMap((file): ReturnType<typeof changedFiles> => {
     const other = others.get(file.path);
     if (other === undefined || !exists(file) || !exists(other)) return [];
 
-    const common = { path: file.path, kind: file.kind, severity: "difference", node: standby.node } as const;
-    if (file.isDirectory !== other.isDirectory || (active.keyId === standby.keyId && differ(file.digest, other.digest)))
+    const common = { path: file.path, file, severity: "difference", node: standby.node } as const;
+    if (file.isDirectory !== other.isDirectory || (active.keyId === standby.keyId && hasOtherContent(file, other)))
       return [{ ...common, code: "content", text: `differs between ${active.node} and ${standby.node}` }];
 
     const text = `has ${file.access} on ${active.node}, but ${other.access} on ${standby.node}`;
@@ -137,53 +195,111 @@ function unlistedFiles(source: FileList, target: FileList): SurveyedFile[] {
   return unlisted.filter(({ path }) => !above.some((directory) => isBelow(path, directory.path)));
 }
 
-/** What `source` has and `target` lacks. `isNeeded`: whether `target` must have a file of `source`. */
-function absentFiles(
-  source: FileList,
-  target: FileList,
-  { isNeeded, mayUseOthers }: { readonly isNeeded: (path: string) => boolean; readonly mayUseOthers: boolean },
-): FileDifference[] {
+interface Needs extends Pick<ComparisonRules, "mayUseOthers" | "declared"> {
+  /** Whether the node must have a named file of the other one. */
+  readonly isNeeded: (path: string) => boolean;
+}
+
+function absence(
+  node: string,
+  path: string,
+  code: FileDifference["code"],
+  isFault: boolean,
+  text = `is ${code} on ${node}`,
+) {
+  return { path, code, severity: isFault ? "fault" : "difference", node, text } as const;
+}
+
+/** A gap that both lists have explains no difference between them. */
+function hasGap(source: FileList, target: FileList): boolean {
+  const isCut = target.incomplete !== undefined && target.incomplete !== source.incomplete;
+  return isCut || target.entries.length >= MAX_SURVEYED_FILES;
+}
+
+/** What `source` has, and `target` lists without having it. */
+function defectiveFiles(source: FileList, target: FileList, { isNeeded }: Needs): FileDifference[] {
   const { node } = target;
   const others = byPath(target);
-  const absence = (path: string, code: FileDifference["code"], isFault: boolean, text = `is ${code} on ${node}`) =>
-    ({ path, code, severity: isFault ? "fault" : "difference", node, text }) as const;
 
-  const listed = source.entries.filter(exists).flatMap((file) => {
-    const other = others.get(file.path);
+  return source.entries.filter(exists).flatMap((file) => {
+    const { path } = file;
+    const other = others.get(path);
     if (other === undefined || other.state === "unknown") return [];
 
-    // The node's own configuration names it, so even the active node would lack it at its next start.
+    // If the node's own configuration names it, even the active node would lack it at its next start.
+    const isNamed = !file.isUnnamed || !other.isUnnamed;
     if (other.state === "missing" || (other.state === "unreadable" && file.state !== "unreadable"))
-      return absence(file.path, other.state, true);
-    if (file.state !== "empty" && other.state === "empty" && !showsContents(source, file))
-      return absence(file.path, "empty", isNeeded(file.path));
+      return absence(node, path, other.state, isNamed);
 
-    const isCounted = (file.summary ?? other.summary) !== undefined && showsContents(target, other);
-    const lacking = isCounted ? countIn(source, file) - countIn(target, other) : 0;
-    return lacking > 0
-      ? absence(file.path, "missing", isNeeded(file.path), `lacks ${counted(lacking, "file")} on ${node}`)
-      : [];
+    // A directory of settings may hold nothing but stray files. One of documents is there to be served.
+    const mayBeStray = showsContents(source, file) && file.kind !== "content";
+    if (file.state !== "empty" && other.state === "empty" && !mayBeStray)
+      return absence(node, path, "empty", isNamed && isNeeded(path));
+
+    if ((file.summary ?? other.summary) === undefined || !showsContents(target, other)) return [];
+    const lacking = (count: Count) => countIn(source, file, count) - countIn(target, other, count);
+    const isFault = (lacking("named") > 0 || other.state === "empty") && isNeeded(path);
+    const text = `lacks ${counted(lacking("present"), "file")} on ${node}`;
+    return lacking("present") > 0 ? absence(node, path, "missing", isFault, text) : [];
   });
+}
+
+/** What `source` has and `target` lacks. */
+function absentFiles(source: FileList, target: FileList, needs: Needs): FileDifference[] {
+  const { node } = target;
+  const others = byPath(target);
+  const listed = defectiveFiles(source, target, needs);
 
   // What a lost script or configuration file refers to is unlisted too, although it may be there.
   const isCutOff = listed.some(({ path, severity }) => severity === "fault" && others.get(path)?.kind !== "content");
-  // A gap that both lists have explains no difference between them.
-  const hasGap = target.incomplete !== undefined && target.incomplete !== source.incomplete;
-  if (isCutOff || hasGap || target.entries.length >= MAX_SURVEYED_FILES) return listed;
+  if (isCutOff || hasGap(source, target)) return listed;
 
+  const extras = byPath(extrasOf(target));
+  // These stand for all below them.
+  const covering = [
+    ...[...extras.values()].filter(({ state }) => state === "unknown"),
+    ...listed.filter(({ code }) => code === "empty"),
+  ].map(({ path }) => path);
   const directories = target.entries.filter(({ isDirectory }) => isDirectory);
-  const unlisted = unlistedFiles(source, target).map(({ path }) => {
-    if (directories.some((directory) => isBelow(path, directory.path))) return absence(path, "missing", isNeeded(path));
-    if (mayUseOthers || !isNeeded(path)) return absence(path, "unused", false, `is not used on ${node}`);
-    return absence(path, "missing", true, `is missing or not used on ${node}`);
+  const unlisted = unlistedFiles(source, target).flatMap(({ path, kind, isUnnamed, isInferred }) => {
+    if (isAnyWithin([path], covering) || (isInferred && target.extras === undefined)) return [];
+    if (isUnnamed) return absence(node, path, "missing", false);
+
+    // With another configuration, the node may use another file instead, such as its own certificate.
+    const isInDirectory = directories.some((directory) => isBelow(path, directory.path));
+    const isWanted = extras.get(path)?.state === "missing" || isAnyWithin([path], needs.declared);
+    if (isWanted || (isInDirectory && (kind === "content" || !needs.mayUseOthers)))
+      return absence(node, path, "missing", needs.isNeeded(path));
+    if (needs.mayUseOthers || !needs.isNeeded(path))
+      return absence(node, path, "unused", false, `is not used on ${node}`);
+    return absence(node, path, "missing", true, `is missing or not used on ${node}`);
   });
   return [...listed, ...unlisted];
 }
 
-/** How many files below the directory are present. */
-function countIn({ entries }: FileList, { path, summary }: SurveyedFile): number {
-  if (summary !== undefined) return summary.present;
+/** The same for the extras. They are faults only where `target` has examined everything. */
+function absentExtras(source: FileList, target: FileList, { isNeeded }: Needs): FileDifference[] {
+  if (target.extras === undefined || hasGap(source, target)) return [];
+
+  const all = [...target.entries, ...target.extras];
+  const others = byPath({ ...target, entries: all });
+  const isComplete = all.every(({ state, isUnread }) => state !== "unknown" && !isUnread);
+  return extrasOf(source)
+    .entries.filter(exists)
+    .flatMap(({ path, isUnnamed, state }) => {
+      const found = others.get(path)?.state ?? "missing";
+      if (found === state || found === "present" || found === "unknown") return [];
+      return absence(target.node, path, found, !isUnnamed && isComplete && isNeeded(path));
+    });
+}
+
+type Count = "present" | "named";
+
+/** Of the files below the directory that are present. */
+function countIn({ entries }: FileList, { path, summary }: SurveyedFile, count: Count): number {
+  if (summary !== undefined) return summary[count] ?? 0;
 
   const below = entries.filter((file) => file.state === "present" && isBelow(file.path, path));
-  return below.reduce((sum, file) => sum + (file.isDirectory ? (file.summary?.present ?? 0) : 1), 0);
+  const weightOf = (file: SurveyedFile) => (count === "named" && file.isUnnamed ? 0 : 1);
+  return below.reduce((sum, file) => sum + (file.isDirectory ? (file.summary?.[count] ?? 0) : weightOf(file)), 0);
 }

@@ -12,7 +12,7 @@ import { Comparisons, fileFaults } from "./comparisons.ts";
 import { LocalData } from "./local-data.ts";
 import { restartFaults } from "./restarts.ts";
 
-/** Of a primitive: `preflight`, `restart`, `local-data`, `mount-not-tied` and `missing-file`. A doubt is none. */
+/** Of a primitive: `preflight`, `restart`, `local-data`, `mount-not-tied`, and those of `fileFaults`. A doubt is none. */
 export function knownFaults(cib: Element, moment: Moment, id: string, node: string): Pick<Fault, "code" | "text">[] {
   const resource = primitivesById(configurationAt(cib, moment)).get(baseId(id));
   if (resource === undefined) return [];

@@ -45,6 +45,14 @@ export interface DataRisk {
   readonly command?: string;
 }
 
+/** What a service takes along from one node to another. */
+export interface StorageUse {
+  /** Its data paths on storage that moves or is shared. */
+  readonly paths: readonly string[];
+  /** Of the file system resources that it must run with, if it declares no data. */
+  readonly mountPoints: readonly string[];
+}
+
 /** `moves`: a resource brings the storage along. A resource is the file system that would, if it were tied. */
 type Reach = DataLocation["storage"] | "moves" | ConfiguredResource;
 
@@ -137,6 +145,26 @@ export class LocalData {
       return mounts.some((mount) => this.#missingTie(resource, mount) === undefined) ? "moves" : first;
     }
     return storage;
+  }
+
+  storageUse(resource: ConfiguredResource, source: string, target: string): StorageUse {
+    if (!hasMovingData(resource, this.#cib)) return { paths: [], mountPoints: [] };
+
+    const data = this.surveyOf(resource, source)?.data ?? [];
+    const others = this.surveyOf(resource, target)?.data ?? [];
+    const moving = data.filter((location) => {
+      const { path, realPath = path } = location;
+      if (isAnyWithin([path, realPath], declaredPaths(resource, LOCAL_PATHS))) return false;
+      const reach = this.#reachOfMove(resource, source, target, location, others);
+      return reach !== "local" && reach !== "unknown";
+    });
+
+    const anchors = this.#anchors(resource).filter((anchor) => anchor !== resource);
+    const tied = [...this.#mountsOn(source)].filter(([, mounts]) =>
+      mounts.some(({ mount }) => anchors.includes(mount)),
+    );
+    const mountPoints = data.length > 0 || isPromotable(resource) ? [] : tied.map(([directory]) => directory);
+    return { paths: moving.map(({ path }) => path), mountPoints };
   }
 
   /** Of the file system resources. */

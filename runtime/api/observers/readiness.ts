@@ -8,6 +8,7 @@ import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { privateNameRedactor } from "../../model/records/preflight/private-names.ts";
 import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
@@ -121,7 +122,8 @@ export class ReadinessService {
   async #assess({ report: { cib, ...report }, ...rest }: Snapshot, signal: AbortSignal): Promise<Readiness> {
     const readiness = await this.#deps.jobs.run({ name: "readiness", params: [report, rest] }, cib, signal);
     const redact = await this.#deps.redactor.textRedactor(cib);
-    return withRedactedTexts(readiness, (text) => redact(text).slice(0, MAX_READINESS_CHARACTERS));
+    const hide = privateNameRedactor(cib);
+    return withRedactedTexts(readiness, (text) => hide(redact(text)).slice(0, MAX_READINESS_CHARACTERS));
   }
 
   #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {

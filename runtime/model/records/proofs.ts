@@ -53,7 +53,13 @@ function recordsIn(cib: Element): DrillRecord[] {
 }
 
 /** Of these primitives on the node. Undefined if the node reports nothing, as when it is offline. */
-export function basisOf(cib: Element, primitives: readonly string[], node: string, moment: Moment): Basis | undefined {
+export function basisOf(
+  cib: Element,
+  primitives: readonly string[],
+  node: string,
+  moment: Moment,
+  hasPrivateNames = false,
+): Basis | undefined {
   const configured = primitivesById(configurationAt(cib, moment));
   const resources = primitives.flatMap((id) => configured.get(id) ?? []);
   const mountPoints = resources.flatMap((resource) => mountPointsOf(definitionOn(cib, resource, node, moment)));
@@ -65,11 +71,16 @@ export function basisOf(cib: Element, primitives: readonly string[], node: strin
     const survey = recordedSurvey(cib, resource, node, moment);
     return Check(surveySchema, survey) ? survey.files : undefined;
   });
+  // Read-only users must find the same basis, without the names that are hidden from them.
+  const hidden = hasPrivateNames ? [] : lists.flatMap((list) => list?.privateDirectories ?? []);
+  const shown = (path: string) => hidden.find((directory) => isAnyWithin([path], [directory])) ?? path;
+
   // These change with the role of the node: findings about data, storage that moves, and whether a directory is empty.
   const files = lists
     .flatMap((list) => list?.entries ?? [])
     .filter(({ kind }) => kind !== "unchecked" && kind !== "damaged")
     .filter(({ path, realPath = path }) => !isAnyWithin([path, realPath], mountPoints))
+    .map((file) => ({ ...file, path: shown(file.path), ...(file.realPath && { realPath: shown(file.realPath) }) }))
     .map((file) => (file.isDirectory && file.state === "empty" ? { ...file, state: "present" } : file));
   const unknown = files.filter(({ state }) => state === "unknown");
 
@@ -86,11 +97,20 @@ function holds({ basis, failure }: NodeResult, present: Basis | undefined): bool
   return basis.files === present.files || (failure !== undefined && basis.coverage !== present.coverage);
 }
 
+/** Release 0.3.0 has recorded its results with all names. */
+function holdsWithNames({ basis }: NodeResult, present: Basis | undefined): boolean {
+  return basis.definitions === present?.definitions && basis.files === present.files;
+}
+
 /** The results that still hold, sorted by node and then by time. */
 export function standingResults(cib: Element, moment: Moment) {
   return recordsIn(cib)
     .flatMap(({ id, primitives, results }) => results.map((result) => ({ ...result, id, primitives })))
-    .filter((result) => holds(result, basisOf(cib, result.primitives, result.node, moment)))
+    .filter(
+      (result) =>
+        holds(result, basisOf(cib, result.primitives, result.node, moment)) ||
+        holdsWithNames(result, basisOf(cib, result.primitives, result.node, moment, true)),
+    )
     .sort((a, b) => compareText(a.node, b.node) || a.epochMs - b.epochMs);
 }
 

@@ -5,6 +5,7 @@ import { type BigIntStats, constants, type Dirent } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileDetails, FileType } from "../../../sdk/mod.ts";
 import { changeCalls } from "./change-calls.ts";
+import { bytesOfName, rawName } from "./raw-names.ts";
 import { readSector, writeSector } from "./sector-calls.ts";
 import { serviceCalls } from "./service-calls.ts";
 
@@ -63,8 +64,13 @@ export function factsOf(stats: BigIntStats): FileFacts {
   };
 }
 
-async function describe(path: string): Promise<FileFacts & { readonly details: FileDetails }> {
-  const stats = await fs.lstat(path, BIGINT);
+/** `isRaw`: the path may hold bytes that are no UTF-8, as `rawName` writes them. */
+function systemPath(path: string, isRaw: boolean): string | Buffer {
+  return isRaw ? bytesOfName(path) : path;
+}
+
+async function describe(path: string, isRaw = false): Promise<FileFacts & { readonly details: FileDetails }> {
+  const stats = await fs.lstat(systemPath(path, isRaw), BIGINT);
   const details = {
     dev: `${stats.dev}`,
     ino: `${stats.ino}`,
@@ -133,11 +139,12 @@ async function create(path: string, bytes: Uint8Array, mode: number, { append, o
   }
 }
 
-async function list(path: string, maxEntries: number): Promise<{ name: string; type: FileType }[]> {
+async function list(path: string, maxEntries: number, isRaw = false): Promise<{ name: string; type: FileType }[]> {
   const entries = [];
-  for await (const entry of await fs.opendir(path, { bufferSize: ENTRIES_AT_A_TIME })) {
+  const options = { bufferSize: ENTRIES_AT_A_TIME, encoding: isRaw ? "latin1" : "utf8" } as const;
+  for await (const entry of await fs.opendir(systemPath(path, isRaw), options)) {
     if (entries.length === maxEntries) break;
-    entries.push({ name: entry.name, type: typeOf(entry) });
+    entries.push({ name: isRaw ? rawName(Buffer.from(entry.name, "latin1")) : entry.name, type: typeOf(entry) });
   }
   return entries;
 }
@@ -180,8 +187,8 @@ const calls = {
     const { bavail, blocks } = await fs.statfs(path);
     return blocks === 0 ? 1 : bavail / blocks;
   },
-  async open(path: string, flags: number) {
-    const file = await fs.open(path, flags, PRIVATE_MODE);
+  async open(path: string, flags: number, isRaw = false) {
+    const file = await fs.open(systemPath(path, isRaw), flags, PRIVATE_MODE);
     openFiles.set(file.fd, file);
     return { pid: process.pid, descriptor: file.fd };
   },

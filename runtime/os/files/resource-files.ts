@@ -83,9 +83,9 @@ export interface OpenFile {
 }
 
 /** A file that it creates is private. */
-export async function openFile(name: string, flags: number): Promise<OpenFile> {
+export async function openFile(name: string, flags: number, isRaw = false): Promise<OpenFile> {
   const mount = isolation?.mounts.foreignMountOf(name);
-  const { pid, descriptor } = await callOn(mount, "open", [name, flags]);
+  const { pid, descriptor } = await callOn(mount, "open", [name, flags, isRaw]);
 
   const path = `/proc/${isolation === undefined ? "self" : pid}/fd/${descriptor}`;
   const close = () => callOn(mount, "close", [path, descriptor]);

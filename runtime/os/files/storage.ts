@@ -51,6 +51,12 @@ async function identityOf(...parts: readonly string[]): Promise<Pick<DataLocatio
   return stamp === undefined ? {} : { identity: md5Hex([stamp, ...parts].join(" ")).slice(0, IDENTITY_CHARACTERS) };
 }
 
+/** The path of what `mount` takes as a device, such as `LABEL=db`. A share has none. */
+export function devicePath(device: string): string | undefined {
+  const path = device.replace(/^((?:PART)?(?:UUID|LABEL))=/, (_, tag: string) => `/dev/disk/by-${tag.toLowerCase()}/`);
+  return /^\/(?!\/)/.test(path) ? path : undefined;
+}
+
 /** MAJOR:MINOR, if it is a block device. */
 export async function deviceNumber(path: string): Promise<string | undefined> {
   const facts = await fileCall("describe", path).catch(() => undefined);

@@ -20,6 +20,7 @@ const MAX_PATHS = 256;
 /** PATH_MAX of Linux. */
 const MAX_PATH_LENGTH = 4_096;
 const MAX_PROBLEMS = 16;
+const MAX_IMAGES = 16;
 
 /** If a path is declared twice, the earlier kind counts. */
 const KINDS = [
@@ -45,6 +46,8 @@ const declaration = Compile(
     optional: pathList,
     user: userName,
     contentUser: userName,
+    dataUser: userName,
+    images: Type.Optional(Type.Record(Type.String(), Type.String(), { maxProperties: MAX_IMAGES })),
     data: pathList,
     replicated: pathList,
     damaged: pathList,
@@ -112,6 +115,7 @@ export async function checkPaths(answer: unknown, instance: Instance, signal: Ab
   }
 
   const problems = [...failures, ...gaps].slice(0, MAX_PROBLEMS).map((text) => oneLine(instance.redact(text)));
-  const { user, contentUser } = answer;
-  return { paths, problems, ...given({ user, contentUser, failure: failures.length > 0 ? problems[0] : undefined }) };
+  const { user, contentUser, dataUser, images } = answer;
+  const failure = failures.length > 0 ? problems[0] : undefined;
+  return { paths, problems, ...given({ user, contentUser, dataUser, images, failure }) };
 }

@@ -39,9 +39,11 @@ function expiringCache<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs:
 const userName = expiringCache(findUserName, LOOKUP_AGE_MS);
 const groupName = expiringCache(async (gid: number) => (await findGroupNames([gid]))[0] ?? `gid ${gid}`, LOOKUP_AGE_MS);
 
+export const userOf = expiringCache(findUser, LOOKUP_AGE_MS);
+
 /** An unknown user counts as root: a directory server that is down must not make files look unreadable. */
 export const accountOf = expiringCache(async (name: string | undefined): Promise<Account> => {
-  const [user, gids] = name === undefined ? [] : await Promise.all([findUser(name), findGroupIds(name)]);
+  const [user, gids] = name === undefined ? [] : await Promise.all([userOf(name), findGroupIds(name)]);
   return user === undefined || gids === undefined ? ROOT : { uid: user.uid, gids };
 }, LOOKUP_AGE_MS);
 

@@ -11,36 +11,40 @@ import { O_PATH } from "../capabilities/files/paths.ts";
 
 /** Hashing one takes about a millisecond of the main thread. */
 const CHUNK_BYTES = 512 * 1024;
-/** Of a larger file, only the size and the first and last chunks count. */
-const WHOLE_FILE_BYTES = 16 * 1024 * 1024;
+/** Of a larger file, the hash of the ends covers only the size and the first and last chunks. */
+export const WHOLE_FILE_BYTES = 16 * 1024 * 1024;
 const MAX_REMEMBERED = 20_000;
 /** File times are coarse, so a second write this soon may leave them as they are. */
 const SETTLED_MS = 2_000;
 
 const remembered = new Map<string, string>();
 
-function chunkPositions(size: number): number[] {
-  if (size > WHOLE_FILE_BYTES) return [0, size - CHUNK_BYTES];
+type Extent = "ends" | "whole";
+
+function chunkPositions(size: number, extent: Extent): number[] {
+  if (extent === "ends" && size > WHOLE_FILE_BYTES) return [0, size - CHUNK_BYTES];
   return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, index) => index * CHUNK_BYTES);
 }
 
-/** `facts` are those of a regular file. What it reads is taken from `budget`, and it rejects when that is spent. */
-export async function contentHash(path: string, facts: Results["describe"], budget: { bytes: number }) {
+/** `facts` are those of a regular file. What it reads is taken from `budget`. Undefined if that does not suffice. */
+export async function contentHash(path: string, facts: Results["describe"], budget: { bytes: number }, extent: Extent) {
   const { identity, size, details } = facts;
-  const version = `${identity} ${size} ${details.ctimeNs}`;
+  const version = `${identity} ${size} ${details.ctimeNs} ${extent}`;
   const known = remembered.get(version);
   if (known !== undefined) return known;
-  if (budget.bytes <= 0) throw new Error("There is too much to read at once; the next survey continues.");
+
+  const positions = chunkPositions(size, extent);
+  if (budget.bytes < Math.min(size, positions.length * CHUNK_BYTES)) return undefined;
 
   const isSettled = epochMs() - Number(details.ctimeNs) / 1e6 > SETTLED_MS;
   const hash = createHash("sha256").update(`${size} `);
   // The owner of the directory could put a link to a device there, and opening a watchdog arms it.
-  const file = await openFile(path, O_PATH | constants.O_NOFOLLOW);
+  const file = await openFile(path, O_PATH | constants.O_NOFOLLOW, true);
   try {
     const opened = await fileCall("stat", file.path);
     if (opened.type !== "file" || opened.identity !== identity) throw new Error("It was replaced meanwhile.");
 
-    for (const position of chunkPositions(size)) {
+    for (const position of positions) {
       const chunk = await fileCall("readRange", file.path, position, Math.min(CHUNK_BYTES, size - position));
       budget.bytes -= chunk.length;
       hash.update(chunk);

@@ -6,37 +6,87 @@ import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import type { FilesRequest, SurveyedFile } from "../../model/records/preflight/survey.ts";
 import { compareText } from "../../model/values/text.ts";
 import { systemCode } from "../../os/errors.ts";
-import type { FileFacts } from "../../os/files/calls.ts";
+import type { FileFacts, Results } from "../../os/files/calls.ts";
 import { mountTable } from "../../os/files/mounts.ts";
+import { isPrintable, printableName } from "../../os/files/raw-names.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { isOnSharedStorage } from "../../os/files/storage.ts";
 import { followLinks } from "../capabilities/files/links.ts";
 import { ANYBODY, accessChecker, accessText, accountOf, EXECUTE, READ } from "./access.ts";
-import { contentHash } from "./digest.ts";
+import { contentHash, WHOLE_FILE_BYTES } from "./digest.ts";
 
 export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
   /** Who needs it. By default root. */
   readonly user?: string | undefined;
   /** It is not listed if it is missing. */
   readonly isOptional?: boolean;
+  /** An optional file that the settings of this node name. If it is missing, it is among the extras. */
+  readonly isMentioned?: boolean;
+  /** It is only a neighbour of a named file. */
+  readonly isUnnamed?: boolean;
+  /** Release 0.3.0 would not find it. */
+  readonly isInferred?: boolean;
+  /** The administrator has declared it, and with it the files below it. */
+  readonly namesAll?: boolean;
   /** Each node has its own content. */
   readonly isIndividual?: boolean;
   /** The node reads what is at or below this path without links, and otherwise only what every user may read. */
   readonly granted: string | undefined;
 }
 
+export interface Examined {
+  readonly entries: readonly SurveyedFile[];
+  readonly extras: readonly SurveyedFile[];
+}
+
+interface FoundName {
+  readonly name: string;
+  readonly type: FileFacts["type"];
+  /** Not even a declaration of its directory names it. */
+  readonly isStray: boolean;
+  readonly isExtra: boolean;
+}
+
 /** A directory with more files is summarised. */
 export const MAX_LISTED_FILES = 64;
 /** Files and subdirectories below one directory. */
 export const MAX_TREE_ENTRIES = 2_000;
+/** Of one resource. */
+export const MAX_EXTRAS = 64;
 const MAX_READ_BYTES = 256 * 1024 * 1024;
 /** 96 bits. */
 const DIGEST_CHARACTERS = 16;
 /** Reading these can have effects. */
 const KERNEL_DIRECTORIES = ["/proc", "/sys"];
-/** What editors, package managers and running services leave on one node. */
+/** These are extras, so that a log or a checkout neither ends the proof of a drill nor exhausts the limits. */
 const LEFTOVER =
-  /(~|\.(sw[a-p]|bak|old|orig|tmp|log|pid|lock|(dpkg|ucf)-\w+|rpm(new|save|orig)))$|^(\.git|__pycache__|acme-challenge|lost\+found)$|\p{Cc}/u;
+  /(~|\.(sw[a-p]|bak|old|orig|tmp|log|pid|lock|(dpkg|ucf)-\w+|rpm(new|save|orig)))$|^(\.git|__pycache__|acme-challenge|lost\+found)$/;
+/** Stands for the bytes of a link's target that are no UTF-8. */
+const REPLACEMENT_CHARACTER = "\ufffd";
+const UNREAD = { isUnread: true } as const;
+
+/** Whether the name is that of a neighbour with something added, as in `shop.conf.2026-03-01` and `#shop.conf#`. */
+function isCopy(name: string, neighbours: ReadonlySet<string>): boolean {
+  const bare = name.replace(/^[.#]+/, "");
+  return [...bare.matchAll(/[^\p{L}\p{N}]/gu)].some(({ index }) => {
+    const original = bare.slice(0, index);
+    return original.includes(".") && neighbours.has(original);
+  });
+}
+
+function identified({ path, kind, isUnnamed, isInferred }: WantedFile, realPath = path) {
+  return {
+    path: printableName(path),
+    ...(realPath !== path && { realPath: printableName(realPath) }),
+    kind,
+    ...(isUnnamed && { isUnnamed }),
+    ...(isInferred && { isInferred }),
+  };
+}
+
+export function unexamined(file: WantedFile): SurveyedFile {
+  return { ...identified(file), state: "unknown" };
+}
 
 function ifMissing(error: unknown): undefined {
   if (!["ENOENT", "ENOTDIR"].includes(systemCode(error))) throw error;
@@ -49,6 +99,7 @@ export class Examiner {
   readonly #mounts = mountTable();
   readonly #mayUse = accessChecker();
   readonly #budget = { bytes: MAX_READ_BYTES };
+  readonly #largeFileBudget = { bytes: MAX_READ_BYTES };
 
   constructor(request: FilesRequest, signal: AbortSignal) {
     this.#request = request;
@@ -60,42 +111,53 @@ export class Examiner {
     return hmac.digest("base64url").slice(0, DIGEST_CHARACTERS);
   }
 
-  /** The path itself, and at most `room` files below it. Never settles while its file system hangs. */
-  async examine(wanted: WantedFile, room: number): Promise<SurveyedFile[]> {
+  /** The path itself, and at most `room` entries below it. Never settles while its file system hangs. */
+  async examine(wanted: WantedFile, room: number): Promise<Examined> {
     this.#signal.throwIfAborted();
     const realPath = await followLinks(wanted.path);
-    if (isAnyWithin([wanted.path, realPath], this.#request.ignored)) return [];
+    if (isAnyWithin([wanted.path, realPath], this.#request.ignored)) return { entries: [], extras: [] };
 
     const { entry, mayRead } = await this.#examineOne(wanted, realPath);
-    if (entry.state === "missing" && wanted.isOptional) return [];
-    if (!entry.isDirectory || !mayRead) return [entry];
+    if (entry.state === "missing" && wanted.isOptional)
+      return { entries: [], extras: wanted.isMentioned ? [entry] : [] };
+    if (!entry.isDirectory || !mayRead) return { entries: [entry], extras: [] };
 
-    const files = await this.#filesBelow(wanted, realPath);
-    if (files.length === 0) return [{ ...entry, state: "empty" }];
-    if (files.length <= Math.min(room, MAX_LISTED_FILES)) return [entry, ...files];
+    const { entries: files, extras } = await this.#filesBelow(wanted, realPath);
+    if (files.length === 0) return { entries: [{ ...entry, state: "empty" }], extras };
+    if (files.length <= Math.min(room, MAX_LISTED_FILES)) return { entries: [entry, ...files], extras };
+    return { entries: [this.#summarised(entry, files)], extras };
+  }
 
-    const present = files.filter(({ state }) => state === "present").length;
-    const contents = files.map(({ path, state, digest, access }) => [path, state, digest, access]);
-    return [{ ...entry, digest: this.digest(contents), summary: { present } }];
+  #summarised(directory: SurveyedFile, files: readonly SurveyedFile[]): SurveyedFile {
+    const present = files.filter(({ state }) => state === "present");
+    const fullDigests = files.flatMap(({ fullDigest }) => fullDigest ?? []);
+    return {
+      ...directory,
+      digest: this.digest(files.map(({ path, state, digest, access }) => [path, state, digest, access])),
+      summary: { present: present.length, named: present.filter(({ isUnnamed }) => !isUnnamed).length },
+      ...(fullDigests.length > 0 && { fullDigest: this.digest(fullDigests) }),
+      ...(files.some(({ state, isUnread }) => isUnread || state === "unknown") && { isUnread: true }),
+    };
   }
 
   async #mayRead({ granted }: WantedFile, realPath: string, facts: FileFacts): Promise<boolean> {
-    const isGranted = granted !== undefined && isAnyWithin([realPath], [granted]);
-    return isGranted || (await this.#mayUse(realPath, facts, ANYBODY, READ));
+    if (granted !== undefined && isAnyWithin([realPath], [granted])) return true;
+
+    const mayEnter = facts.type !== "directory" || (await this.#mayUse(realPath, facts, ANYBODY, EXECUTE));
+    return mayEnter && (await this.#mayUse(realPath, facts, ANYBODY, READ));
   }
 
   async #examineOne(wanted: WantedFile, realPath: string): Promise<{ entry: SurveyedFile; mayRead?: boolean }> {
     const { path, kind, user, isIndividual } = wanted;
-    const named = { path, ...(realPath !== path && { realPath }), kind };
+    const named = identified(wanted, realPath);
     // An open file would keep a resource from unmounting.
     if (kind === "unchecked" || isAnyWithin([path, realPath], [...this.#request.mountPoints, ...KERNEL_DIRECTORIES]))
       return { entry: { ...named, state: "unknown" } };
 
-    const facts = await fileCall("describe", realPath).catch(ifMissing);
+    const facts = await fileCall("describe", realPath, true).catch(ifMissing);
     // What is still a link is part of a loop.
     if (facts === undefined || facts.type === "symlink") return { entry: { ...named, state: "missing" } };
 
-    const isFile = facts.type === "file";
     const isDirectory = facts.type === "directory";
     const right = isDirectory || kind === "program" ? EXECUTE : READ;
     const usability = (await this.#mayUse(realPath, facts, await accountOf(user), right)) ? "present" : "unreadable";
@@ -104,8 +166,8 @@ export class Examiner {
     const mayRead = !isShared && !isIndividual && (await this.#mayRead(wanted, realPath, facts));
     const entry: SurveyedFile = {
       ...named,
-      state: isFile && facts.size === 0 ? "empty" : usability,
-      ...(isFile && mayRead && { digest: this.digest(path, await contentHash(realPath, facts, this.#budget)) }),
+      state: facts.type === "file" && facts.size === 0 ? "empty" : usability,
+      ...(mayRead ? await this.#contentOf(named.path, realPath, facts) : !isIndividual && UNREAD),
       access: await accessText(facts),
       ...(isDirectory && { isDirectory }),
       ...(isShared && { isShared }),
@@ -113,40 +175,77 @@ export class Examiner {
     return { entry, mayRead };
   }
 
-  /** Relative names of files and links. It enters no other file system, and follows no link. */
-  async #namesBelow(wanted: WantedFile, root: string) {
-    const { ignored, mountPoints } = this.#request;
-    const skipped = new Set([...ignored, ...mountPoints, ...this.#mounts.map(({ point }) => point)]);
-    const found: { name: string; isLink: boolean }[] = [];
+  async #contentOf(path: string, realPath: string, facts: Results["describe"]): Promise<Partial<SurveyedFile>> {
+    if (facts.type === "directory") return {};
+    if (facts.type === "block-device") return UNREAD;
+    if (facts.type !== "file") return { fullDigest: this.digest(path, facts.type) };
+
+    const ends = await contentHash(realPath, facts, this.#budget, "ends");
+    if (ends === undefined) throw new Error("There is too much to read at once; the next survey continues.");
+
+    const digest = this.digest(path, ends);
+    if (facts.size <= WHOLE_FILE_BYTES) return { digest };
+
+    const whole = await contentHash(realPath, facts, this.#largeFileBudget, "whole");
+    return { digest, ...(whole === undefined ? UNREAD : { fullDigest: this.digest(path, whole) }) };
+  }
+
+  /** Relative names of all but the directories that it enters. It enters no other file system, and follows no link. */
+  async #namesBelow(wanted: WantedFile, root: string): Promise<FoundName[]> {
+    const skipped = new Set([...this.#request.ignored, ...this.#request.mountPoints]);
+    const mounted = new Set(this.#mounts.map(({ point }) => point));
+    const found: FoundName[] = [];
     const directories = [""];
     let room = MAX_TREE_ENTRIES;
 
     for (const directory of directories) {
       this.#signal.throwIfAborted();
       const path = join(root, directory);
-      if (!(await this.#mayRead(wanted, path, await fileCall("stat", path)))) continue;
+      if (!(await this.#mayRead(wanted, path, await fileCall("describe", path, true)))) {
+        found.push({ name: directory, type: "directory", isStray: false, isExtra: true });
+        continue;
+      }
 
-      const entries = await fileCall("list", path, room + 1);
+      const entries = await fileCall("list", path, room + 1, true);
       room -= entries.length;
       if (room < 0) throw new Error(`It has more than ${MAX_TREE_ENTRIES} entries.`);
 
+      const files = new Set(entries.flatMap(({ name, type }) => (type === "file" ? name : [])));
       for (const { name: base, type } of entries) {
         const name = join(directory, base);
-        if (LEFTOVER.test(base) || skipped.has(join(root, name)) || skipped.has(join(wanted.path, name))) continue;
-        if (type === "directory") directories.push(name);
-        if (type === "file" || type === "symlink") found.push({ name, isLink: type === "symlink" });
+        if (skipped.has(join(root, name)) || skipped.has(join(wanted.path, name))) continue;
+
+        const isOrdinary = ["file", "symlink", "directory"].includes(type) && !LEFTOVER.test(base);
+        const isApart = !isOrdinary || mounted.has(join(root, name));
+        const isStray = !isOrdinary || isCopy(base, files);
+        if (type === "directory" && !isApart) directories.push(name);
+        else found.push({ name, type, isStray, isExtra: isApart || !isPrintable(name) });
       }
     }
     return found.sort((left, right) => compareText(left.name, right.name));
   }
 
-  async #filesBelow(wanted: WantedFile, root: string): Promise<SurveyedFile[]> {
-    const files: SurveyedFile[] = [];
-    for (const { name, isLink } of await this.#namesBelow(wanted, root)) {
+  async #filesBelow(wanted: WantedFile, root: string): Promise<Examined> {
+    const entries: SurveyedFile[] = [];
+    const extras: SurveyedFile[] = [];
+    for (const found of await this.#namesBelow(wanted, root)) {
       this.#signal.throwIfAborted();
-      const realPath = isLink ? await followLinks(join(root, name)) : join(root, name);
-      files.push((await this.#examineOne({ ...wanted, path: join(wanted.path, name) }, realPath)).entry);
+      const file = { ...wanted, path: join(wanted.path, found.name), isUnnamed: !wanted.namesAll || found.isStray };
+      if (!found.isExtra) entries.push(await this.#examineBelow(file, root, found));
+      else if (extras.length <= MAX_EXTRAS)
+        // A leftover may be gone or replaced by now, which says nothing about the other files.
+        extras.push(await this.#examineBelow(file, root, found).catch(() => unexamined(file)));
     }
-    return files;
+    return { entries, extras };
+  }
+
+  async #examineBelow(file: WantedFile, root: string, { name, type }: FoundName): Promise<SurveyedFile> {
+    // A mount may hang, and only a link whose name is text can be followed.
+    if (type === "directory" || (type === "symlink" && !isPrintable(name))) return unexamined(file);
+
+    const realPath = type === "symlink" ? await followLinks(join(root, name)) : join(root, name);
+    const { entry } = await this.#examineOne(file, realPath);
+    if (entry.state === "missing" && realPath.includes(REPLACEMENT_CHARACTER)) return unexamined(file);
+    return entry.isDirectory && !isAnyWithin([realPath], [root]) ? { ...entry, ...UNREAD } : entry;
   }
 }

@@ -7,13 +7,18 @@ import {
   type SurveyedFile,
   type SurveyedFiles,
 } from "../../model/records/preflight/survey.ts";
+import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { compareText } from "../../model/values/text.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
+import { printableName } from "../../os/files/raw-names.ts";
 import { findInstalled } from "../../os/programs/find-program.ts";
 import { interpreterOf } from "../../os/programs/interpreter.ts";
 import type { PathsFinding } from "../types.ts";
-import { Examiner, type WantedFile } from "./examiner.ts";
+import { Examiner, MAX_EXTRAS, unexamined, type WantedFile } from "./examiner.ts";
+import { surveyIdentities } from "./identities.ts";
+import { pathsIn } from "./mentions.ts";
+import { findPrivateDirectories } from "./private-directories.ts";
 import { serviceFiles } from "./units.ts";
 
 function agentFiles({ paths, user, contentUser = user }: PathsFinding): WantedFile[] {
@@ -30,39 +35,38 @@ function agentFiles({ paths, user, contentUser = user }: PathsFinding): WantedFi
 
 async function interpreterFiles(program: WantedFile, entry: SurveyedFile | undefined): Promise<WantedFile[]> {
   const name = program.kind === "program" && entry?.digest !== undefined && (await interpreterOf(program.path));
-  const path = name && (await findInstalled(name));
-  return path ? [{ ...program, path }] : [];
+  if (!name) return [];
+
+  const path = await findInstalled(name);
+  if (path === undefined) throw new Error(`Its interpreter ${name} is not in the node's PATH.`);
+  return [{ ...program, path }];
 }
 
-/** Resolves when the signal fires, with the remaining files as unknown. Undefined if the resource names no file. */
-export async function surveyFiles(
-  request: FilesRequest,
-  finding: PathsFinding,
-  signal: AbortSignal,
-): Promise<SurveyedFiles | undefined> {
-  const gaps = [...finding.problems];
-  const attempt = <Result>(subject: string, work: Promise<Result[]>, fallback: Result[] = []) =>
-    unlessAborted(work, signal).catch((error: unknown) => {
-      gaps.push(`${subject} was not examined: ${errorText(error)}`);
-      return fallback;
-    });
+/** Resolves with the fallback if the work fails or is aborted, and records the gap. */
+type Attempt = <Result>(subject: string, work: Promise<Result>, fallback: Result) => Promise<Result>;
 
-  const { service, added } = request;
-  const wanted: WantedFile[] = [
-    ...agentFiles(finding),
-    ...(service === undefined ? [] : await attempt(service.name, serviceFiles(service, signal))),
-  ];
-  const user = finding.user ?? wanted.find((file) => file.kind === "program" && file.user !== undefined)?.user;
-  wanted.push(...added.map((path) => ({ path, kind: "configuration", user, granted: "/" }) as const));
-  if (wanted.length === 0) return undefined;
+/** What is declared of a file outranks what its directory implies. */
+function merge(listed: Map<string, SurveyedFile>, found: readonly SurveyedFile[], declared?: string): void {
+  for (const file of found) {
+    const known = listed.get(file.path);
+    if (known === undefined || (!file.isUnnamed && (known.isUnnamed || file.path === declared)))
+      listed.set(file.path, file);
+  }
+}
 
-  const examiner = new Examiner(request, signal);
+function sorted(files: Iterable<SurveyedFile>): SurveyedFile[] {
+  return [...files].sort((left, right) => compareText(left.path, right.path));
+}
+
+/** Adds the interpreters of scripts to `wanted`. */
+async function examineAll(examiner: Examiner, wanted: WantedFile[], attempt: Attempt, gaps: string[]) {
   const entries = new Map<string, SurveyedFile>();
+  const extras = new Map<string, SurveyedFile>();
   const examined = new Set<string>();
   for (const [index, file] of wanted.entries()) {
-    const { path, kind } = file;
+    const { path } = file;
     // The administrator's entry comes last, and may read more than the agent's.
-    if (examined.has(path) && !(added.includes(path) && kind !== "program")) continue;
+    if (examined.has(path) && !file.namesAll) continue;
     examined.add(path);
     if (entries.size >= MAX_SURVEYED_FILES) {
       gaps.push(`It has more than ${MAX_SURVEYED_FILES} files.`);
@@ -70,16 +74,66 @@ export async function surveyFiles(
     }
 
     const room = MAX_SURVEYED_FILES - entries.size - (wanted.length - index);
-    const found = await attempt(path, examiner.examine(file, room), [{ path, kind, state: "unknown" }]);
-    // What is declared of a file outranks what its directory implies.
-    for (const entry of found) if (entry.path === path || !entries.has(entry.path)) entries.set(entry.path, entry);
-    wanted.push(...(await attempt(path, interpreterFiles(file, found[0]))));
+    const found = await attempt(path, examiner.examine(file, room), { entries: [unexamined(file)], extras: [] });
+    merge(entries, found.entries, path);
+    merge(extras, found.extras);
+    wanted.push(...(await attempt(path, interpreterFiles(file, found.entries[0]), [])));
   }
 
+  const unlisted = sorted(extras.values()).filter(({ path }) => !entries.has(path));
+  return { entries: sorted(entries.values()), extras: abridgedExtras(unlisted) };
+}
+
+/** The last one stands for those that do not fit. It is no gap, which would keep missing files from being faults. */
+function abridgedExtras(extras: readonly SurveyedFile[]): SurveyedFile[] {
+  const next = extras[MAX_EXTRAS];
+  if (next === undefined) return [...extras];
+  return [...extras.slice(0, MAX_EXTRAS), { path: next.path, kind: next.kind, state: "unknown" }];
+}
+
+/** Resolves when the signal fires, with the remaining files as unknown. Undefined if there is nothing to compare. */
+export async function surveyFiles(
+  request: FilesRequest,
+  finding: PathsFinding,
+  signal: AbortSignal,
+  call: Partial<Pick<SurveyCall, "mount" | "parameters">> = {},
+): Promise<SurveyedFiles | undefined> {
+  const gaps = [...finding.problems];
+  const attempt: Attempt = (subject, work, fallback) =>
+    unlessAborted(work, signal).catch((error: unknown) => {
+      gaps.push(`${printableName(subject)} was not examined: ${errorText(error)}`);
+      return fallback;
+    });
+
+  const { service, added } = request;
+  const unit = service && (await attempt(service.name, serviceFiles(service, request.mountPoints, signal), undefined));
+  gaps.push(...(unit?.gaps ?? []));
+
+  const wanted = [...agentFiles(finding), ...(unit?.files ?? [])];
+  const user = finding.user ?? wanted.find((file) => file.kind === "program" && file.user !== undefined)?.user;
+  wanted.push(...added.map((path) => ({ path, kind: "configuration", user, granted: "/", namesAll: true }) as const));
+
+  const examiner = new Examiner(request, signal);
+  const { entries, extras } = await examineAll(examiner, wanted, attempt, gaps);
+
+  const sources = {
+    user: wanted.length === 0 ? undefined : (finding.dataUser ?? finding.user ?? unit?.user),
+    mentioned: [...Object.values(call.parameters ?? {}).flatMap(pathsIn), ...(unit?.mentioned ?? [])],
+    images: finding.images,
+    device: call.mount?.device,
+  };
+  const identities = await surveyIdentities(sources, request, (id) => examiner.digest(id), signal);
+  if (wanted.length + identities.length === 0) return undefined;
+
+  const files = [...entries, ...extras];
+  const privateDirectories = await findPrivateDirectories(files, finding, request.mountPoints);
   const [incomplete] = gaps;
   return {
     keyId: examiner.digest(),
-    entries: [...entries.values()].sort((left, right) => compareText(left.path, right.path)),
+    entries,
     ...(incomplete !== undefined && { incomplete }),
+    extras,
+    ...(identities.length > 0 && { identities }),
+    ...(privateDirectories.length > 0 && { privateDirectories }),
   };
 }

@@ -14,7 +14,7 @@ import type { SurveyCall } from "../../model/records/preflight/targets.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { errorText } from "../../os/errors.ts";
 import { mountPoints, mountTable } from "../../os/files/mounts.ts";
-import { storageOf } from "../../os/files/storage.ts";
+import { devicePath, storageOf } from "../../os/files/storage.ts";
 import { followTrustedLinks } from "../capabilities/files/links.ts";
 import type { CheckedPath, PathsFinding, PluginHost } from "../types.ts";
 import { surveyFiles } from "./files.ts";
@@ -36,9 +36,9 @@ async function locate(paths: readonly Omit<CheckedPath, "kind">[]): Promise<Data
 async function surveyMount({ directory, device = "" }: NonNullable<SurveyCall["mount"]>): Promise<Survey> {
   // A call that hangs on a mount would keep it busy.
   const resolve = (path: string) => (mountPoints().has(path) ? path : followTrustedLinks(path, () => true));
-  const path = device.replace(/^((?:PART)?(?:UUID|LABEL))=/, (_, tag: string) => `/dev/disk/by-${tag.toLowerCase()}/`);
+  const path = devicePath(device);
 
-  const data = await locate(/^\/(?!\/)/.test(path) ? [{ path, realPath: await resolve(path) }] : []);
+  const data = await locate(path === undefined ? [] : [{ path, realPath: await resolve(path) }]);
   const mountPoint = await resolve(directory);
   return { data, ...(mountPoint !== directory && { mountPoint }) };
 }
@@ -72,7 +72,8 @@ export async function survey(
     ? { data: [] }
     : await withDeadline(TIMEOUT_MS, (signal) => surveyData(call, finding, signal), closing);
 
-  const files = request && (await withDeadline(TIMEOUT_MS, (signal) => surveyFiles(request, finding, signal), closing));
+  const files =
+    request && (await withDeadline(TIMEOUT_MS, (signal) => surveyFiles(request, finding, signal, call), closing));
   if (files === undefined) return found.data.length > 0 || (found.failure ?? found.mountPoint) ? found : undefined;
 
   const { keyId, incomplete } = files;

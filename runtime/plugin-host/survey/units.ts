@@ -2,13 +2,12 @@
 //
 // Sources: systemctl(1), systemd.exec(5), and the output of systemd 252.
 
-import { basename, dirname, extname, join, resolve } from "node:path";
-import { isInputPath } from "../../../sdk/daemon/paths.ts";
+import { basename, resolve } from "node:path";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { listProperty, unitProperty } from "../../../sdk/systemd/properties.ts";
 import { unitOf } from "../../model/agent-names.ts";
 import type { FilesRequest } from "../../model/records/preflight/survey.ts";
-import { fileCall, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
+import { isForeign, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import { environmentFor } from "../../os/programs/environment.ts";
 import { ANYBODY_MAY_EXECUTE, findInstalled } from "../../os/programs/find-program.ts";
 import { interpreterProblem } from "../../os/programs/interpreter.ts";
@@ -16,6 +15,7 @@ import { runCommand } from "../../os/programs/run.ts";
 import { isUnknownName } from "../../os/system-names.ts";
 import { SYSTEM_PATHS } from "../classes/service-common.ts";
 import type { WantedFile } from "./examiner.ts";
+import { inputsIn, Mentions, OF_THE_NODE, pathsIn } from "./mentions.ts";
 
 const PROPERTIES = [
   "Id,LoadState,FragmentPath,SourcePath,DropInPaths,Environment,EnvironmentFiles,ConfigurationDirectory,User",
@@ -24,16 +24,21 @@ const PROPERTIES = [
 ];
 const COMMAND = /^(Exec\w+)=\{ path=(.*?) ; argv\[\]=(.*) ; ignore_errors=(yes|no)/gm;
 const ENVIRONMENT_FILE = /^EnvironmentFiles=([^*?\n]*) \(ignore_errors=(yes|no)/gm;
+const SEARCH_PATH = /\bPATH=\S+/g;
+const ENVIRONMENT_PATTERN = /(?<=^EnvironmentFiles=)\S*[*?]\S*/gm;
 /** systemctl does not show these. */
 const CREDENTIAL = /(?<=^LoadCredential(Encrypted)?=[^:\n]*:)\/\S+/gm;
-const ABSOLUTE_PATH = /(?<![\w./})-])\/[^\s"',:;()<>\\]+/g;
-/** Generated files, such as the cluster's own drop-in, and those that describe the machine. */
-const OF_THE_NODE =
-  /^\/((var\/)?run\/|etc\/(host(name|s)|mailname|machine-id|resolv\.conf|passwd|group|shadow|[fm]s?tab)$)/;
-const MAX_SCANNED_BYTES = 256 * 1024;
-const MAX_MENTIONED_PATHS = 64;
-/** In an application's own directory, and in a language that imports its neighbours. */
-const APPLICATION_SCRIPT = /(?<!\/s?bin)\/[^/]+\.(py|[cm]?[jt]s|rb|php|lua)$/;
+const HAS_OWN_ROOT = /^(Root(Directory|Image)|Bind(ReadOnly)?Paths)=./m;
+
+export interface ServiceFiles {
+  readonly files: readonly WantedFile[];
+  /** Why files may be missing from the list. */
+  readonly gaps: readonly string[];
+  /** Absent for root, and if systemd chooses the uid. */
+  readonly user?: string | undefined;
+  /** All paths in its commands and settings, also those of its data. */
+  readonly mentioned?: readonly string[];
+}
 
 export function showArguments(unit: string): string[] {
   return ["show", `--property=${PROPERTIES.join(",")}`, "--", unit];
@@ -45,7 +50,7 @@ export function showUnit(unit: string, signal: AbortSignal): Promise<RunResult> 
 
 /** None if the unit sees other files than the node does. */
 function commandsOf(shown: RunResult) {
-  if (/^(Root(Directory|Image)|Bind(ReadOnly)?Paths)=./m.test(shown.stdout)) return [];
+  if (HAS_OWN_ROOT.test(shown.stdout)) return [];
   return [...shown.stdout.matchAll(COMMAND)].map(([, phase = "", path = "", line = "", mayFail]) => ({
     phase,
     path,
@@ -61,17 +66,6 @@ function environmentFiles({ stdout }: RunResult) {
   }));
 }
 
-/** Without comments. Empty for anything but a text file on the node's own file systems. */
-function settingsIn(path: string): string {
-  const bytes = ownFacts(path)?.type === "file" ? readOwnFile(path, MAX_SCANNED_BYTES) : undefined;
-  return bytes === undefined || bytes.includes(0) ? "" : bytes.toString().replace(/^[ \t]*(;|\/\/).*|#.*/gm, "");
-}
-
-function inputsIn(text: string): string[] {
-  const paths = (text.match(ABSOLUTE_PATH) ?? []).map((path) => resolve(path));
-  return paths.filter((path) => isInputPath(path) && !OF_THE_NODE.test(path));
-}
-
 /** Where packages keep the files of a service, which its program finds without being told. */
 function customaryPaths(name: string): string[] {
   const settings = [`${name}.conf`, `${name}/${name}.conf`, `default/${name}`, `sysconfig/${name}`, name, `${name}.d`];
@@ -79,70 +73,76 @@ function customaryPaths(name: string): string[] {
   return [...settings.map((path) => `/etc/${path}`), ...libraries];
 }
 
-/** These paths, and those that the settings among them mention. They are guesses, so all are optional. */
-function withMentioned(paths: readonly string[], user?: string): WantedFile[] {
-  const found = new Set(paths);
-  for (const path of found) {
-    const mentioned = /^\/etc\/|\.(conf|cfg|ini|ya?ml|toml)$/.test(path) ? inputsIn(settingsIn(path)) : [];
-    for (const next of mentioned) if (found.size < MAX_MENTIONED_PATHS) found.add(next);
-  }
-  return [...found].map((path) => ({ path, kind: "configuration", user, isOptional: true, granted: "/" }));
-}
-
-/** The modules beside a script. None in a large directory, of which each node would list another part. */
-async function modulesBeside(script: string): Promise<string[]> {
-  if (!APPLICATION_SCRIPT.test(script) || ownFacts(script)?.type !== "file") return [];
-
-  const entries = await fileCall("list", dirname(script), MAX_MENTIONED_PATHS + 1);
-  if (entries.length > MAX_MENTIONED_PATHS) return [];
-  return entries.flatMap(({ name }) => (extname(name) === extname(script) ? join(dirname(script), name) : [])).sort();
-}
-
-export async function unitFiles(shown: RunResult): Promise<WantedFile[]> {
+export async function unitFiles(shown: RunResult, mountPoints: readonly string[] = []): Promise<ServiceFiles> {
   const user = unitProperty(shown, "User") || undefined;
   const commands = commandsOf(shown);
+  const gaps = HAS_OWN_ROOT.test(shown.stdout) ? ["The unit sees other files than the node does."] : [];
   const programs: WantedFile[] = [];
   for (const { phase, path: name, isOptional } of commands) {
     const path = await findInstalled(name);
     // The other commands often keep root's privileges.
     if (path)
       programs.push({ path, kind: "program", isOptional, granted: "/", ...(phase === "ExecStart" && { user }) });
+    else gaps.push(`${name} is not in the node's PATH.`);
   }
 
   const fragments = ["FragmentPath", "SourcePath"].flatMap((name) => unitProperty(shown, name) || []);
   const definitions = [...fragments, ...listProperty(shown, "DropInPaths")];
-  const credentials = definitions.flatMap((path) => settingsIn(path).match(CREDENTIAL) ?? []);
   const environment = environmentFiles(shown);
-  const readBySystemd = [...[...definitions, ...credentials].map((path) => ({ path })), ...environment];
+  const readBySystemd: Pick<WantedFile, "path" | "isOptional" | "isInferred">[] = [];
+  const mentions = new Mentions(mountPoints);
+  for (const path of definitions) {
+    const credentials = (await mentions.read(path)).match(CREDENTIAL) ?? [];
+    readBySystemd.push({ path }, ...credentials.map((name) => ({ path: name, isInferred: isForeign(path) })));
+  }
 
   const directory = unitProperty(shown, "WorkingDirectory").replace(/^[!-]/, "");
   const args = commands.flatMap((command) => command.args);
   const scripts = args.filter((word) => /^[\w.][\w./-]*\.\w+$/.test(word)).map((word) => resolve("/", directory, word));
-  const variables = [unitProperty(shown, "Environment"), ...environment.map(({ path }) => settingsIn(path))];
-  const inputs = [
-    ...inputsIn([...args, ...scripts, ...variables].join("\n").replace(/\bPATH=\S+/g, "")),
-    ...listProperty(shown, "ConfigurationDirectory").map((name) => `/etc/${name}`),
-    ...customaryPaths(basename(unitProperty(shown, "Id"), ".service")),
-  ];
+  const text = [...args, ...scripts, unitProperty(shown, "Environment")].join("\n");
+  mentions.add(inputsIn(text.replace(SEARCH_PATH, "")), "mentioned");
+  for (const { path } of environment)
+    mentions.add(inputsIn((await mentions.read(path)).replace(SEARCH_PATH, "")), "mentioned", isForeign(path));
 
-  for (const path of new Set([...programs.map((program) => program.path), ...inputs]))
-    inputs.push(...(await modulesBeside(path)));
+  const configurationDirectories = listProperty(shown, "ConfigurationDirectory").map((name) => `/etc/${name}`);
+  mentions.add(
+    [...configurationDirectories, ...customaryPaths(basename(unitProperty(shown, "Id"), ".service"))],
+    "guessed",
+  );
+  await mentions.addModules(programs.map(({ path }) => path));
+  await mentions.addPatterns(shown.stdout.match(ENVIRONMENT_PATTERN) ?? []);
+  await mentions.follow();
+  // A script may name the data of the service.
+  for (const { path } of programs) await mentions.read(path);
 
-  const settings = readBySystemd.map((file): WantedFile => ({ ...file, kind: "configuration", granted: "/" }));
-  return [...programs, ...settings, ...withMentioned(inputs, user)].filter(({ path }) => !OF_THE_NODE.test(path));
+  const settings = [...readBySystemd, ...environment].map(
+    (file): WantedFile => ({ ...file, kind: "configuration", granted: "/" }),
+  );
+  return {
+    files: [...programs, ...settings, ...mentions.files(user)].filter(({ path }) => !OF_THE_NODE.test(path)),
+    gaps: [...gaps, ...mentions.gaps],
+    user: unitProperty(shown, "DynamicUser") === "yes" ? undefined : user,
+    mentioned: [...pathsIn(`${directory} ${text}`), ...mentions.allPaths],
+  };
 }
 
 export async function serviceFiles(
   { manager, name }: NonNullable<FilesRequest["service"]>,
+  mountPoints: readonly string[],
   signal: AbortSignal,
-): Promise<WantedFile[]> {
+): Promise<ServiceFiles> {
   const { initScripts, runtimeDirectory } = SYSTEM_PATHS;
-  if (manager === "lsb" || (manager === "service" && ownFacts(runtimeDirectory) === undefined))
-    return [{ path: `${initScripts}/${name}`, kind: "program", granted: "/" }, ...withMentioned(customaryPaths(name))];
+  if (manager === "lsb" || (manager === "service" && ownFacts(runtimeDirectory) === undefined)) {
+    const mentions = new Mentions(mountPoints);
+    mentions.add(customaryPaths(name), "guessed");
+    await mentions.follow();
+    const script: WantedFile = { path: `${initScripts}/${name}`, kind: "program", granted: "/" };
+    return { files: [script, ...mentions.files()], gaps: mentions.gaps };
+  }
 
   const shown = await showUnit(unitOf(name), signal);
   if (unitProperty(shown, "LoadState") !== "loaded") throw new Error("systemd cannot load it.");
-  return await unitFiles(shown);
+  return await unitFiles(shown, mountPoints);
 }
 
 async function checkAccounts(shown: RunResult): Promise<PreflightResult> {

@@ -28,6 +28,11 @@ const write = { name: id, value: attributeValue };
 /** Not a record: the names are chosen by users, and some are not valid as keys. */
 export const pairsSchema = Type.Array(closed({ name: Type.String(), value: Type.String() }));
 
+const SURVEY = {
+  params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
+  result: { survey: Type.Optional(surveySchema) },
+};
+
 const METHODS = {
   // Served by the owner.
   nodes: {
@@ -107,10 +112,9 @@ const METHODS = {
     result: preflightResponse,
   },
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
-  survey: {
-    params: { ...surveyCallSchema.properties, files: Type.Optional(filesRequestSchema) },
-    result: { survey: Type.Optional(surveySchema) },
-  },
+  /** Its result has no details, which an owner of 0.3.0 would reject. */
+  survey: SURVEY,
+  "detailed-survey": SURVEY,
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
 } satisfies Record<string, { readonly params: TProperties; readonly result: TProperties }>;
 

@@ -6,7 +6,13 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, w
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type FilesRequest, MAX_SURVEYED_FILES } from "../../../runtime/model/records/preflight/survey.ts";
+import {
+  type FilesRequest,
+  MAX_SURVEYED_FILES,
+  type SurveyedFile,
+  type SurveyedFiles,
+} from "../../../runtime/model/records/preflight/survey.ts";
+import { WHOLE_FILE_BYTES } from "../../../runtime/plugin-host/survey/digest.ts";
 import { MAX_LISTED_FILES, MAX_TREE_ENTRIES } from "../../../runtime/plugin-host/survey/examiner.ts";
 import { surveyFiles } from "../../../runtime/plugin-host/survey/files.ts";
 import { checkUnitFiles, unitFiles } from "../../../runtime/plugin-host/survey/units.ts";
@@ -83,11 +89,12 @@ test("outside the agent's permission, only what everybody may read is read", asy
 
   const hidden = await survey([{ ...declared(""), isRestricted: true }]);
   assert.deepEqual([Object.keys(hidden.states), hidden.digests.length], [["", "www/link", "www/page"], 1]);
+  assert.deepEqual([hidden.extras?.[0]?.state, hidden.entries[1]?.isUnread], ["unknown", true]);
   assert.equal((await survey([declared("www")])).digests.length, 1);
   assert.equal((await survey([], { added: [at("private")] })).digests.length, 1);
 });
 
-test("leftovers, ignored paths and the file systems of resources are left out", async (t) => {
+test("leftovers, ignored paths and the file systems of resources are no entries", async (t) => {
   const { at, declared, survey } = site(t, {
     "a/page": "x",
     "page.bak": "x",
@@ -99,6 +106,67 @@ test("leftovers, ignored paths and the file systems of resources are left out", 
 
   const { states } = await survey(paths, { ignored: [at("uploads")], mountPoints: [at("disk")] });
   assert.deepEqual(states, { "": "present", "a/page": "present", "disk/1": "unknown" });
+});
+
+test("a directory names its files only if the administrator declares it, and never its copies", async (t) => {
+  const { at, declared, survey } = site(t, { "a.conf": "x", "a.conf.2026-03-01": "x", "b.conf": "x", "c.log": "x" });
+  const named = ({ entries, extras = [] }: SurveyedFiles) =>
+    [...entries, ...extras].flatMap(({ path, isUnnamed }) => (isUnnamed ? [] : relative(at(""), path)));
+
+  assert.deepEqual(named(await survey([declared("a.conf"), declared("")])), ["", "a.conf"]);
+  assert.deepEqual(named(await survey([declared("")], { added: [at("")] })), ["", "a.conf", "b.conf"]);
+});
+
+test("whatever is in a directory is listed, with its name as bytes", async (t) => {
+  const { at, survey } = site(t, { "www/page": "x", "www/a\nb": "x", "www/.git/HEAD": "x", "other/1": "x" });
+  const latin1 = (name: string) => Buffer.from(at(name), "latin1");
+  mkdirSync(latin1("www/\xe8"));
+  for (const name of ["www/\xe9", "www/\xe8/1"]) writeFileSync(latin1(name), "x");
+  execFileSync("mkfifo", [at("www/fifo")]);
+  symlinkSync("../other", at("www/link"));
+
+  const { entries, extras = [] } = await survey([], { added: [at("www")] });
+  const isRead = ({ digest, fullDigest }: SurveyedFile) => (digest ?? fullDigest) !== undefined;
+  assert.deepEqual(Object.fromEntries(extras.map((file) => [relative(at("www"), file.path), isRead(file)])), {
+    ".git": false,
+    "\\xe8/1": true,
+    "\\xe9": true,
+    "a\\x0ab": true,
+    fifo: true,
+  });
+  assert.deepEqual(
+    entries.flatMap(({ path, isUnread }) => (isUnread ? path : [])),
+    [at("www/link")],
+  );
+});
+
+test("the middle of a large file counts", async (t) => {
+  const { at, declared, survey } = site(t, {});
+  const digestWith = async (byte: number) => {
+    writeFileSync(at("large"), Buffer.alloc(WHOLE_FILE_BYTES + 1).fill(byte, 1e6, 1e6 + 1));
+    return (await survey([declared("large")])).entries[0]?.fullDigest;
+  };
+  assert.notEqual(await digestWith(1), await digestWith(2));
+});
+
+test("a survey tells which directories are private, and what a user and a device stand for", async (t) => {
+  const { at, declared, survey } = site(t, { "keys/deep/key": "x", page: "x" });
+  chmodSync(at("keys"), 0o711);
+  const { privateDirectories, identities } = await survey([declared("")]);
+  assert.deepEqual(privateDirectories, [at("keys")]);
+  assert.equal(identities?.[0]?.id, execFileSync("id", ["-u", "nobody"], { encoding: "utf8" }).trim());
+
+  const call = { mount: { directory: "/mnt", device: at("disk") } };
+  const deviceId = async () =>
+    (await surveyFiles(REQUEST, { paths: [], problems: [] }, t.signal, call))?.identities?.[0]?.id;
+  const formatted = () => {
+    execFileSync("/sbin/mkswap", [at("disk")], { stdio: "ignore" });
+    return deviceId();
+  };
+  assert.equal(await deviceId(), undefined);
+  writeFileSync(at("disk"), Buffer.alloc(1 << 20));
+  assert.equal(await deviceId(), "");
+  assert.notEqual(await formatted(), await formatted());
 });
 
 test("a large directory is summarised", async (t) => {
@@ -140,14 +208,26 @@ ExecStartPre={ path=ROOT/hook ; argv[]=ROOT/hook ; ignore_errors=yes ; pid=0 }
 ExecStart={ path=ROOT/app ; argv[]=ROOT/app shop.py $OPTIONS --log=ROOT/shop.log ; ignore_errors=no ; pid=0 }`;
   const shown = { code: 0, stderr: "", stdout: stdout.replaceAll("ROOT", at("")) };
 
-  const named = (await unitFiles(shown)).map(({ path }) => path).filter((path) => !/^\/(etc|usr)\//.test(path));
+  const named = (await unitFiles(shown)).files.map(({ path }) => path).filter((path) => !/^\/(etc|usr)\//.test(path));
   assert.deepEqual(named, ["hook", "app", "unit", "token", "env", "shop.py", "main.conf", "key.pem"].map(at));
   assert.ok((await survey([declared("app", "programs")])).entries.some(({ path }) => path.endsWith("/sh")));
   assert.equal(await checkUnitFiles(shown), "ready");
 
   writeFileSync(at("cart.py"), "pass");
   writeFileSync(at("shop.py"), "import cart");
-  assert.ok((await unitFiles(shown)).some(({ path }) => path === at("cart.py")));
+  assert.ok((await unitFiles(shown)).files.some(({ path, isUnnamed }) => path === at("cart.py") && !isUnnamed));
+
+  mkdirSync(at("conf.d"));
+  for (const name of ["old.py", "near.pem", "conf.d/a.conf", "conf.d/a.conf.1"]) writeFileSync(at(name), "x");
+  writeFileSync(at("main.conf"), `key near.pem\ninclude ${at("conf.d")}/*.conf`);
+  const { files } = await unitFiles(shown);
+  const naming = (name: string) => files.find(({ path }) => path === at(name))?.isUnnamed;
+  assert.deepEqual(["old.py", "near.pem", "conf.d/a.conf", "conf.d/a.conf.1"].map(naming), [
+    true,
+    false,
+    false,
+    undefined,
+  ]);
 
   const checkWith = (lines: string) => checkUnitFiles({ ...shown, stdout: `${lines}\n${shown.stdout}` });
   assert.equal((await checkWith("User=no-such-user")).cause, "local");

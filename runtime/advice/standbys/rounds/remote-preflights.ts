@@ -36,11 +36,13 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
     return await link.request("preflight", call, CHECK_TIMEOUT_MS).catch((error: unknown) => unknown(errorText(error)));
   };
 
-  // A daemon of 0.2.0 refuses the request.
+  // A daemon of 0.3.0 refuses the first request, and one of 0.2.0 both.
   const survey: PreflightDeps["plugins"]["survey"] = async (call, files) => {
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return undefined;
     const params = { ...call, ...(files && { files }) };
-    return (await link.request("survey", params, CHECK_TIMEOUT_MS).catch(() => undefined))?.survey;
+    const ask = (method: "survey" | "detailed-survey") =>
+      link.request(method, params, CHECK_TIMEOUT_MS).catch(() => undefined);
+    return ((await ask("detailed-survey")) ?? (await ask("survey")))?.survey;
   };
 
   // A daemon of 0.3.0 refuses the request.

@@ -17,10 +17,15 @@ import { type ChangeOptions, withClient } from "../../session.ts";
 
 const MAX_NAMES = 8;
 const TONES = { fault: "bad", difference: "warn", accepted: "dim" } as const;
+const HAS_NO_FLAG: readonly string[] = ["damaged", "user", "group", "image", "device"];
 const REMEDIES = [
   ["fault", "Repair each fault. If a node does not need the file", "--ignore"],
   ["difference", "If a difference is intended", "--accept"],
 ] as const;
+const REPAIRS = {
+  user: "Give the user the same uid on all nodes, with usermod --uid. Then correct the owner of its local files.",
+  device: "Attach the same disk to all nodes, and name it by UUID= or by its path in /dev/disk/by-id.",
+};
 
 export async function runCompare(
   io: CliIo,
@@ -43,7 +48,7 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
 
   const all = comparisons.flatMap(({ resource, differences }) => differences.map((found) => ({ resource, ...found })));
   const remedies = REMEDIES.flatMap(([severity, condition, flag]) => {
-    const first = all.find((found) => found.severity === severity && found.code !== "damaged");
+    const first = all.find((found) => found.severity === severity && !HAS_NO_FLAG.includes(found.code));
     return first ? printable(`${condition}: ${commandLine("compare", first.resource, flag, first.path)}`) : [];
   });
   const damaged = all.find(({ code }) => code === "damaged");
@@ -51,6 +56,8 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
     const command = commandLine("resource", "reinit", damaged.resource, "--node", damaged.node);
     remedies.unshift(`Correct a wrong owner or mode. For other damage, copy the replica again: ${command}`);
   }
+  for (const [code, remedy] of Object.entries(REPAIRS))
+    if (all.some((found) => found.code === code && found.severity === "fault")) remedies.unshift(remedy);
   const lacking = all.find(({ code, severity }) => code === "missing" && severity === "fault");
   if (lacking !== undefined) {
     const command = commandLine("compare", lacking.resource, "--ignore", "DIRECTORY");

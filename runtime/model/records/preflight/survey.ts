@@ -6,6 +6,8 @@ import { closed } from "../../values/schema.ts";
 
 const line = Type.String({ maxLength: 4_096, pattern: "^[^\\x00-\\x1f\\x7f-\\x9f]*$" });
 
+const count = Type.Integer({ minimum: 0 });
+
 const locationSchema = closed({
   /** As declared, and so comparable between nodes. */
   path: line,
@@ -43,20 +45,53 @@ const fileSchema = closed({
   access: Type.Optional(line),
   /** Its entries are listed too, unless it has a `summary`. */
   isDirectory: Type.Optional(Type.Literal(true)),
-  /** Of a directory with too many files to list: how many below it are `present`. The digest covers them all. */
-  summary: Type.Optional(closed({ present: Type.Integer({ minimum: 0 }) })),
+  /** Of a directory with too many files to list: how many below it are `present`, and how many of those are `named`. */
+  summary: Type.Optional(closed({ present: count, named: Type.Optional(count) })),
   /** It is on a network or cluster file system, and has no digest. */
   isShared: Type.Optional(Type.Literal(true)),
+  /** Keyed, of what `digest` leaves out: the middle of a large file, or the type of a special one. */
+  fullDigest: Type.Optional(line),
+  /** No declaration and no configuration names it: it was found in a directory. */
+  isUnnamed: Type.Optional(Type.Literal(true)),
+  /** It was found in a way that feature level 7 lacks, so a list without details may not have it. */
+  isInferred: Type.Optional(Type.Literal(true)),
+  /** It should be equal on all nodes, but the digests or entries do not cover all of its content. */
+  isUnread: Type.Optional(Type.Literal(true)),
 });
 export type SurveyedFile = Type.Static<typeof fileSchema>;
+
+const fileList = Type.Immutable(Type.Array(fileSchema, { maxItems: MAX_SURVEYED_FILES }));
+
+/** Of one resource. */
+export const MAX_IDENTITIES = 32;
+
+/** What a name stands for on the node. */
+const identitySchema = closed({
+  kind: Type.Enum(["user", "group", "image", "device"]),
+  /** A group goes by the name of its user. */
+  name: line,
+  /** A uid, a gid, or a keyed digest of an image's id or a file system's UUID. Absent if the node cannot tell. */
+  id: Type.Optional(line),
+  /** Of a user: the mount points of resources that the service's command or settings mention. */
+  mountPoints: Type.Optional(Type.Immutable(Type.Array(line))),
+});
+export type NamedIdentity = Type.Static<typeof identitySchema>;
 
 const filesSchema = closed({
   /** Digests are comparable only if this is equal. It changes with the cluster's key. */
   keyId: line,
   /** Sorted by path. A file that only a pattern or a directory leads to is not listed where it is missing. */
-  entries: Type.Immutable(Type.Array(fileSchema, { maxItems: MAX_SURVEYED_FILES })),
+  entries: fileList,
   /** Why files may be missing from the list. */
   incomplete: Type.Optional(line),
+  /**
+   * What neither a summary nor the proof of a drill covers: leftovers, special files, directories that were not
+   * entered, names that are no text, and mentioned files that are missing. Absent in a list without details.
+   */
+  extras: Type.Optional(fileList),
+  identities: Type.Optional(Type.Immutable(Type.Array(identitySchema, { maxItems: MAX_IDENTITIES }))),
+  /** The outermost directories above the listed files that not every user may list. */
+  privateDirectories: Type.Optional(Type.Immutable(Type.Array(line))),
 });
 export type SurveyedFiles = Type.Static<typeof filesSchema>;
 
@@ -85,3 +120,22 @@ export const surveySchema = closed({
   files: Type.Optional(filesSchema),
 });
 export type Survey = Type.Static<typeof surveySchema>;
+
+const LACKS_DETAILS = "The cluster has a node of an earlier release, so less is compared.";
+
+/** The survey as feature level 7 has it. Such a node rejects one with other members. */
+export function withoutDetails(survey: Survey): Survey {
+  if (survey.files === undefined) return survey;
+
+  const { files, ...data } = survey;
+  const { extras = [], identities = [], privateDirectories: _, ...list } = files;
+  if (list.entries.length === 0 && identities.length > 0) return data;
+
+  const entries = list.entries
+    .filter(({ isInferred }) => !isInferred)
+    .map(({ fullDigest: _digest, isUnnamed: _unnamed, isUnread: _unread, ...file }) =>
+      file.summary === undefined ? file : { ...file, summary: { present: file.summary.present } },
+    );
+  const isLess = entries.length < list.entries.length || extras.some(({ state }) => state !== "missing");
+  return { ...data, files: { ...(isLess && { incomplete: LACKS_DETAILS }), ...list, entries } };
+}

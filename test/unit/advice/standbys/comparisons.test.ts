@@ -5,16 +5,24 @@ import { test } from "node:test";
 import { assess } from "../../../../runtime/advice/forecast/assess.ts";
 import { evidenceLines } from "../../../../runtime/advice/forecast/readiness-evidence.ts";
 import { formatMetrics } from "../../../../runtime/advice/metrics/metrics.ts";
-import { Comparisons } from "../../../../runtime/advice/standbys/comparisons.ts";
+import { Comparisons, fileFaults } from "../../../../runtime/advice/standbys/comparisons.ts";
 import { fileDifferences } from "../../../../runtime/advice/standbys/file-differences.ts";
 import { knownFaults } from "../../../../runtime/advice/standbys/known-faults.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import type { SurveyedFile } from "../../../../runtime/model/records/preflight/survey.ts";
+import { childNamed } from "../../../../runtime/kernel/cib/element.ts";
+import { privateNameRedactor } from "../../../../runtime/model/records/preflight/private-names.ts";
+import {
+  type DataLocation,
+  type NamedIdentity,
+  type SurveyedFile,
+  withoutDetails,
+} from "../../../../runtime/model/records/preflight/survey.ts";
 import { basisOf, type NodeResult, resultEdits } from "../../../../runtime/model/records/proofs.ts";
+import { createCibRedactor } from "../../../../runtime/model/secrets.ts";
 import { runToCompletion } from "../../../../runtime/model/steps.ts";
 import { pairs } from "../../options/configuration.ts";
 import { location, lossOf, observedSnapshot, service, settledCluster } from "../forecast/fixtures.ts";
-import { comparedCib, file, MOMENT, withFiles } from "./fixtures.ts";
+import { comparedCib, file, LOCAL, MOMENT, withFiles } from "./fixtures.ts";
 
 const MAIN = file("/etc/main");
 const EDITED = file("/etc/main", { digest: "edited" });
@@ -23,7 +31,10 @@ const SITE = file("/etc/site");
 const ROOT: SurveyedFile = { path: "/www", kind: "content", state: "present", isDirectory: true };
 const PAGE = file("/www/page", { kind: "content" });
 const PROGRAM = file("/usr/bin/db", { kind: "program" });
-const tree = (present: number) => ({ ...ROOT, digest: `${present}`, summary: { present } });
+const tree = (present: number) => ({ ...ROOT, digest: `${present}`, summary: { present, named: present } });
+const strayTree = (present: number) => ({ ...tree(present), summary: { present, named: 0 } });
+const ETC: SurveyedFile = { path: "/etc", kind: "configuration", state: "present", isDirectory: true };
+const COPY = file("/etc/main.2026", { isUnnamed: true });
 
 type Files = SurveyedFile[];
 const CASES: Record<string, [expected: string, active: Files, standby: Files, accepted?: string[]]> = {
@@ -66,22 +77,38 @@ const CASES: Record<string, [expected: string, active: Files, standby: Files, ac
   ],
   "not in its directory": [
     "difference content n2 /etc/main, fault missing n2 /www/page",
-    [MAIN, ROOT, PAGE],
-    [EDITED, { ...ROOT, state: "empty" }],
+    [MAIN, ROOT, PAGE, file("/www/z")],
+    [EDITED, ROOT, file("/www/z")],
   ],
+  "no documents": ["fault empty n2 /www", [ROOT, { ...PAGE, isUnnamed: true }], [{ ...ROOT, state: "empty" }]],
   "a missing directory": ["fault missing n2 /www", [ROOT, PAGE], [{ ...ROOT, state: "missing" }]],
   "a smaller tree": ["fault missing n2 /www", [tree(300)], [tree(299)]],
   "a tree that is small enough to list": ["fault missing n2 /www", [tree(300)], [ROOT, PAGE]],
   "a larger tree": ["difference missing n1 /www", [tree(300)], [tree(301)]],
+  "a stray file": ["difference missing n2 /etc/main.2026", [ETC, MAIN, COPY], [ETC, MAIN]],
+  "nothing but a stray file": ["difference missing n2 /etc/main.2026", [ETC, COPY], [{ ...ETC, state: "empty" }]],
+  "an emptied stray file": ["difference empty n2 /etc/main.2026", [COPY], [{ ...COPY, state: "empty" }]],
+  "a stray file that differs explains nothing": [
+    "difference content n2 /etc/main.2026, fault missing n2 /etc/site",
+    [ETC, COPY, SITE],
+    [ETC, { ...COPY, digest: "edited" }],
+  ],
+  "a stray file in a tree": ["difference missing n2 /www", [strayTree(300)], [strayTree(299)]],
+  "certificates for each node in one directory": [
+    "difference content n2 /etc/main, difference unused n2 /etc/n1, difference unused n1 /etc/n2",
+    [ETC, MAIN, file("/etc/n1")],
+    [ETC, EDITED, file("/etc/n2")],
+  ],
+  "a large file": ["difference content n2 /etc/main", [{ ...MAIN, fullDigest: "a" }], [{ ...MAIN, fullDigest: "b" }]],
   "a share that is not mounted": ["fault empty n2 /www", [{ ...ROOT, isShared: true }], [{ ...ROOT, state: "empty" }]],
 };
 
 test("each kind of difference has its severity", () => {
   for (const [name, [expected, active, standby, accepted = []]] of Object.entries(CASES)) {
     const found = fileDifferences(
-      { node: "n1", keyId: "key", entries: active },
-      { node: "n2", keyId: "key", entries: standby },
-      { accepted, isSymmetric: false, mayUseOthers: false },
+      { node: "n1", keyId: "key", entries: active, extras: [] },
+      { node: "n2", keyId: "key", entries: standby, extras: [] },
+      { accepted, declared: [], isSymmetric: false, mayUseOthers: false },
     );
     assert.equal(
       found.map(({ severity, code, node, path }) => `${severity} ${code} ${node} ${path}`).join(", "),
@@ -108,6 +135,79 @@ test("what a node could not see is a limit, and no difference", () => {
   assert.equal(outcome(db, { n1, n2: { entries: [EDITED, SITE], keyId: "next" } }), "limited");
   assert.equal(outcome(db, { n1, n2: { entries: [GONE], keyId: "next" } }), "fault n2, limited");
   assert.equal(outcome(service("db", { maintenance: "true" }), { n1, n2: { entries: [GONE] } }), "limited");
+});
+
+test("what is unread is a limit, and a file that the standby's own settings name is needed", () => {
+  const db = service("db");
+  const unread = { entries: [{ ...MAIN, isUnread: true } as const] };
+  const skipped = { entries: [MAIN], extras: [{ ...COPY, state: "unknown" } as const] };
+  assert.equal(outcome(db, { n1: unread, n2: unread }), "limited");
+  assert.equal(outcome(db, { n1: skipped, n2: skipped }), "limited");
+  assert.equal(outcome(db, { n1: { entries: [MAIN], extras: [COPY] }, n2: { entries: [MAIN] } }), "difference n2");
+
+  const n2 = { entries: [EDITED], extras: [{ ...GONE, path: SITE.path }] };
+  assert.equal(outcome(db, { n1: { entries: [MAIN, SITE] }, n2 }), "difference n2, fault n2");
+});
+
+test("a list without details has the members of 0.3.0, and its stray files are no faults", () => {
+  const entries = [ETC, { ...MAIN, fullDigest: "a", isUnread: true } as const, COPY, strayTree(70)];
+  const detailed = { keyId: "key", entries, extras: [], privateDirectories: ["/etc"] };
+  const { files } = withoutDetails({ data: [], files: detailed });
+  const plain = [ETC, MAIN, file(COPY.path), { ...tree(70), summary: { present: 70 } }];
+  assert.deepEqual(files, { keyId: "key", entries: plain });
+
+  const standby = { node: "n2", keyId: "key", entries: [ETC, MAIN, strayTree(70)], extras: [] };
+  const rules = { accepted: [], declared: [], isSymmetric: false, mayUseOthers: false };
+  const severities = fileDifferences({ ...files, node: "n1" }, standby, rules).map(({ severity }) => severity);
+  assert.deepEqual(severities, ["difference"]);
+
+  const inferred = { keyId: "key", entries: [MAIN, { ...SITE, isInferred: true } as const], extras: [] };
+  const earlier = { node: "n2", keyId: "key", entries: [MAIN] };
+  assert.deepEqual(withoutDetails({ data: [], files: inferred }).files?.entries, [MAIN]);
+  assert.deepEqual(fileDifferences({ ...inferred, node: "n1" }, earlier, rules), []);
+});
+
+test("identities are compared where they matter", () => {
+  const disk = `<primitive id="fs" class="ocf" provider="systole" type="filesystem">
+    ${pairs("instance_attributes", "fs-i", { directory: "/srv", device: "/dev/sdb" })}</primitive>`;
+  const db = '<primitive id="db" class="ocf" provider="systole" type="mariadb"/>';
+  const grouped = `<group id="all">${disk}${db}</group>`;
+  const judged = (resources: string, identity: NamedIdentity, id: string | undefined, data: DataLocation[] = []) => {
+    const on = (known: object) => ({ entries: [MAIN], identities: [{ ...identity, ...known }], data });
+    const lists = { n1: on({ id: "1" }), n2: on(id === undefined ? {} : { id }) };
+    const faults = fileFaults(new Comparisons(comparedCib(resources, lists), MOMENT, ["n1", "n2"]).of("db"));
+    return faults[0]?.code ?? outcome(resources, lists);
+  };
+
+  const user = { kind: "user", name: "mysql" } as const;
+  assert.equal(judged(grouped, user, "1", [LOCAL]), "");
+  assert.equal(judged(grouped, user, "2", [LOCAL]), "data-owner");
+  assert.equal(judged(grouped, user, undefined, [LOCAL]), "limited");
+  assert.equal(judged(db, user, "2", [LOCAL]), "");
+  assert.equal(judged(grouped, user, "2"), "difference n2");
+  assert.equal(judged(grouped, { ...user, mountPoints: ["/srv"] }, "2"), "data-owner");
+  assert.equal(judged(db, { kind: "image", name: "shop" }, "2"), "difference n2");
+
+  const mount = disk.replace('id="fs"', 'id="db"');
+  const device = { kind: "device", name: "/dev/sdb" } as const;
+  const data: DataLocation[] = [{ path: "/dev/sdb", mountPoint: "/dev/sdb", storage: "unknown" }];
+  const outcomes = ["1", "2", "", undefined].map((id) => judged(mount, device, id, data));
+  assert.deepEqual(outcomes, ["", "other-filesystem", "other-filesystem", "limited"]);
+});
+
+test("readers get the same comparison and proofs without the names in a private directory", () => {
+  const key = file("/etc/keys/merger plan", { digest: "1" });
+  const n1 = { entries: [MAIN, key], privateDirectories: ["/etc/keys"] };
+  const n2 = { entries: [MAIN, { ...GONE, path: key.path }], incomplete: `${key.path} cannot be read.` };
+  const cib = comparedCib(service("db"), { n1, n2 });
+  const shown = createCibRedactor(childNamed(cib, "configuration") ?? assert.fail(), new Set()).shown(cib);
+  const faultsIn = (seen: typeof cib) => fileFaults(new Comparisons(seen, MOMENT, ["n1", "n2"]).of("db"));
+
+  assert.doesNotMatch(JSON.stringify(shown), /merger|plan/);
+  assert.match(faultsIn(shown)[0]?.text ?? "", /\/etc\/keys\/\[hidden-1\] is missing/);
+  assert.match(faultsIn(cib)[0]?.text ?? "", /merger plan/);
+  assert.doesNotMatch(privateNameRedactor(cib)(faultsIn(cib)[0]?.text ?? ""), /merger|plan/);
+  assert.deepEqual(basisOf(shown, ["db"], "n1", MOMENT), basisOf(cib, ["db"], "n1", MOMENT));
 });
 
 test("damage is a known fault, and unchecked data or a late renewal is a limit", () => {

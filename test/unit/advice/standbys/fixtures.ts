@@ -52,13 +52,13 @@ export function file(path: string, changes: Partial<SurveyedFile> = {}): Surveye
 }
 
 /** Of "db", by node. `restartProblem`: why it would not start again. */
-type Lists = Readonly<Record<string, Partial<SurveyedFiles> & { restartProblem?: string }>>;
+type Lists = Readonly<Record<string, Partial<SurveyedFiles> & { restartProblem?: string; data?: DataLocation[] }>>;
 
 export function withFiles(cib: Element, lists: Lists): Element {
   const resource = primitivesById(configurationAt(cib, MOMENT)).get("db") ?? assert.fail();
-  const edits = Object.entries(lists).flatMap(([node, { restartProblem, ...list }]) => {
+  const edits = Object.entries(lists).flatMap(([node, { restartProblem, data = [], ...list }]) => {
     const result = { state: "ready", ...(restartProblem && { reason: restartProblem }) } as const;
-    const survey = { data: [], files: { keyId: "key", entries: [], ...list } };
+    const survey = { data, files: { keyId: "key", entries: [], extras: [], ...list } };
     const text = preflightText([[definitionOn(cib, resource, node, MOMENT), result, survey]], new Set());
     return attributeEdit(cib, node.slice(1), PREFLIGHT_ATTRIBUTE, text) ?? [];
   });
