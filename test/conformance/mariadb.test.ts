@@ -118,6 +118,7 @@ test("the paths of a server on RHEL include its logs, keys, included files and e
   });
 
   assert.deepEqual(await spec.paths?.(world.context(OMITTED)), {
+    dataUser: "mysql",
     programs: ["/usr/libexec/mariadbd"],
     configuration: ["/etc/my.cnf", "/etc/my.cnf.d/a.cnf", "/etc/keys"],
     data: ["/srv/db", "/logs", "/srv/undo", "/far"],
