@@ -46,6 +46,9 @@ function path(description: string, example: string) {
   });
 }
 
+/** In the home directories that the packages give their user. */
+export const PASSWORD_FILES = ["/var/lib/postgresql/.pgpass", "/var/lib/pgsql/.pgpass"];
+
 export const parameters = Type.Object({
   dataDirectory: path(
     "Data directory. If it is empty, the primary's data is copied. To replace existing data, `user` needs write access to its parent",
@@ -175,6 +178,7 @@ export const permissions = {
     "/etc/ssl/certs/*",
     "/etc/ssl/private/ssl-cert-snakeoil.key",
     "/etc/pki/tls/certs/*",
+    ...PASSWORD_FILES,
     ...PACKAGE_DIRECTORIES.map((directory) => `${directory}/postgres`),
     DISK_PERMISSIONS.read,
     "content /**",

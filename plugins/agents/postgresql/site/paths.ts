@@ -6,14 +6,12 @@ import { parentOf, resolvePath } from "../../shared/path-names.ts";
 import { hasData } from "../files.ts";
 import { findDamage } from "../health/damage.ts";
 import { linkedPaths } from "../layout.ts";
-import type { Ctx } from "../parameters.ts";
+import { type Ctx, PASSWORD_FILES } from "../parameters.ts";
 import { userFiles } from "../user-files.ts";
 import { readConfiguration } from "./configuration.ts";
 
 const PROGRAMS = ["postgres", "psql", "pg_ctl", "pg_isready", "pg_controldata", "pg_rewind", "pg_basebackup"];
 const SHARED_DIRECTORIES = ["extension", "timezonesets", "tsearch_data"];
-/** In the home directories that the packages give their user. */
-const PASSWORD_FILES = ["/var/lib/postgresql/.pgpass", "/var/lib/pgsql/.pgpass"];
 /** Every data directory has these. A standby can run for a long time without some of them. */
 const FIXED_ENTRIES = [
   ...["PG_VERSION", "base", "global/pg_control", "global/pg_filenode.map", "pg_commit_ts", "pg_logical/mappings"],
