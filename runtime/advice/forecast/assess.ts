@@ -1,8 +1,8 @@
 // The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
 //
 // A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does
-// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is planned
-// work, nor what has sent an alert of its own, such as a lost node (causes.ts).
+// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is a loss that
+// is fatal only during planned work (causes.ts).
 
 import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -160,7 +160,7 @@ function failoverFault({ node, summary }: NodeLoss): Fault {
 }
 
 function outageFaults({ node, effects, cause }: NodeLoss): Fault[] {
-  if (cause === "absence") return [];
+  if (cause === "planned") return [];
 
   const causes = effects.filter(isFailure).flatMap(({ resource, reasons }) =>
     reasons.flatMap(({ code, text }) => {

@@ -1,56 +1,40 @@
 // Tells why a loss is not survived, by playing it again in the same cluster without its defects (ideal-cib.ts). What
-// fails with all nodes in service is caused by the configuration alone. What fails only without those that are absent
-// is caused by their absence.
+// fails there too is caused by the configuration, or by planned work if it no longer fails once that has ended.
 
 import { runTransition } from "../../formats/simulate/run-transition.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
-import { patchRecordOf } from "../../model/records/patch-turn.ts";
 import type { Steps } from "../../model/steps.ts";
-import { schedule } from "../../services/scheduler/mod.ts";
+import { type Cluster, schedule } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { isStalledBy, type Replicated } from "./candidates.ts";
 import type { ServiceChange } from "./changes.ts";
 import { canAct, playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { fenceProspect } from "./fencing.ts";
-import {
-  withoutDefects,
-  withoutPlannedWork,
-  withReachable,
-  withReadyReplicas,
-  withReturned,
-  withUnreachable,
-} from "./ideal-cib.ts";
+import { withoutDefects, withoutPlannedWork, withReachable, withReadyReplicas, withReturned } from "./ideal-cib.ts";
 import { fencedRemotes } from "./remote-nodes.ts";
 import { readServices } from "./services.ts";
-import { type JoinedReport, type LostNode, membersOf, type NamedNode, survivorsOf } from "./survivors.ts";
+import { type JoinedReport, type LostNode, type NamedNode, survivorsOf } from "./survivors.ts";
 import { type FailureCause, isOutage } from "./types.ts";
 
 export class Causes {
+  /** Without defects and without planned work. */
   readonly #designed: IdealCluster;
-  readonly #depleted: IdealCluster;
+  /** Without defects. An offline node is one, unless it is away as planned. */
+  readonly #repaired: IdealCluster;
 
   constructor(actual: Situation, replicated: readonly Replicated[]) {
     const { report, cluster } = actual;
-    const members = membersOf(report);
-    const offline = report.nodes.filter((node) => !members.includes(node));
-    const remotes = fencedRemotes(report.cib).flatMap(({ name }) => (isConnected(report.cib, name) ? [] : name));
-    const stopped = offline.filter((node) => isMerelyStopped(actual, node));
-    const idle = report.nodes.filter(
-      ({ name }) => cluster.nodes.find((node) => node.name === name)?.presence !== "online",
-    );
-    const repaired = (members: readonly NamedNode[]) => withReturned(withoutDefects(report.cib, cluster), members);
+    const expected = report.nodes.filter(({ name }) => !isAwayAsPlanned(cluster, name));
 
-    this.#designed = new IdealCluster(actual, replicated, offline, () =>
-      withoutPlannedWork(withReachable(repaired(idle), remotes)),
-    );
-    this.#depleted = new IdealCluster(actual, replicated, stopped, () => withUnreachable(repaired(stopped), remotes));
+    this.#designed = new IdealCluster(actual, replicated, report.nodes, withoutPlannedWork);
+    this.#repaired = new IdealCluster(actual, replicated, expected, (cib) => cib);
   }
 
   /** Why the other nodes would lack quorum, or could not fence the node. */
   ofParalysis(node: LostNode): FailureCause {
     if (!this.#designed.couldAct(node)) return "configuration";
-    return this.#depleted.couldAct(node) ? "defect" : "absence";
+    return this.#repaired.couldAct(node) ? "defect" : "planned";
   }
 
   /** The cause of each outage, by service. */
@@ -58,7 +42,7 @@ export class Causes {
     const causes = new Map<string, FailureCause>();
     for (const [cause, ideal] of [
       ["configuration", this.#designed],
-      ["absence", this.#depleted],
+      ["planned", this.#repaired],
     ] as const) {
       const open = outages.filter(({ service }) => !causes.has(service.id));
       if (open.length === 0) break;
@@ -71,33 +55,32 @@ export class Causes {
   }
 }
 
-/** A node that was lost has sent an alert, and one in standby, in maintenance or being patched is away as planned. */
-function isMerelyStopped({ report, cluster }: Situation, { id, name }: NamedNode): boolean {
-  const hasLeft = report.standing.view.departures.some((gone) => gone.id === id && gone.cause === "left");
-  const { standby, maintenance } = cluster.nodes.find((node) => node.name === name) ?? {};
-  const isPlanned = standby !== undefined || maintenance === true || cluster.definitions.properties.maintenance;
-  return hasLeft && !isPlanned && patchRecordOf(report.cib)?.turn?.node !== name;
+function isAwayAsPlanned({ nodes, definitions }: Cluster, name: string): boolean {
+  const { standby, maintenance } = nodes.find((node) => node.name === name) ?? {};
+  return standby === "attribute" || maintenance === true || definitions.properties.maintenance;
 }
 
 class IdealCluster {
   readonly #actual: Situation;
   readonly #replicated: readonly Replicated[];
-  readonly #cib: () => Element;
+  readonly #present: readonly NamedNode[];
+  readonly #edit: (cib: Element, epochMs: number) => Element;
   /** With the actual CIB, which tells who has a vote and a watchdog. */
   readonly #report: JoinedReport;
   #settled: Situation | undefined;
 
-  /** `returning`: the offline members that are online in it. */
+  /** `present`: the members that are online in it, even if they are not now. */
   constructor(
     actual: Situation,
     replicated: readonly Replicated[],
-    returning: readonly NamedNode[],
-    cib: () => Element,
+    present: readonly NamedNode[],
+    edit: (cib: Element, epochMs: number) => Element,
   ) {
     this.#actual = actual;
     this.#replicated = replicated;
-    this.#cib = cib;
-    this.#report = idealReport(actual.report, returning);
+    this.#present = present;
+    this.#edit = edit;
+    this.#report = idealReport(actual.report, present);
   }
 
   couldAct(node: LostNode): boolean {
@@ -123,6 +106,16 @@ class IdealCluster {
     const input = { report: this.#report, moment: this.#actual.moment };
     const survivors = survivorsOf(input, node);
     return { survivors, fence: fenceProspect(input, node, survivors) };
+  }
+
+  #cib(): Element {
+    const { report, cluster } = this.#actual;
+    const online = cluster.nodes.filter(({ presence }) => presence === "online").map(({ name }) => name);
+    const returning = this.#present.filter(({ name }) => !online.includes(name));
+    const remotes = fencedRemotes(report.cib).flatMap(({ name }) => (isConnected(report.cib, name) ? [] : name));
+
+    const repaired = withReachable(withReturned(withoutDefects(report.cib, cluster), returning), remotes);
+    return this.#edit(repaired, report.epochMs);
   }
 
   /** Lets the cluster start the instances that its defects have kept stopped. */
@@ -155,9 +148,10 @@ class IdealCluster {
   }
 }
 
-/** The returning members are in the view, every fence device is trusted, and an arbiter or a quorum device votes. */
-function idealReport({ standing, arbiter, ...report }: JoinedReport, returning: readonly NamedNode[]): JoinedReport {
+/** The present members are in the view, every fence device is trusted, and an arbiter or a quorum device votes. */
+function idealReport({ standing, arbiter, ...report }: JoinedReport, present: readonly NamedNode[]): JoinedReport {
   const { members, backendVotes } = standing.view;
+  const returning = present.filter(({ id }) => !members.some((member) => member.id === id));
   const joined = members.slice(0, 1).flatMap((member) => returning.map(({ id }) => ({ ...member, id })));
   const view = {
     ...standing.view,

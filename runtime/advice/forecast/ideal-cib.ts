@@ -1,8 +1,7 @@
-// Derives from a CIB that of the same cluster without its defects: no failure, no leftover of a move, and no rule that
-// holds a service back because of what an agent has measured.
+// Derives from a CIB that of the same cluster without its defects: no failure, no offline node, and no rule that holds
+// a service back because of what an agent has measured.
 
 import {
-  editBelow,
   editNodeState,
   NODE_UP,
   withMembership,
@@ -38,7 +37,7 @@ export function withoutDefects(cib: Element, cluster: Cluster): Element {
     ),
   );
   const isConfigured = configuredAttributes(cib, cluster);
-  const { nowEpochSeconds, properties } = cluster.definitions;
+  const { properties } = cluster.definitions;
 
   const favourable = (part: Element, isBan: boolean): Element => {
     const { id, attribute, "score-attribute": scoreAttribute } = part.attributes;
@@ -63,7 +62,6 @@ export function withoutDefects(cib: Element, cluster: Cluster): Element {
     if (name === "resources") return [part];
     if (name !== "rsc_location") return [withChildren(part, children.flatMap(repaired))];
 
-    if (moveLeftover(part, nowEpochSeconds * 1_000).length > 0) return [];
     const rules = children.map((rule) => favourable(rule, isBan(rule)));
     return [withChildren(part, rules)];
   };
@@ -84,12 +82,13 @@ function configuredAttributes(cib: Element, { nodes }: Cluster): (reference: str
   };
 }
 
-/** Ends standby, maintenance and shutdowns, and manages every resource. */
-export function withoutPlannedWork(cib: Element): Element {
+/** Ends standby, maintenance, shutdowns and moves, and manages every resource. */
+export function withoutPlannedWork(cib: Element, epochMs: number): Element {
+  const isMove = (part: Element): boolean => part.name === "rsc_location" && moveLeftover(part, epochMs).length > 0;
   const ended = (part: Element): Element =>
     ["cluster_property_set", "meta_attributes", "node", "transient_attributes"].includes(part.name)
       ? withoutPairs(part, (name) => PLANNED_OPTIONS.has(name))
-      : withChildren(part, part.children.map(ended));
+      : withChildren(part, part.children.filter((child) => !isMove(child)).map(ended));
   return ended(cib);
 }
 
@@ -106,17 +105,6 @@ export function withReachable(cib: Element, remotes: readonly string[]): Element
   const fresh = ({ attributes: { id, uname } }: Element) =>
     element("node_state", { id, uname, remote_node: "true", in_ccm: "false" });
   return remotes.reduce((edited, name) => editNodeState(withNodeState(edited, name), name, fresh), cib);
-}
-
-/** No member may connect to these remote nodes. */
-export function withUnreachable(cib: Element, remotes: readonly string[]): Element {
-  const bans = remotes.map((rsc) => {
-    const id = `unreachable-${rsc}`;
-    const always = element("expression", { id: `${id}-always`, attribute: "#uname", operation: "defined" });
-    return element("rsc_location", { id, rsc }, [element("rule", { id: `${id}-rule`, score: "-INFINITY" }, [always])]);
-  });
-  const path = [element("configuration"), element("constraints")];
-  return editBelow(cib, path, (constraints) => withChildren(constraints, [...constraints.children, ...bans]));
 }
 
 /** Every running instance may be promoted, and no other. */

@@ -81,7 +81,7 @@ interface Baseline extends Situation {
 }
 
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
-const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "absence", "configuration"];
+const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "planned", "configuration"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
 const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
@@ -218,17 +218,18 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     ...effects.filter(isFailure).flatMap(({ resource }) => causes.get(resource) ?? []),
   ]);
 
-  const isSurvived = cause === undefined;
+  const isQuorumUnknown = survivors.outlook.code === "unknown";
+  const isSurvived = cause === undefined || (isQuorumUnknown && !survivors.standing.quorate);
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
   const summary = lossSummary(outlooks, canRecover, blockage, withoutPrimary);
   const ofRecovery = [...survivors.doubts, ...fence.doubts, ...startDoubts(failover)];
   const doubts = isSurvived ? doubtsOf(baseline, node, changes, ofRecovery) : [];
-  const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
+  const isSure = doubts.length === 0 && !isQuorumUnknown;
 
   return {
     node: node.name,
-    verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
-    ...(isKnown && given({ cause })),
+    verdict: isSurvived ? (isSure ? "survives" : "unknown") : "fails",
+    ...(!isSurvived && given({ cause })),
     isSurvived,
     doubts,
     summary: [summary, ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),

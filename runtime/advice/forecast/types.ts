@@ -72,12 +72,12 @@ export interface Effect {
 
 /**
  * Why a loss is not survived. Only `defect` is the fault `failover-fails`.
- * - `configuration`: it would not be with every node in service and no defect either.
- * - `absence`: of standby, maintenance, an unmanaged service, a patch, or a node that was lost.
+ * - `configuration`: it would fail even with every node in service, and without any defect.
+ * - `planned`: because of standby, maintenance, an unmanaged service, or the constraint of a move or a ban.
  * - `outage`: even now, the cluster has no quorum, cannot fence a lost node, or has a service without a primary.
  * - `defect`: anything else.
  */
-export type FailureCause = "configuration" | "absence" | "outage" | "defect";
+export type FailureCause = "configuration" | "planned" | "outage" | "defect";
 
 export interface Step {
   /** "detect", "fence", or an operation of a resource. */

@@ -10,6 +10,7 @@ import {
 } from "../../../advice/forecast/types.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
 import { whatIf } from "../../../client/diagnostics/what-if.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";
@@ -30,7 +31,7 @@ const VERDICTS = {
 export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | undefined): Promise<void> {
   const report = await withClient(io, flags, (session) => whatIf(session, { node, readDevices: flags.devices }));
   if (flags.json) io.out(`${JSON.stringify({ ok: report.isSurvived, ...report })}\n`);
-  else io.out(`${reportLines(report, node !== undefined, renderOptions(io)).join("\n")}\n`);
+  else io.out(asLines(reportLines(report, node !== undefined, renderOptions(io))));
   if (!report.isSurvived) throw refused("not-survived", "");
 }
 

@@ -147,10 +147,13 @@ test("hanging writes are a fault only if a replica is missing that the configura
     const { faults } = runToCompletion(assess(snapshot));
     return [lossOf(snapshot, "n2").cause, ...faults.map(({ code }) => code)];
   };
-  const moved = running(
-    '<rsc_location id="cli-ban-passdb-clone-on-n3" rsc="passdb-clone" node="n3" score="-INFINITY"/>',
+  const cutOff = running(
+    `<rsc_location id="uplink" rsc="passdb-clone"><rule id="rule" score="-INFINITY">
+      <expression id="on-n3" attribute="#uname" operation="eq" value="n3"/>
+      <expression id="unmeasured" attribute="pingd" operation="not_defined"/>
+    </rule></rsc_location>`,
   );
 
   assert.deepEqual(causes(WITHOUT_N3), ["configuration"]);
-  assert.deepEqual(causes(moved), ["defect", "failover-fails", "failover-fails"]);
+  assert.deepEqual(causes(cutOff), ["defect", "failover-fails", "failover-fails"]);
 });

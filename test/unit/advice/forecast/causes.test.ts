@@ -134,10 +134,6 @@ const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
     { ...WEB, properties: { "node-health-strategy": "migrate-on-red" }, after: set([2, "#health-disk", "red"]) },
     "fails defect failover-fails",
   ],
-  "a move has left a ban": [
-    { ...WEB, constraints: '<rsc_location id="cli-ban-web-on-n2" rsc="web" node="n2" score="-INFINITY"/>' },
-    "fails defect failover-fails",
-  ],
   "a failed start bans the other node": [
     {
       ...WEB,
@@ -163,16 +159,6 @@ const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
     { ...WEB, count: 3, after: (cluster) => stop(cluster, 3) },
     "fails defect failover-fails",
   ],
-  "the only other node of a service was stopped": [
-    {
-      ...WEB,
-      count: 5,
-      constraints: WEB.constraints + ["n3", "n4", "n5"].map((node) => ban("web", node)).join(""),
-      after: (cluster) => stop(cluster, 2),
-    },
-    "fails defect failover-fails",
-  ],
-
   "the only other node of a service was lost": [
     {
       ...WEB,
@@ -180,24 +166,37 @@ const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
       constraints: WEB.constraints + ["n3", "n4", "n5"].map((node) => ban("web", node)).join(""),
       after: (cluster) => lose(cluster, 2),
     },
-    "fails absence",
+    "fails defect failover-fails",
   ],
-  "a node was lost, and quorum would be": [{ ...WEB, count: 3, after: (cluster) => lose(cluster, 3) }, "fails absence"],
+
+  "a move has left a ban": [
+    { ...WEB, constraints: '<rsc_location id="cli-ban-web-on-n2" rsc="web" node="n2" score="-INFINITY"/>' },
+    "fails planned",
+  ],
+  "a node was stopped in standby, and quorum would be lost": [
+    {
+      ...WEB,
+      count: 3,
+      nodes: nodeWith(3, pairs("instance_attributes", "n3-is", { standby: "on" })),
+      after: (cluster) => stop(cluster, 3),
+    },
+    "fails planned",
+  ],
   "a node was stopped in standby": [
     {
       ...WEB,
       nodes: nodeWith(2, pairs("instance_attributes", "n2-is", { standby: "on" })),
       after: (cluster) => stop(cluster, 2),
     },
-    "fails absence",
+    "fails planned",
   ],
   "the other node is in standby, where no agent measures": [
     { ...WEB, constraints: NEEDS_UPLINK, after: set([1, "uplink", "1"], [2, "standby", "true"]) },
-    "fails absence",
+    "fails planned",
   ],
   "the node of the replica is in standby": [
     { ...DATABASE, after: set([1, "master-db", "9"], [2, "standby", "true"]) },
-    "fails absence",
+    "fails planned",
   ],
   "the spare capacity is in standby": [
     {
@@ -207,12 +206,12 @@ const CASES: Readonly<Record<string, readonly [Setup, string]>> = {
       properties: { "placement-strategy": "utilization" },
       after: set([3, "standby", "true"]),
     },
-    "fails absence",
+    "fails planned",
   ],
-  "the other node is in maintenance": [{ ...WEB, after: set([2, "maintenance", "true"]) }, "fails absence"],
+  "the other node is in maintenance": [{ ...WEB, after: set([2, "maintenance", "true"]) }, "fails planned"],
   "the cluster is in maintenance": [
     { ...WEB, after: (cluster) => setPair(cluster, PROPERTIES, "maintenance-mode", "true") },
-    "fails absence",
+    "fails planned",
   ],
 
   "a database has no primary": [DATABASE, "fails outage"],
