@@ -111,9 +111,9 @@ function patchFaults({ report }: Snapshot): Fault[] {
 }
 
 function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {
-  const findings =
+  const remarks =
     fencing.code === "device-failing" ? [fencing] : warnings.filter(({ code }) => DEVICE_WARNINGS.has(code));
-  return findings.map(({ text }) => ({ code: "fence-device", node, text, command: commandLine("fencing") }));
+  return remarks.map(({ text }) => ({ code: "fence-device", node, text, command: commandLine("fencing") }));
 }
 
 /** One for each node and reason, whether or not a single loss would move the resource there. */

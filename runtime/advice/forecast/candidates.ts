@@ -20,7 +20,7 @@ import { vetoesIn } from "../standbys/vetoes.ts";
 import type { ServiceChange } from "./changes.ts";
 import type { Service } from "./services.ts";
 import type { NamedNode } from "./survivors.ts";
-import { type Finding, isOutage } from "./types.ts";
+import { isOutage, type Remark } from "./types.ts";
 import { someNames } from "./wording.ts";
 
 export interface Replicated {
@@ -60,7 +60,7 @@ export function replicatedServices(
 }
 
 /** Why no replica would succeed the primary. */
-export function refusalOf({ failover, replicas }: Replicated): Finding | undefined {
+export function refusalOf({ failover, replicas }: Replicated): Remark | undefined {
   if (failover === undefined) return undefined;
 
   const { candidates, dependsOn = [], cause = "no-candidate", reason = "its agent names no candidate" } = failover;
@@ -107,7 +107,7 @@ export function isStalledBy(one: Replicated, change: ServiceChange): boolean {
 }
 
 /** What is not verified about a change that is no outage. */
-export function replicaDoubts(one: Replicated, change: ServiceChange, lost: string): Finding[] {
+export function replicaDoubts(one: Replicated, change: ServiceChange, lost: string): Remark[] {
   const { service, primary, failover, replicas, ready } = one;
   if (failover === undefined) {
     const text = `The agent of ${service.id} on ${primary} has not reported which replicas could take over.`;
@@ -133,7 +133,7 @@ export function replicaDoubts(one: Replicated, change: ServiceChange, lost: stri
 }
 
 /** A failover ignores vetoes, but meets their causes. The agent may elect any of its candidates. */
-export function vetoDoubts(cib: Element, changes: readonly ServiceChange[]): Finding[] {
+export function vetoDoubts(cib: Element, changes: readonly ServiceChange[]): Remark[] {
   const promoted = changes.filter(({ kind }) => kind === "promoted").map(({ service }) => baseId(service.id));
   return vetoesIn(cib)
     .filter(({ resource }) => promoted.includes(resource))

@@ -6,7 +6,7 @@ import { traitsOf } from "../../model/plugins/traits.ts";
 import { deviceTimeoutMs, type FenceDevice } from "../../services/fencer/devices.ts";
 import { shortHeadStart, switchMs, turnMs } from "../../services/fencer/fence-race.ts";
 import type { LostNode, QuorumInput } from "./survivors.ts";
-import type { Finding } from "./types.ts";
+import type { Remark } from "./types.ts";
 
 type Levels = readonly (readonly FenceDevice[])[];
 
@@ -34,7 +34,7 @@ const OUTAGES = [
 ];
 
 /** `levels`: those that can fence the target now. */
-export function fenceRisks(input: QuorumInput, target: LostNode, levels: Levels): Finding[] {
+export function fenceRisks(input: QuorumInput, target: LostNode, levels: Levels): Remark[] {
   return [
     ...outageRisks(input.report.cib, levels),
     ...(target.remote === undefined ? raceRisks(input) : []),
@@ -43,13 +43,13 @@ export function fenceRisks(input: QuorumInput, target: LostNode, levels: Levels)
 }
 
 /** A short sentence for each outage that the warnings exclude from a verdict. */
-export function outageCaveats(warnings: readonly Finding[]): string[] {
+export function outageCaveats(warnings: readonly Remark[]): string[] {
   const codes = new Set(warnings.map(({ code }) => code));
   return OUTAGES.filter(({ code }) => codes.has(code)).flatMap(({ caveat }) => caveat ?? []);
 }
 
 /** The narrowest outage that defeats every level. A level fails with any of its devices. */
-function outageRisks(cib: Element, levels: Levels): Finding[] {
+function outageRisks(cib: Element, levels: Levels): Remark[] {
   const ranks = levels.map((level) =>
     OUTAGES.findLastIndex(({ failsWith }) =>
       level.some(({ type }) => traitsOf(`stonith:${type}`, cib).failsWith === failsWith),
@@ -60,7 +60,7 @@ function outageRisks(cib: Element, levels: Levels): Finding[] {
   return outage === undefined ? [] : [{ code: outage.code, text: outage.text }];
 }
 
-function raceRisks({ report, moment }: QuorumInput): Finding[] {
+function raceRisks({ report, moment }: QuorumInput): Remark[] {
   // Corosync's detection timeout is not reported.
   const { cib, nodes, quorum, detectionTimeoutMs = 0 } = report;
   const setup = { cib, nodes, detectionTimeoutMs };
@@ -76,7 +76,7 @@ function raceRisks({ report, moment }: QuorumInput): Finding[] {
   return [{ code: "short-head-start", text }];
 }
 
-function timeoutRisks(device: FenceDevice): Finding[] {
+function timeoutRisks(device: FenceDevice): Remark[] {
   const { id, slowSwitchMs = 0 } = device;
   return (["off", "reboot"] as const)
     .filter((action) => deviceTimeoutMs(device, action, Number.POSITIVE_INFINITY) < slowSwitchMs)

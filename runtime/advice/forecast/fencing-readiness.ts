@@ -10,7 +10,7 @@ import type { Observation } from "../../protocol/peer/readiness.ts";
 import { areStorageDevices, formatLostKey } from "../../services/fencer/storage-fencing.ts";
 import { deviceProspect, type FenceInput, fenceProspect, mustBeOn } from "./fencing.ts";
 import { type LostNode, survivorsOf } from "./survivors.ts";
-import type { Finding } from "./types.ts";
+import type { Remark } from "./types.ts";
 
 type FencingBoard = ApiResult<"fencing">;
 type DeviceStatus = FencingBoard["nodes"][number]["devices"][number];
@@ -50,7 +50,7 @@ export function readinessOf(
 }
 
 /** The risks of the fencing configuration, without reading a device. */
-export function fencingRisksOf({ standing, ...rest }: StatusReport): Finding[] {
+export function fencingRisksOf({ standing, ...rest }: StatusReport): Remark[] {
   if (standing === undefined) return [];
 
   const input = { report: { ...rest, standing }, moment: momentAt(rest.epochMs, localZone) };

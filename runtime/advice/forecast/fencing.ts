@@ -16,7 +16,7 @@ import { type FenceDevice, readDevices, readStoppedDevices } from "../../service
 import { formatLostKey, mustReadOn } from "../../services/fencer/storage-fencing.ts";
 import { fenceRisks } from "./fence-risks.ts";
 import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Survivors } from "./survivors.ts";
-import type { FencingCode, FencingOutlook, Finding } from "./types.ts";
+import type { FencingCode, FencingOutlook, Remark } from "./types.ts";
 
 export interface FenceInput extends QuorumInput {
   /** Without it, the configuration alone is judged. */
@@ -27,10 +27,10 @@ export interface FenceProspect {
   readonly outlook: FencingOutlook;
   /** The level that would succeed. */
   readonly level: readonly FenceDevice[];
-  readonly warnings: readonly Finding[];
+  readonly warnings: readonly Remark[];
   /** Of the configuration (fence-risks.ts). No reading shows them. */
-  readonly risks: readonly Finding[];
-  readonly doubts: readonly Finding[];
+  readonly risks: readonly Remark[];
+  readonly doubts: readonly Remark[];
 }
 
 export function fenceProspect(input: FenceInput, target: LostNode, survivors: Survivors): FenceProspect {
@@ -137,7 +137,7 @@ function checkDevice(
   target: LostNode,
   callers: readonly string[],
   isRetry: boolean,
-): { readonly failure?: string; readonly warning?: Finding; readonly doubt?: Finding } {
+): { readonly failure?: string; readonly warning?: Remark; readonly doubt?: Remark } {
   const { report, board, observations = [] } = input;
   const { id } = device;
 

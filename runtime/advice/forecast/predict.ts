@@ -45,11 +45,11 @@ import {
   type Effect,
   type EffectKind,
   type FailureCause,
-  type Finding,
   isFailure,
   isOutage,
   type NodeLoss,
   overallVerdict,
+  type Remark,
   type WhatIfReport,
 } from "./types.ts";
 import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
@@ -84,8 +84,8 @@ const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promo
 const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "planned", "configuration"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
-const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
-const BUSY: Finding = {
+const LATE: Remark = { code: "checks-late", text: LATE_RENEWAL };
+const BUSY: Remark = {
   code: "busy",
   text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
 };
@@ -193,7 +193,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     .map((change) => withStall(replicated, change))
     .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
 
-  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
+  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Remark[] => {
     if (kind === "stalled") return [{ code: "no-standby", text: "too few replicas are left to confirm them" }];
     if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
     if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
@@ -258,8 +258,8 @@ function doubtsOf(
   baseline: Baseline,
   lost: LostNode,
   changes: readonly ServiceChange[],
-  ofRecovery: readonly Finding[],
-): Finding[] {
+  ofRecovery: readonly Remark[],
+): Remark[] {
   const recovered = changes.filter((change) => !isOutage(change));
   const doubts = [
     ...(baseline.isBusy ? [BUSY] : []),
@@ -285,7 +285,7 @@ function endsDisabled(change: ServiceChange): boolean {
   return change.service.wanted === "stopped" && isOutage(change);
 }
 
-function disabledWarning({ service: { id }, from }: ServiceChange): Finding {
+function disabledWarning({ service: { id }, from }: ServiceChange): Remark {
   const text = `${id} is disabled, but still runs on ${someNames(from)}. It would stop there, and stay stopped.`;
   return { code: "disabled-but-running", text };
 }
@@ -304,7 +304,7 @@ function replicationDoubts(replicated: readonly Replicated[], changes: readonly 
 }
 
 /** Not an outage: the service starts, and something outside the cluster may copy its data. */
-function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding[] {
+function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Remark[] {
   return changes
     .filter(({ kind, service }) => kind === (service.promoted.size > 0 ? "promoted" : "moved"))
     .flatMap(({ service, from, to }) =>
@@ -314,7 +314,7 @@ function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding
 }
 
 /** Not an outage either: only a start would tell whether the service needs a missing file, or fails again. */
-function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Finding[] {
+function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Remark[] {
   // The remaining instances of a plain clone take over the work of the lost one.
   const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
   const nodes = kind === "restarted" ? from : [...to, ...remaining];
@@ -339,12 +339,12 @@ function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
     : undefined;
 }
 
-function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
+function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Remark {
   if (quorum === "kept") return { code: "not-fenced", text: `${lost} cannot be fenced` };
   return { code: "no-quorum", text: quorum === "last-node" ? "no node is left" : "the other nodes have no quorum" };
 }
 
-function effectOf(change: ServiceChange, lost: string, reasons: readonly Finding[]): Effect {
+function effectOf(change: ServiceChange, lost: string, reasons: readonly Remark[]): Effect {
   const { service, kind, from, to, interruption } = change;
   const downtime =
     interruption && estimate(interruption.end.endMs - interruption.sinceMs, interruption.end.isLowerBound);
@@ -364,7 +364,7 @@ function longestDowntime(changes: readonly ServiceChange[]): Downtime | undefine
   return { ...estimate(longest.durationMs, isLowerBound), resource: longest.service.id, steps: chainTo(longest.end) };
 }
 
-function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Finding[] {
+function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Remark[] {
   return orphaned
     .filter(
       ({ service, failover }) =>
@@ -376,8 +376,8 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
     }));
 }
 
-function notesOf({ report, board, isBusy, cluster }: Baseline): Finding[] {
-  const notes: Finding[] = isBusy ? [BUSY] : [];
+function notesOf({ report, board, isBusy, cluster }: Baseline): Remark[] {
+  const notes: Remark[] = isBusy ? [BUSY] : [];
   if (board === undefined && cluster.canFence)
     notes.push({
       code: "devices-unread",
@@ -406,7 +406,7 @@ function attributesUsedIn(part: Element | undefined): string[] {
  * Selects from the scheduler's explanation why a service does not come back.
  * `instances`: those of one service. The loss itself is no news, so it is left out.
  */
-function outageReasons(instances: readonly InstanceExplanation[], lost: string): Finding[] {
+function outageReasons(instances: readonly InstanceExplanation[], lost: string): Remark[] {
   const relevant = (reasons: readonly Reason[]): Reason[] =>
     mergedReasons(reasons.filter(({ code, node }) => node !== lost || !ABSENCE.has(code)));
   const sentence = ({ text, because = [] }: Reason): string => {
@@ -415,8 +415,8 @@ function outageReasons(instances: readonly InstanceExplanation[], lost: string):
   };
   const placed = instances.filter(({ node }) => node !== undefined);
   const all = (placed.length > 0 ? placed : instances).flatMap(obstacles);
-  const findings = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
-  const list = [...findings].map(([text, code]) => ({ code, text }));
+  const remarks = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
+  const list = [...remarks].map(([text, code]) => ({ code, text }));
   if (list.length === 0) return [{ code: "no-node", text: "no other node may run it" }];
   if (list.length <= MAX_REASONS) return list;
   return [...list.slice(0, MAX_REASONS - 1), { code: "more", text: `${list.length - MAX_REASONS + 1} more reasons` }];

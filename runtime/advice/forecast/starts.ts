@@ -8,7 +8,7 @@ import { preflightOf } from "../../model/records/preflight.ts";
 import type { GraphAction } from "../../services/transition.ts";
 import { leaseDoubt } from "./lease-doubt.ts";
 import { type Services, serviceId } from "./services.ts";
-import type { Finding } from "./types.ts";
+import type { Remark } from "./types.ts";
 import { someNames } from "./wording.ts";
 
 export const UNCHECKED = "preflight-unavailable";
@@ -58,12 +58,12 @@ export function startRisk(
   return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };
 }
 
-export function unreadyReason({ node, reason }: RiskyStart): Finding {
+export function unreadyReason({ node, reason }: RiskyStart): Remark {
   return { code: "preflight", text: `it cannot start on ${node}: ${reason.replace(/\.$/, "")}` };
 }
 
 /** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
-export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
+export function startDoubts({ unready, unverified }: StartRisks): Remark[] {
   return findingsOf([
     ...unready.filter(({ isContained }) => !isContained),
     ...unverified.filter(({ state }) => state === "unknown"),
@@ -71,14 +71,14 @@ export function startDoubts({ unready, unverified }: StartRisks): Finding[] {
 }
 
 /** The failed starts that only delay the recovery, and the starts that cannot be checked. */
-export function startWarnings({ unready, unverified }: StartRisks): Finding[] {
+export function startWarnings({ unready, unverified }: StartRisks): Remark[] {
   return findingsOf([
     ...unready.filter(({ isContained }) => isContained),
     ...unverified.filter(({ state }) => state === "unchecked"),
   ]);
 }
 
-function findingsOf(starts: readonly RiskyStart[]): Finding[] {
+function findingsOf(starts: readonly RiskyStart[]): Remark[] {
   const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);

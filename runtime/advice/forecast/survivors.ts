@@ -17,7 +17,7 @@ import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { Observation } from "../../protocol/peer/readiness.ts";
 import { remainingView, verdictAfterLoss } from "../../services/quorum-after-loss.ts";
 import { quorumUnder } from "../../services/validation.ts";
-import type { Finding, QuorumOutlook } from "./types.ts";
+import type { QuorumOutlook, Remark } from "./types.ts";
 
 /** A report of a node that has joined. */
 export type JoinedReport = StatusReport & { readonly standing: QuorumState };
@@ -48,7 +48,7 @@ export interface Survivors {
   /** They may start services only once the lost node is fenced, as in a two-node cluster. */
   readonly needsFence: boolean;
   readonly outlook: QuorumOutlook;
-  readonly doubts: readonly Finding[];
+  readonly doubts: readonly Remark[];
 }
 
 export function membersOf({ nodes, standing }: JoinedReport): NamedNode[] {

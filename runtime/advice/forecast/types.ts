@@ -2,14 +2,14 @@
 
 import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
 
-/** `text` is for people, and may be reworded. */
-export interface Finding<Code extends string = string> {
+/** A reason or a note of a prediction. `text` is for people, and may be reworded. */
+export interface Remark<Code extends string = string> {
   readonly code: Code;
   readonly text: string;
 }
 
 /** `unknown`: the node runs an older release. */
-export interface QuorumOutlook extends Finding<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
+export interface QuorumOutlook extends Remark<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
   /** Of the remaining nodes. */
   readonly votes: number;
   readonly expectedVotes: number;
@@ -28,7 +28,7 @@ export type FencingCode =
   | "agent-refused"
   | "watchdog";
 
-export interface FencingOutlook extends Finding<FencingCode> {
+export interface FencingOutlook extends Remark<FencingCode> {
   /** The devices that would fence the node. Empty unless `ready`. */
   readonly devices: readonly string[];
 }
@@ -58,7 +58,7 @@ export interface Effect {
   /** Completes a sentence that begins with the resource. */
   readonly text: string;
   /** Of an outage: why. Each completes "because ...". */
-  readonly reasons: readonly Finding[];
+  readonly reasons: readonly Remark[];
   /** Absent for an outage, and if the service is not interrupted. */
   readonly downtime?: Estimate;
   /**
@@ -114,7 +114,7 @@ export interface NodeLoss {
    * `candidates-unknown`, `replica-unready`, `preflight-unknown`, `data-unknown`, `preflight` for a start that would
    * fail, `missing-file`, or `local-data` and `mount-not-tied` for a service that would lack its data.
    */
-  readonly doubts: readonly Finding[];
+  readonly doubts: readonly Remark[];
   /** The outcome in a sentence or two. */
   readonly summary: string;
   readonly quorum: QuorumOutlook;
@@ -123,7 +123,7 @@ export interface NodeLoss {
   readonly effects: readonly Effect[];
   readonly downtime?: Downtime;
   /** Risks that do not change the verdict. */
-  readonly warnings: readonly Finding[];
+  readonly warnings: readonly Remark[];
 }
 
 export interface WhatIfReport {
@@ -141,7 +141,7 @@ export interface WhatIfReport {
   /** Services that by design cannot fail over. They count for no verdict. Absent in the reports of earlier releases. */
   readonly pinned?: readonly string[];
   /** What limits this prediction. */
-  readonly notes: readonly Finding[];
+  readonly notes: readonly Remark[];
   /** What the verdict rests on besides the preflight checks. Absent in the reports of earlier releases. */
   readonly evidence?: Evidence;
   /** The files that nodes lack, whether or not a single loss would move their service there. */

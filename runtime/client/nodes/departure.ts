@@ -1,7 +1,7 @@
 // What the other nodes lose when a member leaves: their quorum, or the means to fence one another.
 
 import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../../advice/forecast/survivors.ts";
-import type { Finding } from "../../advice/forecast/types.ts";
+import type { Remark } from "../../advice/forecast/types.ts";
 import { someNames } from "../../advice/forecast/wording.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -80,7 +80,7 @@ export async function warnOfDeparture(
 }
 
 /** Nodes that have announced their stop count as gone. */
-export function departureDangers(input: QuorumInput, name: string): Finding<"quorum-lost" | "fencing-lost">[] {
+export function departureDangers(input: QuorumInput, name: string): Remark<"quorum-lost" | "fencing-lost">[] {
   const { report, moment } = input;
   const node = membersOf(report).find((member) => member.name === name);
   if (node === undefined || !report.standing.quorate) return [];

@@ -1,6 +1,6 @@
 // Predicts what follows if an operator fences a node.
 
-import { type Effect, type Finding, isOutage } from "../../advice/forecast/types.ts";
+import { type Effect, isOutage, type Remark } from "../../advice/forecast/types.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
 import { leftRunningText, named } from "../../model/status/format.ts";
 import { orThrow } from "../../os/errors.ts";
@@ -14,7 +14,7 @@ import { departureDangers, quorumInputOf } from "./departure.ts";
 export interface FencePlan {
   readonly node: string;
   /** The loss of quorum or fencing, a fence that cannot work, and the services that stay down. */
-  readonly risks: readonly Finding[];
+  readonly risks: readonly Remark[];
   readonly warnings: readonly string[];
   readonly effects: readonly Effect[];
   readonly harms: readonly Harm[];
@@ -60,7 +60,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
   return { node, risks, warnings: losses.flatMap(({ warnings }) => warnings.map(({ text }) => text)), effects, harms };
 }
 
-function outages(effects: readonly Effect[]): Finding[] {
+function outages(effects: readonly Effect[]): Remark[] {
   const ids = effects.filter(isOutage).map(({ resource }) => resource);
   return ids.length === 0 ? [] : [{ code: "not-running", text: `Not recovered: ${named(ids)}.` }];
 }

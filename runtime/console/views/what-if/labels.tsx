@@ -1,7 +1,7 @@
 // The tones and short words for the codes of a prediction.
 
 import type { ComponentChildren } from "preact";
-import type { EffectKind, Finding, NodeLoss } from "../../../advice/forecast/types.ts";
+import type { EffectKind, NodeLoss, Remark } from "../../../advice/forecast/types.ts";
 import { counted, thousands } from "../../ui/format.tsx";
 import { Icon, type IconName } from "../../ui/icon.tsx";
 import { Badge, Callout, type Tone } from "../../ui/status.tsx";
@@ -106,7 +106,7 @@ export function Sentence({ text }: { text: string }) {
   return <>{parts.map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>;
 }
 
-export function Findings({ tone, title, of }: { tone: Tone; title: string; of: readonly Pick<Finding, "text">[] }) {
+export function Remarks({ tone, title, of }: { tone: Tone; title: string; of: readonly Pick<Remark, "text">[] }) {
   const texts = [...new Set(of.map(({ text }) => text))];
   if (texts.length === 0) return null;
   return (

@@ -7,7 +7,7 @@ import { duration } from "../../ui/format.tsx";
 import { Icon } from "../../ui/icon.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Effects } from "./effects.tsx";
-import { Checks, Findings, VERDICTS } from "./labels.tsx";
+import { Checks, Remarks, VERDICTS } from "./labels.tsx";
 
 const STEPS_PAGE_SIZE = 12;
 
@@ -28,8 +28,8 @@ export function LossDetails({ report, loss }: { report: WhatIfReport; loss: Node
           </a>
         ))}
       </nav>
-      <Findings tone="warn" title="Not verified" of={loss.doubts} />
-      <Findings tone="warn" title="Risks" of={loss.warnings} />
+      <Remarks tone="warn" title="Not verified" of={loss.doubts} />
+      <Remarks tone="warn" title="Risks" of={loss.warnings} />
       <Card title="Outcome">
         <Checks loss={loss} inFull />
       </Card>

@@ -7,7 +7,7 @@ import { NodeLink, ResourceLink } from "../../ui/controls.tsx";
 import { Card, Facts } from "../../ui/layout.tsx";
 import { Callout } from "../../ui/status.tsx";
 import { type EffectRow, Effects } from "./effects.tsx";
-import { Checks, Findings, KINDS, VERDICTS, Verdict } from "./labels.tsx";
+import { Checks, KINDS, Remarks, VERDICTS, Verdict } from "./labels.tsx";
 
 const MAX_LINKS = 12;
 
@@ -21,7 +21,7 @@ export function Losses({ report }: { report: WhatIfReport }) {
       <div class="whatif-verdict">
         <Callout tone={VERDICTS[verdict].tone} title={summary} />
       </div>
-      <Findings tone="warn" title="Risks" of={losses.flatMap(({ warnings }) => warnings)} />
+      <Remarks tone="warn" title="Risks" of={losses.flatMap(({ warnings }) => warnings)} />
       <div class="whatif-cards">
         {sorted.map((loss) => (
           <LossCard key={loss.node} loss={loss} longestMs={longestMs} />

@@ -9,7 +9,7 @@ import { Icon } from "../../ui/icon.tsx";
 import { Page } from "../../ui/layout.tsx";
 import { Callout, Empty, Failure, Loading } from "../../ui/status.tsx";
 import type { ViewProps } from "../view.ts";
-import { Findings, Verdict } from "./labels.tsx";
+import { Remarks, Verdict } from "./labels.tsx";
 import { LossDetails } from "./loss.tsx";
 import { Losses } from "./losses.tsx";
 import { type Prediction, usePrediction } from "./prediction.ts";
@@ -43,14 +43,14 @@ export function WhatIfView({ route: { id: node }, snapshot }: ViewProps) {
       {report !== undefined && (
         <div class={isOutdated ? "page whatif-outdated" : "page"}>
           <Content report={report} node={node} />
-          <Findings tone="warn" title="Would not start again" of={report.restartFaults ?? []} />
-          <Findings tone="warn" title="Missing files" of={report.missingFiles ?? []} />
-          <Findings
+          <Remarks tone="warn" title="Would not start again" of={report.restartFaults ?? []} />
+          <Remarks tone="warn" title="Missing files" of={report.missingFiles ?? []} />
+          <Remarks
             tone="neutral"
             title="Comparisons and drills"
             of={snapshot.health.evidence.map((text) => ({ text }))}
           />
-          <Findings tone="neutral" title="Limits of this prediction" of={report.notes} />
+          <Remarks tone="neutral" title="Limits of this prediction" of={report.notes} />
         </div>
       )}
     </Page>

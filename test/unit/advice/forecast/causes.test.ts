@@ -233,6 +233,11 @@ test("two nodes without a quorum rule fail by their configuration", OPTIONS, () 
   assert.equal(outcome(observedSnapshot(settledCluster(WEB), {}, { quorum })), "fails configuration");
 });
 
+test("without a primary, the assessment that all views show has no loss that is survived", OPTIONS, () => {
+  const { verdict, losses } = runToCompletion(assess(observedSnapshot(settledCluster({ ...DATABASE, count: 3 }))));
+  assert.deepEqual([verdict, ...losses.map((loss) => loss.verdict)], ["fails", "fails", "fails", "fails"]);
+});
+
 test("a pinned service is named once, and its effect stays an outage", OPTIONS, () => {
   const snapshot = observedSnapshot(settledCluster({ ...WEB, constraints: ban("web") }));
   const { text, losses } = runToCompletion(assess(snapshot));
