@@ -1,5 +1,5 @@
 // Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again
-// while a service is missing or a start has failed.
+// until the cluster is at rest.
 
 import assert from "node:assert/strict";
 import { runTransition } from "../../formats/simulate/run-transition.ts";
@@ -93,9 +93,9 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   if (survivors.nodes.length === 0) return outcome();
 
   let cib = cibAfterLoss(situation, loss);
-  for (let plans = 1, retries = 0; ; plans += 1) {
-    // Explaining is expensive, and most failovers need no second plan.
-    const { graph, explanation } = schedule(cib, { ...options, skipProbes: true, explain: plans > 1 });
+  for (let plans = 1, retries = 0, hasFailed = false; ; plans += 1) {
+    // Explaining is expensive, and only a failure needs it.
+    const { graph, explanation } = schedule(cib, { ...options, skipProbes: true, explain: hasFailed });
     yield;
     const aftermath = risks.unready.length > 0 ? aftermathOf(situation, loss, graph) : "orderly";
     if (aftermath !== "orderly") risks.unready = risks.unready.map(uncontained);
@@ -106,11 +106,14 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
     risks.unready.push(...unready);
     risks.unverified.push(...unverified);
     const soFar = outcome();
-    if (!canRecover || (unready.length === 0 && !soFar.changes.some(isOutage))) return soFar;
+    hasFailed = unready.length > 0 || soFar.changes.some(isOutage);
+    // A service that has moved may move again in the next plan, and displace another.
+    const mayGoOn = plans < MAX_PLANS + retries && done.some(({ step }) => step?.resource !== undefined);
+    if (!canRecover || !(hasFailed || mayGoOn)) return soFar;
 
     if (unready.length > 0 && retries < MAX_RETRIES) retries += 1;
     const isStuck = unready.length === 0 && done.every(({ step }) => step === undefined);
-    if (explanation !== undefined && (isStuck || plans === MAX_PLANS + retries)) {
+    if (explanation !== undefined && (isStuck || plans >= MAX_PLANS + retries)) {
       const explained = byService(services, explanation.instances);
       return { ...soFar, explained, unready: unready.length > 0 ? risks.unready.map(uncontained) : risks.unready };
     }

@@ -55,6 +55,18 @@ test("all views agree, and only a fault changes an exit code", async () => {
   });
 });
 
+test("the line that says OK never quotes a failing verdict", async (t) => {
+  const { report } = snapshotOf(settledCluster(WEB));
+  const node = await fakeNode(t);
+  const check = (readiness: Readiness) => {
+    node.editStatus = () => ({ ...report, readiness: { ...readiness, isCurrent: true } });
+    return node.run("status --check");
+  };
+
+  const { code, out } = await check({ ...NOT_ASSESSED, verdict: "fails" });
+  assert.deepEqual([code, out], [0, (await check({ ...NOT_ASSESSED, verdict: "survives" })).out]);
+});
+
 test("a good verdict states the age of its checks", () => {
   const [line] = readinessLines({ ...NOT_ASSESSED, verdict: "survives", isCurrent: true, ageMs: 39_200 });
   assert.match(line?.text ?? "", /\b40 s\b/);

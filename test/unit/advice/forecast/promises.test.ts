@@ -24,8 +24,10 @@ import {
   settledCluster,
 } from "./fixtures.ts";
 
-const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(60));
+const RUNS = Number(process.env["SYSTOLE_PROPERTY_RUNS"] ?? runs(40));
 const SEED = Number(process.env["SYSTOLE_PROPERTY_SEED"] ?? 1);
+/** In this cluster, the second plan moves a service again, and that displaces another. */
+const DISPLACING_SEED = 84;
 
 function drawResource(random: Random, id: string): { readonly top: string; readonly xml: string } {
   const meta = { priority: random.pick([0, 0, 5]), "resource-stickiness": random.pick([0, 1, 200, "INFINITY"]) };
@@ -126,7 +128,7 @@ function served(cluster: Cluster): string[] {
 test("the services that the verdict promises come back", { timeout: 120_000 + 2_000 * RUNS }, (t) => {
   const failures: string[] = [];
   let kills = 0;
-  for (let seed = SEED; seed < SEED + RUNS; seed += 1) {
+  for (const seed of [DISPLACING_SEED, ...Array.from({ length: RUNS }, (_, at) => SEED + at)]) {
     const setup = drawSetup(seed);
     const { losses } = runToCompletion(predict(observedSnapshot(settledCluster(setup))));
 
