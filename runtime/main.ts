@@ -72,7 +72,7 @@ import { buildVersion } from "./os/version.ts";
 import { type Audit, openAudit } from "./plugin-host/audit.ts";
 import type { PluginHost } from "./plugin-host/contracts.ts";
 import { createPluginHost } from "./plugin-host/mod.ts";
-import type { Finding } from "./protocol/peer/health-check.ts";
+import type { MachineResult } from "./protocol/peer/health-check.ts";
 import { machineObservers } from "./services/observers.ts";
 
 export interface RunningNode {
@@ -196,8 +196,9 @@ function openObservers({ log, secrets }: ProcessParts, closers: Closers) {
 const nodeReport: typeof collectNodeReport = async (sources) =>
   (await import("./node/diagnostics/node-report.ts")).collectNodeReport(sources);
 
-function observerFindings({ disabled }: Observers): Finding[] {
+function observerFindings({ disabled }: Observers): MachineResult[] {
   return disabled.map(({ name, error }) => ({
+    code: "observer-failed",
     topic: "cluster",
     text: `The observer "${name}" is disabled after an internal error: ${error}`,
     command: "systole report",

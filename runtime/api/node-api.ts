@@ -7,6 +7,7 @@ import { membershipOf } from "../client/cluster/membership.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
@@ -41,6 +42,7 @@ import type { PluginHost } from "../plugin-host/contracts.ts";
 import { PluginError } from "../plugin-host/plugin-error.ts";
 import type { MethodAccess } from "../protocol/control/method.ts";
 import { API, API_LIMITS, type ApiParams, type ApiResult, type StatusReport } from "../protocol/control/schema.ts";
+import type { MachineResult } from "../protocol/peer/health-check.ts";
 import { quorumUnder } from "../services/validation.ts";
 import type { Caller } from "./access.ts";
 import type { HandledMethod } from "./acl/limited.ts";
@@ -310,14 +312,20 @@ async function withPluginErrors<Result>(work: Promise<Result>): Promise<Result> 
 
 async function healthChecks(deps: NodeApiDeps, asksScripts: boolean): Promise<ApiResult<"checkup">["nodes"]> {
   const { host, config } = deps;
-  const ofQuorum = quorumProblems(deps).map(({ text, command }) => ({
-    topic: "cluster" as const,
-    text,
-    command: command ?? `vi ${config.file}`,
-  }));
+  const ofQuorum = quorumProblems(deps).map(
+    ({ text, command }): MachineResult => ({
+      code: "pair-without-quorum",
+      topic: "cluster",
+      text,
+      command: command ?? `vi ${config.file}`,
+    }),
+  );
 
-  const able = host.standing?.view.members.filter(({ featureLevel }) => featureLevel >= FEATURES.strayChecks) ?? [];
-  const all = await collectHealthChecks(host.rpc, epochMs, asksScripts ? able.map(({ id }) => id) : []);
+  const levelOf = (node: NodeId) => host.standing?.view.members.find(({ id }) => id === node)?.featureLevel ?? 0;
+  const all = await collectHealthChecks(host.rpc, epochMs, (node) => ({
+    ...(asksScripts && levelOf(node) >= FEATURES.strayChecks && { asksScripts }),
+    ...((node === config.self.id || levelOf(node) >= FEATURES.machineCodes) && { wantsCodes: true }),
+  }));
   return all.map(({ from, answer: response }) => ({
     node: nodeName(config.nodes, from),
     ...given({

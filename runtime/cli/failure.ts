@@ -1,5 +1,6 @@
 // Converts errors to failure reports, and formats the table of exit codes for --help.
 
+import { given } from "../kernel/objects.ts";
 import { EXIT, SystoleError } from "../os/errors.ts";
 
 /** Ends a command that has printed its result, with an exit code of its own choice. */
@@ -20,6 +21,8 @@ export interface FailureReport {
   readonly details: readonly string[];
   /** For --json: what a plugin that was refused would have changed. */
   readonly review?: unknown;
+  /** For --json: the problem that has blocked the command. */
+  readonly problem?: unknown;
 }
 
 /** Undefined for an unexpected error, which is a bug. */
@@ -27,7 +30,7 @@ export function reportOf(error: unknown): FailureReport | undefined {
   if (error instanceof CommandExit) return { code: "", message: "", exitCode: error.exitCode, details: [] };
   if (!(error instanceof SystoleError)) return undefined;
   const { originalCode: code, message, exitCode, details, data } = error;
-  return { code, message, exitCode, details, ...("review" in data && { review: data["review"] }) };
+  return { code, message, exitCode, details, ...given({ review: data["review"], problem: data["problem"] }) };
 }
 
 const EXIT_MEANINGS: Readonly<Record<keyof typeof EXIT, string>> = {

@@ -190,8 +190,8 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
 }
 
 function printFailure(io: CliIo, json: boolean, report: FailureReport): void {
-  const { code, message, details, exitCode, review } = report;
+  const { code, message, details, exitCode, review, problem } = report;
   if (message === "") return;
-  if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review })}\n`);
+  if (json) io.out(`${JSON.stringify({ ok: false, error: { code, message, details, exitCode }, review, problem })}\n`);
   else io.err(`systole: ${message}\n${asLines(details.map((detail) => `  ${detail}`))}`);
 }

@@ -141,11 +141,18 @@ export function refusalData({ denial, veto }: Pick<Preview, "denial" | "veto">) 
 }
 
 export async function renderPreview(io: CliIo, preview: Preview) {
-  const { diff, before, actions, alreadyPlanned, interruptions, isUnknown } = preview;
+  const { diff, before, actions, alreadyPlanned, interruptions, isUnknown, problems } = preview;
   const changes = describeChanges(diff, childNamed(before, "configuration"), renderOptions(io));
   return {
     lines: [...changes.lines, ...(await planLines(preview)), ...interruptions.map(formatInterruption)],
-    data: { changes: changes.plain, actions, alreadyPlanned, ...given({ isUnknown }), ...refusalData(preview) },
+    data: {
+      changes: changes.plain,
+      actions,
+      alreadyPlanned,
+      ...given({ isUnknown }),
+      ...refusalData(preview),
+      ...(problems.length > 0 && { problems }),
+    },
   };
 }
 

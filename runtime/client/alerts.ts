@@ -3,6 +3,7 @@
 import { statSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { cautions } from "../advice/table.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { addAlert, alertsOf, findAlert, hasAlertFlag, type NewAlert, removeAlert } from "../model/edits/alert.ts";
 import { type AlertKind, FAILURES_ONLY, OUTAGE_ENDS } from "../model/edits/alert-kinds.ts";
@@ -53,7 +54,7 @@ export function createAlert(session: Session, options: AlertOptions): Change {
   return new Change(session, {
     edit: (cib) => (options.ifMissing && existingAlert(cib, alert)) || addAlert(cib, alert),
     check: checkAgents(session, force),
-    warnings: path.startsWith("systole:") ? [] : programWarnings(path),
+    problems: path.startsWith("systole:") ? [] : cautions(programWarnings(path)),
     force,
   });
 }

@@ -3,7 +3,7 @@
 import { type NodeReadiness, readinessOf } from "../advice/forecast/fencing-readiness.ts";
 import { findAnyNode } from "../model/edits/plan.ts";
 import { orThrow, refused, SystoleError } from "../os/errors.ts";
-import type { ApiResult } from "../protocol/control/schema.ts";
+import type { ApiResult, StatusReport } from "../protocol/control/schema.ts";
 import { POWER_CHECK_TIMEOUT_MS } from "../protocol/peer/power-status.ts";
 import type { Binder } from "./binding/binder.ts";
 import type { ApplyOptions } from "./change/types.ts";
@@ -78,11 +78,11 @@ export function readFencingBoard(connection: Connection): Promise<FencingStatus>
 }
 
 export interface RatedFencing {
-  readonly epochMs: number;
   readonly board: FencingStatus;
   readonly ratings: readonly NodeReadiness[];
   /** Every node can be fenced from every other. A single node needs no fencing. */
   readonly ready: boolean;
+  readonly report: StatusReport;
 }
 
 export async function rateFencing(connection: Connection): Promise<RatedFencing> {
@@ -91,7 +91,7 @@ export async function rateFencing(connection: Connection): Promise<RatedFencing>
 
   const ratings = readinessOf(board, report, observations);
   const ready = ratings.length === 1 || ratings.every(({ isUsable }) => isUsable);
-  return { epochMs: report.epochMs, board, ratings, ready };
+  return { board, ratings, ready, report };
 }
 
 export async function fencingStatus(connection: Connection): Promise<FencingStatus & { readonly ready: boolean }> {

@@ -59,6 +59,8 @@ export const FEATURES = {
 
   /** `asksScripts` in a health check. */
   strayChecks: 8,
+  /** `wantsCodes` in a health check. */
+  machineCodes: 8,
   /** A node reads its own cut-off mark and ends, and checks its key before it registers again. */
   ownCutOff: 8,
   /** The members of a survey that `withoutDetails` removes. */

@@ -27,8 +27,8 @@ export interface Snapshot {
   readonly status: ClusterStatus;
   readonly states: States;
   readonly health: Health;
-  /** The most severe, first; `health.problems` counts all. */
-  readonly problems: readonly Problem[];
+  /** The most severe, first; `health.problems` counts all. A `failover-at-risk` has its own code in `faultCode`. */
+  readonly problems: readonly (Problem & { readonly faultCode?: string })[];
   readonly replication: readonly Replication[];
 }
 

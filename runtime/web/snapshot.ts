@@ -2,7 +2,9 @@
 // status.
 
 import { problemsOf } from "../advice/checks/status.ts";
+import type { Problem } from "../advice/problem.ts";
 import { healthOf } from "../advice/status/health.ts";
+import { releasedCode } from "../advice/table.ts";
 import { statusWithActivity } from "../client/diagnostics/activity.ts";
 import type { Cluster, ClusterStatus } from "../client/mod.ts";
 import { withRedactedAttributes } from "../model/status/attributes.ts";
@@ -26,7 +28,12 @@ export function snapshotOf(read: ClusterStatus): Snapshot {
     status,
     states,
     health: healthOf(status, states, problems),
-    problems: problems.slice(0, MAX_PROBLEMS),
+    problems: problems.slice(0, MAX_PROBLEMS).map(withReleasedCode),
     replication: replicationOf(status, states),
   };
+}
+
+function withReleasedCode(found: Problem): Snapshot["problems"][number] {
+  const code = releasedCode(found);
+  return code === found.code ? found : { ...found, code, faultCode: found.code };
 }

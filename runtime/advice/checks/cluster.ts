@@ -5,8 +5,9 @@ import type { StyledText } from "../../model/status/format.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
 import { UNFENCED_REMARK } from "../../model/two-nodes.ts";
+import { problemLine } from "../problem.ts";
 import { type Arbiter, arbiterText } from "../table/phrases.ts";
-import { problem, problemLine } from "../table.ts";
+import { problem } from "../table.ts";
 
 /** The problems, and what is worth knowing but is none. `isFull` gives the whole reason for a missing quorum. */
 export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
@@ -35,7 +36,8 @@ export function lacksQuorum({ quorum }: ClusterStatus): boolean {
 function quorumProblems(status: ClusterStatus): Problem[] {
   const { quorum, nodes, localNode = "This node" } = status;
   if (quorum.quorate && quorum.primary && quorum.established) return [];
-  if (!lacksQuorum(status)) return [problem("not-primary", status, localNode)];
+  if (!quorum.established) return [problem("joining", status, localNode)];
+  if (!lacksQuorum(status)) return [problem(quorum.unfenced ? "without-majority" : "not-primary", status)];
 
   const absent = nodes.filter(({ kind, state }) => kind === "member" && (state === "offline" || state === "unclean"));
   const missing = absent.filter((node) => !isKnownToRun(status, node)).map(({ name }) => name);

@@ -8,9 +8,11 @@ import type { ClusterStatus } from "../../model/status/schema.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { schedule } from "../../services/scheduler/mod.ts";
-import { type Finding, silentSlots } from "../status/check.ts";
+import type { Problem } from "../problem.ts";
+import { silentSlots } from "../status/check.ts";
+import { problem } from "../table.ts";
 
-export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
+export function dueReplicas(cib: Element, status: ClusterStatus): Problem[] {
   if (isPartialView(cib)) return [];
 
   const nowEpochSeconds = Math.floor(status.epochMs / 1_000);
@@ -20,5 +22,5 @@ export function dueReplicas(cib: Element, status: ClusterStatus): Finding[] {
     .filter(({ resource, node }) =>
       actions.some((one) => one.node === node && baseId(one.primitive?.id ?? "") === resource),
     )
-    .map(({ resource, node }) => ({ level: 1, text: `${resource} is starting on ${node}` }));
+    .map(({ resource, node }) => problem("role-changing", resource, node, "starting"));
 }

@@ -2,7 +2,8 @@
 
 import { releaseVersion } from "../../os/version.ts";
 import type { ApiResult, StatusReport } from "../../protocol/control/schema.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { Problem } from "../problem.ts";
+import { problem } from "../table.ts";
 
 interface Build {
   readonly node: string;
@@ -29,7 +30,7 @@ function differenceText(build: Build, newest: Build): string | undefined {
 export function mixedBuilds(
   { node: local, nodes, standing }: StatusReport,
   reports: ApiResult<"checkup">["nodes"],
-): (Finding & { readonly node: string })[] {
+): Problem[] {
   const builds: Build[] = [{ node: local.name, version: local.version, featureLevel: local.featureLevel }];
   for (const { node, answer } of reports.filter((report) => report.node !== local.name)) {
     const id = nodes.find(({ name }) => name === node)?.id;
@@ -50,6 +51,6 @@ export function mixedBuilds(
     const advice = isNewer(newest, build)
       ? { text: `${difference} Install the newer one here, and restart the node.`, command: restart }
       : { text: `${difference} Upgrade the node that has the older commit.`, command: "systole --version" };
-    return [{ node: build.node, topic: "version", ...advice }];
+    return problem("release-differs", build.node, advice.text, advice.command);
   });
 }

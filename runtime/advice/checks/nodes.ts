@@ -11,8 +11,9 @@ import type {
   NodeStatus,
   ResourceStatus,
 } from "../../model/status/schema.ts";
+import { failedFenceMessage } from "../table/fencing.ts";
 import { newestFirst } from "../table/phrases.ts";
-import { failedFenceMessage, problem } from "../table.ts";
+import { problem } from "../table.ts";
 import { isKnownToRun, lacksQuorum } from "./cluster.ts";
 
 export function nodeProblems(status: ClusterStatus): Problem[] {
@@ -52,7 +53,10 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
 
   // The problem of the quorum names the missing nodes, and nobody here can fence them.
   if (lacksQuorum(status)) return [];
-  if (connection?.lacksKey) return [problem("remote-key-missing", node, waitingFor(status.resources, node.name))];
+  if (connection?.lacksKey) {
+    const held = waitingFor(status.resources, node.name);
+    return [problem(state === "unclean" ? "unclean-key-missing" : "remote-key-missing", node, held)];
+  }
   if (state === "unclean") return [isGuest ? problem("node-unclean", node, []) : uncleanProblem(status, node)];
   return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
 }

@@ -10,7 +10,8 @@ import { degradations, instanceWarnings } from "../../model/status/reports.ts";
 import type { ClusterStatus, Failure, ResourceStatus } from "../../model/status/schema.ts";
 import { INFINITY } from "../../model/values/score.ts";
 import { type FailureHistory, MAX_SINGLE_STOPPED, newestFirst, type Recovery } from "../table/phrases.ts";
-import { type Obstacle, problem } from "../table.ts";
+import type { CommonCause } from "../table/resources.ts";
+import { problem } from "../table.ts";
 import { lacksQuorum } from "./cluster.ts";
 
 interface Primitive {
@@ -48,7 +49,7 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
   for (const id of failures.keys()) found.push(problem("resource-failures", history(id)));
 
   const unpromoted = status.maintenance ? [] : status.resources.filter(lacksPromotedInstance);
-  const planned = new Set(commonObstacle(status) ? [] : status.plannedWork?.interrupted);
+  const planned = new Set(commonCause(status) ? [] : status.plannedWork?.interrupted);
   const isPlanned = (resource: ResourceStatus) => withMembers(resource).some(({ id }) => planned.has(id));
   const interrupted = [...stopped.map(({ resource }) => resource), ...unpromoted].filter(isPlanned).map(({ id }) => id);
   const unplanned = stopped.filter(({ resource }) => !isPlanned(resource));
@@ -62,7 +63,7 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
     ...degradations(status.resources).map((facts) => {
       const id = baseId(facts.resource);
       if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
-      return problem("resource-degraded", id, planned.has(id) ? { ...facts, isOutage: false } : facts);
+      return problem(facts.isOutage && !planned.has(id) ? "resource-unavailable" : "resource-degraded", id, facts);
     }),
     ...instanceWarnings(status.resources).map((facts) => problem("resource-warning", baseId(facts.resource), facts)),
   ];
@@ -95,7 +96,7 @@ function failureProblem(
 
   const isManaged = resource.managed && !resource.maintenance && !status.maintenance;
   const prospect = isDown && isManaged ? recoveryProspect(status, history.failures) : undefined;
-  return problem("resource-failed", history, failedOn, isDown, { unfenced, prospect });
+  return problem(isDown ? "resource-failed" : "instance-failed", history, failedOn, { unfenced, prospect });
 }
 
 /** The status does not show a start that is under way, so only the bans tell whether the cluster still tries. */
@@ -116,8 +117,8 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
   const found = unprobed.length === 0 ? [] : [problem("resources-unprobed", ids(unprobed), nodes)];
 
   const stopped = all.filter(({ resource }) => resource.unprobedOn === undefined);
-  const obstacle = commonObstacle(status);
-  if (obstacle && stopped.length > 0) return [...found, problem("resources-waiting", ids(stopped), obstacle)];
+  const cause = commonCause(status);
+  if (cause && stopped.length > 0) return [...found, problem("resources-waiting", ids(stopped), cause)];
 
   // Within a group, the first member that does not run keeps the later ones stopped.
   const groups = [...groupBy(stopped, ({ top }) => top).values()];
@@ -126,7 +127,7 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
   return found;
 }
 
-function commonObstacle({ fencing, maintenance, leftBehind }: ClusterStatus): Obstacle | undefined {
+function commonCause({ fencing, maintenance, leftBehind }: ClusterStatus): CommonCause | undefined {
   if (leftBehind.some(({ kind }) => kind === "stopped")) return "stopped";
   if (maintenance) return "maintenance";
   return fencing.enabled && fencing.devices === 0 ? "no-fence-device" : undefined;

@@ -1,25 +1,27 @@
-// The one list of what is wrong with a cluster, behind `status --check`, `doctor`, the console and the metrics.
-// The effects of one cause are one problem. A problem hides another only if it is at least as severe.
+// The problems that a status shows. They need no CIB and no scheduler, so `status --check`, the console and the metrics
+// can list them at any time. The effects of one cause are one problem, which is at least as severe as they are.
 
-import type { Problem } from "../../model/status/problem-schema.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
-import { problem } from "../table.ts";
+import { bySeverity, merged, type Problem } from "../problem.ts";
+import { faultProblem, problem } from "../table.ts";
 import { clusterProblems, voteProblems } from "./cluster.ts";
 import { nodeProblems } from "./nodes.ts";
 import { resourceProblems } from "./resources.ts";
 
 /** Critical problems first; within a level, causes before their effects. */
 export function problemsOf(status: ClusterStatus): Problem[] {
-  const faults = status.readiness?.faults ?? [];
-  const reported = status.reportedProblems ?? status.problems.map((text) => problem("other", text));
+  const faults = status.readiness?.faults.map(faultProblem) ?? [];
 
-  return [
+  return bySeverity([
     ...clusterProblems(status),
     ...nodeProblems(status),
     ...resourceProblems(status),
-    ...faults.map((fault) => problem("failover-at-risk", fault)),
-    ...voteProblems(status),
-    // A fault may quote a reported problem, such as a distrusted fence device.
-    ...reported.filter(({ message }) => !faults.some(({ text }) => text === message)),
-  ].sort((a, b) => b.level - a.level);
+    ...merged([...faults, ...voteProblems(status)], status.reportedProblems ?? uncodedProblems(status)),
+  ]);
+}
+
+/** A status of an earlier release has its problems only as texts, among them those of its faults. */
+function uncodedProblems({ problems, readiness }: ClusterStatus): Problem[] {
+  const ofFaults = new Set(readiness?.faults.map(({ text }) => text));
+  return problems.filter((text) => !ofFaults.has(text)).map((text) => problem("other", text));
 }

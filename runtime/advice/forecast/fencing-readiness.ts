@@ -20,6 +20,8 @@ export interface ReadingGroup {
   readonly result: "on" | "off" | "unknown" | "failed";
   /** It failed, is inconclusive, or contradicts a response of the node. */
   readonly isWrong: boolean;
+  /** It failed, or contradicts a response of the node. */
+  readonly isFaulty: boolean;
   readonly from: readonly string[];
   readonly slowestMs: number;
   readonly problem?: string;
@@ -103,9 +105,11 @@ function groupsOf({ readings }: DeviceStatus, isOn: boolean): ReadingGroup[] {
     const result = power ?? "failed";
     const key = `${result} ${problem}`;
     const before = groups.get(key);
+    const rating = rateReading(reading, isOn);
     groups.set(key, {
       result,
-      isWrong: rateReading(reading, isOn) !== "works",
+      isWrong: rating !== "works",
+      isFaulty: rating === "fails" || rating === "wrongly-off",
       from: [...(before?.from ?? []), from],
       slowestMs: Math.max(before?.slowestMs ?? 0, tookMs),
       ...(problem === undefined ? {} : { problem }),

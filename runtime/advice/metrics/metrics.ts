@@ -1,6 +1,7 @@
 // Renders a node's metrics in the Prometheus text format. Metric names are stable, because alerting rules depend on
 // them. Units come last.
 
+import { groupBy } from "../../kernel/objects.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
@@ -14,6 +15,7 @@ import { releaseVersion } from "../../os/version.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { problemsOf } from "../checks/status.ts";
 import { NOT_ASSESSED } from "../forecast/readiness.ts";
+import type { Problem } from "../problem.ts";
 import { allProofs } from "../standbys/evidence.ts";
 import { stepsOfReport } from "../status/status-of-report.ts";
 import { availabilityMetrics } from "./availability.ts";
@@ -149,9 +151,26 @@ function clusterMetrics(status: ClusterStatus): Metric[] {
       ...failures.map(({ resource, node, count }) => ({ labels: { resource, node }, value: count })),
     ),
     gauge("systole_problems", "Number of problems that systole status reports.", { value: problems.length }),
+    ...problemMetrics(problemsOf(status)),
+  ];
+}
+
+/** `problems`: most severe first. */
+function problemMetrics(problems: readonly Problem[]): Metric[] {
+  const groups = groupBy(problems, ({ code, level }) => `${code} ${level}`);
+  const counts = [...groups.values()].flatMap(([first, ...others]) =>
+    first === undefined ? [] : { labels: { code: first.code, level: `${first.level}` }, value: 1 + others.length },
+  );
+
+  return [
     gauge("systole_problem_level", "The level of the worst problem: 0 for none, 1 warning, 2 critical.", {
-      value: problemsOf(status)[0]?.level ?? 0,
+      value: problems[0]?.level ?? 0,
     }),
+    gauge(
+      "systole_problems_by_code",
+      "How many problems of systole status --check have the code and the level.",
+      ...counts,
+    ),
   ];
 }
 

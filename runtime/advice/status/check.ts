@@ -1,23 +1,11 @@
-// `systole status --check`: the problems as findings, and the counts, for monitoring systems.
+// `systole status --check`: the levels and the counts for monitoring systems.
 
 import { countsAsRunning, isLeaf, isRemote, promotablePrimitives } from "../../model/status/kinds.ts";
 import type { ClusterStatus, NodeStatus, ResourceStatus } from "../../model/status/schema.ts";
-import { problemsOf } from "../checks/status.ts";
-import { problemLine } from "../table.ts";
 
 /** Indexed by the exit codes of monitoring plugins. */
 export const LEVELS = ["OK", "WARNING", "CRITICAL", "UNKNOWN"] as const;
 export type Level = 0 | 1 | 2 | 3;
-
-export interface Finding {
-  readonly level: 1 | 2;
-  readonly text: string;
-}
-
-/** Most severe first. */
-export function findingsOf(status: ClusterStatus): Finding[] {
-  return problemsOf(status).map((problem) => ({ level: problem.level, text: problemLine(problem) }));
-}
 
 /** A node that could host a replica. */
 export interface ReplicaSlot {

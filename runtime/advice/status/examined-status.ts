@@ -10,7 +10,8 @@ import { settingProblems } from "../checks/configuration/settings.ts";
 import { diskProblems } from "../checks/nodes.ts";
 import { strayProblems } from "../checks/strays.ts";
 import { workProblems } from "../checks/work.ts";
-import { problemLine, unfenceableMessage } from "../table.ts";
+import { problemLine } from "../problem.ts";
+import { unfenceableMessage } from "../table/fencing.ts";
 
 /** `ofNode`: the problems that only the reporting node knows. */
 export function* examinedStatus(

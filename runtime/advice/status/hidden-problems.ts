@@ -7,7 +7,8 @@ import type { Problem } from "../../model/status/problem-schema.ts";
 import type { ClusterStatus, ResourceStatus } from "../../model/status/schema.ts";
 import { eachInSteps, type Steps } from "../../model/steps.ts";
 import { resourceProblems } from "../checks/resources.ts";
-import { problem, problemLine } from "../table.ts";
+import { bySeverity, distinct, merged, newIn, problemLine } from "../problem.ts";
+import { faultProblem, problem } from "../table.ts";
 
 export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, privileges: Privileges): Steps<Problem[]> {
   // A connection has the name of its node, and its problems are those of the node.
@@ -27,7 +28,7 @@ export function* hiddenProblems(whole: ClusterStatus, shown: ClusterStatus, priv
 
   const found = lostReports(whole, shown, new Set(shownById.keys()));
   yield* eachInSteps(whole.resources, (resource) => found.push(...lostProblems(resource)));
-  return [...new Map(found.map((lost) => [lost.title, lost])).values()];
+  return distinct(found);
 }
 
 function worstProblem(status: ClusterStatus, root: ResourceStatus): Problem | undefined {
@@ -37,14 +38,13 @@ function worstProblem(status: ClusterStatus, root: ResourceStatus): Problem | un
   const failedOperations = status.failedOperations.filter(isWithin);
 
   const problems = resourceProblems({ ...status, resources: [root], failures, failedOperations });
-  return problems.sort((a, b) => b.level - a.level)[0];
+  return bySeverity(problems)[0];
 }
 
 /** Reported problems and faults name their resources only in their text, which may quote anything. */
 function lostReports(whole: ClusterStatus, shown: ClusterStatus, ids: ReadonlySet<string>): Problem[] {
-  const known = new Set(shown.reportedProblems?.map(problemLine));
-  const faults = whole.readiness?.faults.map((fault) => problem("failover-at-risk", fault)) ?? [];
-  const lost = [...(whole.reportedProblems ?? []), ...faults].filter((found) => !known.has(problemLine(found)));
+  const faults = whole.readiness?.faults.map(faultProblem) ?? [];
+  const lost = newIn(shown.reportedProblems ?? [], merged(whole.reportedProblems ?? [], faults));
 
   return lost.flatMap((found) => mentions(problemLine(found), ids).map((id) => problem("details-hidden", id, found)));
 }

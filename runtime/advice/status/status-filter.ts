@@ -15,7 +15,8 @@ import type {
 import { eachInSteps, type Steps } from "../../model/steps.ts";
 import { rolloutProblems } from "../checks/work.ts";
 import { NOT_ASSESSED } from "../forecast/readiness.ts";
-import { problemLine, unfenceableMessage } from "../table.ts";
+import { identityOf, merged, problemLine } from "../problem.ts";
+import { unfenceableMessage } from "../table/fencing.ts";
 import { hiddenProblems } from "./hidden-problems.ts";
 
 const HIDDEN_REASON = "ACLs hide the reason";
@@ -34,12 +35,12 @@ export function* filterStatus(
   yield* eachInSteps(whole.resources, (resource) => resources.push(...filter.resources([resource])));
 
   // A view has problems that the cluster does not have, such as a reference to a hidden resource.
+  const actual = new Set(whole.reportedProblems?.map(identityOf));
   const readable = (visible.reportedProblems ?? []).filter(
-    (found) => found.code === "observer-disabled" || whole.problems.includes(problemLine(found)),
+    (found) => found.code === "observer-disabled" || actual.has(identityOf(found)),
   );
-  const rollouts = rolloutProblems(whole.nodes).filter(
-    (found) =>
-      filter.tells(found.resource ?? "", problemLine(found)) && !readable.some(({ title }) => title === found.title),
+  const rollouts = rolloutProblems(whole.nodes).filter((found) =>
+    filter.tells(found.resource ?? "", problemLine(found)),
   );
 
   const status: ClusterStatus = {
@@ -57,7 +58,7 @@ export function* filterStatus(
     ...(whole.plannedWork && {
       plannedWork: { interrupted: whole.plannedWork.interrupted.filter((id) => filter.shows(id)) },
     }),
-    reportedProblems: [...readable, ...rollouts],
+    reportedProblems: merged(readable, rollouts),
   };
 
   const reportedProblems = [...(status.reportedProblems ?? []), ...(yield* hiddenProblems(whole, status, privileges))];

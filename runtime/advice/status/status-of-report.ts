@@ -9,6 +9,7 @@ import { propertiesOf } from "../../model/cib/properties.ts";
 import { sharedAddresses } from "../../model/cib/virtual-ips.ts";
 import { named } from "../../model/status/format.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
+import type { Fault } from "../../model/status/readiness-schema.ts";
 import type {
   ClusterStatus,
   InFlight,
@@ -72,16 +73,14 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   ];
 
   const status = yield* examinedStatus(report.cib, report.standing, extras, ofNode);
+  const isReported = ({ code }: Fault) => status.reportedProblems?.some((found) => found.code === code);
+  const faults = report.readiness?.faults.filter((fault) => !isReported(fault)) ?? [];
   return {
     ...status,
     quorum: { ...status.quorum, ...given({ reason: reasonWithoutView(report), waitingFor: awaitedAtStart(report) }) },
     nodes: status.nodes.map((node) => withOlderRelease(node, report)),
     ...given({ advice: report.advice, readiness: report.readiness, plannedWork: report.plannedWork }),
-    problems: [
-      ...status.problems,
-      ...failedFences(status),
-      ...(report.readiness?.faults ?? []).map(({ text }) => text).filter((text) => !status.problems.includes(text)),
-    ],
+    problems: [...status.problems, ...failedFences(status), ...faults.map(({ text }) => text)],
   };
 }
 
@@ -180,7 +179,7 @@ function daemonProblems(report: StatusReport): Problem[] {
     ...[...new Set(alertProblems)].map((text) => problem("alert-failing", text)),
     ...[...new Set(fencingProblems)].map((text) => problem("fencing-impaired", text)),
     ...disabledObservers.map(({ name, error }) => problem("observer-disabled", node.name, name, error)),
-    ...(precedenceProblem === undefined ? [] : [problem("priority-missing", precedenceProblem)]),
+    ...(precedenceProblem === undefined ? [] : [problem("priority-missing", precedenceProblem, node.name)]),
     ...(transport.downLinks ?? []).map((link) => problem("link-down", node.name, link)),
   ];
 }

@@ -1,12 +1,14 @@
 // Asks the connected node whether its agents can run a configuration. Current nodes enforce the same rules on each
 // change; the client needs them for previews, warnings and older nodes.
 
+import type { Problem } from "../../advice/problem.ts";
+import { diagnosticProblem } from "../../advice/table.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibChange } from "../../kernel/messages.ts";
 import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { BLOT } from "../../model/secrets.ts";
-import { type Problem, problemText } from "../../model/validate.ts";
+import { type Problem as Diagnostic, problemText } from "../../model/validate.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { SHORT_TIMEOUT } from "../../model/watchdog-timeout.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";
@@ -28,11 +30,11 @@ interface CheckOptions {
   readonly isTargeted?: boolean;
   /** The digests of offered bundles, which `next` is to run with. */
   readonly plugins?: readonly string[];
-  readonly format?: (problem: Problem<string>) => string;
+  readonly format?: (problem: Diagnostic<string>) => string;
 }
 
 /** The text of a clone's problem names the resource, and stays the same when that joins or leaves a group. */
-function keyOf(problem: Problem<string>): string {
+function keyOf(problem: Diagnostic<string>): string {
   return OF_CLONES.has(problem.code) ? problem.text : problemText(problem);
 }
 
@@ -42,16 +44,18 @@ export async function refuseUnusable(
   next: Element,
   running: Element | undefined,
   { force, isTargeted = false, plugins = [], format = problemText }: CheckOptions,
-): Promise<string[]> {
-  const found = await problemsOf(connection, next, plugins);
+): Promise<Problem[]> {
+  const found = await agentDiagnostics(connection, next, plugins);
   if (found.length === 0) return [];
 
-  const before = new Set((running === undefined ? [] : await problemsOf(connection, running)).map(keyOf));
+  const before = new Set((running === undefined ? [] : await agentDiagnostics(connection, running)).map(keyOf));
   const existing = subtree(running).filter(({ name }) => name === "primitive");
   const scope = { isTargeted, existingIds: new Set(existing.map(idOf)) };
   const refused = found.filter((problem) => !force && !before.has(keyOf(problem)) && isBlocking(problem, scope));
   if (refused.length === 0) {
-    return found.filter((problem) => !isTargeted || !before.has(keyOf(problem))).map(format);
+    return found
+      .filter((problem) => !isTargeted || !before.has(keyOf(problem)))
+      .map((problem) => diagnosticProblem(problem, format(problem)));
   }
 
   // A misspelt name also leaves the right one missing, so the misspelling is the cause to report.
@@ -93,9 +97,9 @@ export function checkAgents(connection: Connection, force: boolean): Check {
 /** For changes that only rearrange resources: the paths of their other problems change, but those are not new. */
 export function checkClones(connection: Connection): Check {
   return async (now, next) => {
-    const ofClones = async (cib: Element): Promise<readonly Problem<string>[]> => {
+    const ofClones = async (cib: Element): Promise<readonly Diagnostic<string>[]> => {
       const configuration = childNamed(cib, "configuration");
-      const found = configuration === undefined ? [] : await problemsOf(connection, configuration);
+      const found = configuration === undefined ? [] : await agentDiagnostics(connection, configuration);
       return found.filter(({ code }) => OF_CLONES.has(code));
     };
     const found = await ofClones(next);
@@ -103,26 +107,28 @@ export function checkClones(connection: Connection): Check {
     const added = found.filter(({ text }) => !before.has(text));
     const error = added.find((problem) => isBlocking(problem, { isTargeted: true, existingIds: new Set() }));
     if (error !== undefined) throw refusal(error.code, `${error.text} Nothing was changed.`);
-    return added.map(({ text }) => text);
+    return added.map((problem) => diagnosticProblem(problem, problem.text));
   };
 }
 
 /** For changes of properties. Only the node knows the detection timeout that the watchdog's must allow for. */
-export async function timeoutWarnings(connection: Connection, { before, after }: CibPair): Promise<string[]> {
+export async function timeoutWarnings(connection: Connection, { before, after }: CibPair): Promise<Problem[]> {
   const [old, wanted] = [before, after].map((cib) => watchdogUse(cib));
   const configuration = childNamed(after, "configuration");
   const isSame = old?.totalMs === wanted?.totalMs && old?.isDerived === wanted?.isDerived;
   if (configuration === undefined || wanted === undefined || isSame) return [];
 
-  const problems = await problemsOf(connection, configuration);
-  return problems.filter(({ code }) => code === SHORT_TIMEOUT).map(({ text }) => text);
+  const problems = await agentDiagnostics(connection, configuration);
+  return problems
+    .filter(({ code }) => code === SHORT_TIMEOUT)
+    .map((problem) => diagnosticProblem(problem, problem.text));
 }
 
-export async function problemsOf(
+export async function agentDiagnostics(
   connection: Connection,
   configuration: Element,
   plugins: readonly string[] = [],
-): Promise<readonly Problem<string>[]> {
+): Promise<readonly Diagnostic<string>[]> {
   const params = { configuration, ...(plugins.length > 0 && { plugins: [...plugins] }) };
   const request = connection.call("cib-check", params, { timeoutMs: CHECK_TIMEOUT_MS });
   const response = await request.catch(ignoring("node-too-old"));

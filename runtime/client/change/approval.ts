@@ -1,6 +1,7 @@
 // Ties a change to its preview: to the configuration that the operator has seen, and to the harm that they have
 // accepted.
 
+import { distinct } from "../../advice/problem.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
@@ -12,6 +13,7 @@ import { isUndisturbed } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
+import { riskProblem } from "./dangers.ts";
 import { planChange, settledCib } from "./plan.ts";
 import { risksOf } from "./risks.ts";
 import type { Applied, Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
@@ -26,7 +28,8 @@ export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPrev
   const actions = uniqueBy(preview.actions, actionText);
   const { adminEpoch, epoch } = preview.version;
   const harms = harmsOf(preview, risks).map(({ key }) => key);
-  return { ...preview, actions, risks, approval: { base: { adminEpoch, epoch }, harms } };
+  const problems = distinct([...preview.problems, ...risks.map(riskProblem)]);
+  return { ...preview, actions, risks, problems, approval: { base: { adminEpoch, epoch }, harms } };
 }
 
 /** The review of a change that follows the step `first`. It is planned again, from the state that the step leaves. */
@@ -53,7 +56,15 @@ function combined(first: ReviewedPreview, second: ReviewedPreview) {
   const shown = harmsOf({ before: second.before, actions }, risks).map(({ key }) => key);
   // Before the step, the change is also checked alone.
   const harms = [...new Set([...first.approval.harms, ...second.approval.harms, ...shown])];
-  return { ...given({ veto: first.veto }), actions, interruptions, risks, approval: { ...second.approval, harms } };
+  const problems = distinct([...second.problems, ...risks.map(riskProblem)]);
+  return {
+    ...given({ veto: first.veto }),
+    actions,
+    interruptions,
+    risks,
+    problems,
+    approval: { ...second.approval, harms },
+  };
 }
 
 /** @throws SystoleError `stale` */

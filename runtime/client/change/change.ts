@@ -1,6 +1,9 @@
 // A configuration change that can be previewed and applied. It is computed from the current CIB each time.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Format } from "../../advice/checks/configuration/list.ts";
+import { distinct, newIn, type Problem, problemLine } from "../../advice/problem.ts";
+import { cautions, problem } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
@@ -15,7 +18,7 @@ import { orThrow, refused, SystoleError } from "../../os/errors.ts";
 import { queryCib, type Session, type VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { commit, commitError, confirmUnchanged } from "./commit.ts";
-import { commandWarnings, type Format, fileWarnings } from "./configuration-warnings.ts";
+import { commandWarnings, fileWarnings } from "./configuration-warnings.ts";
 import { dangersOf } from "./dangers.ts";
 import { deferredRestarts } from "./deferred-restarts.ts";
 import { estimateDowntime } from "./downtime.ts";
@@ -61,12 +64,17 @@ export interface ChangeSpec {
   /** Set for a whole file, which is warned of all its findings instead of the new ones. */
   readonly format?: Format;
   /** Known before the change is computed. */
-  readonly warnings?: readonly string[];
+  readonly problems?: readonly Problem[];
   readonly secrets?: readonly string[];
   /** Overrides the node's check of agents and parameters. */
   readonly force?: boolean | undefined;
   /** Overrides `checkRemovals`. */
   readonly forceRemoval?: boolean;
+}
+
+function warningsOf(found: readonly Problem[]): Pick<Draft, "problems" | "warnings"> {
+  const problems = distinct(found);
+  return { problems, warnings: [...new Set(problems.map(problemLine))] };
 }
 
 // The scheduler is large, so the modules that need it are imported on demand.
@@ -75,8 +83,8 @@ export class Change {
   readonly #spec: ChangeSpec;
   #draft: Promise<Draft> | undefined;
   /** Agents are asked only once, however often the change is computed. */
-  #dataWarnings: readonly string[] | undefined;
-  #parameterDangers: readonly string[] | undefined;
+  #dataWarnings: readonly Problem[] | undefined;
+  #parameterDangers: readonly Problem[] | undefined;
 
   constructor(session: Session, spec: ChangeSpec) {
     this.#session = session;
@@ -93,13 +101,13 @@ export class Change {
   async #withFindings(draft: Draft): Promise<Draft> {
     const { format, check } = this.#spec;
     const findings = format ? fileWarnings(draft, format) : commandWarnings(draft, check ? "definitions" : "options");
-    return { ...draft, warnings: [...new Set([...draft.warnings, ...(await findings)])] };
+    return { ...draft, ...warningsOf([...draft.problems, ...(await findings)]) };
   }
 
   async #compute(): Promise<Draft> {
-    const { base, edit, check, forceRemoval, warnings = [], secrets = [] } = this.#spec;
+    const { base, edit, check, forceRemoval, problems = [], secrets = [] } = this.#spec;
     const { version, cib } = base ?? (await queryCib(this.#session));
-    const draft = { ...orThrow(await edit(cib)), version, before: cib, after: cib, warnings, secrets };
+    const draft = { ...orThrow(await edit(cib)), version, before: cib, after: cib, ...warningsOf(problems), secrets };
     if (draft.edits.length === 0) return draft;
     const edited = applyEdits(cib, draft.edits);
     if (!edited.ok) throw refused(edited.code, edited.reason);
@@ -111,7 +119,7 @@ export class Change {
         `This change would create a cycle of order constraints: ${cycle.text} Nothing was changed.`,
       );
     const checked = await (check?.(cib, edited.cib) ?? this.#checkProperties({ before: cib, after: edited.cib }));
-    const removals = [...checkRemovals(cib, edited.cib, forceRemoval), ...checkRemoteNodes(cib, edited.cib)];
+    const removals = [...cautions(checkRemovals(cib, edited.cib, forceRemoval)), ...checkRemoteNodes(cib, edited.cib)];
     const size = aboveMeasuredSize(edited.cib, cib);
     const after = withActivations(cib, edited.cib);
     if (configSection(cib, "resources") !== configSection(after, "resources"))
@@ -124,14 +132,14 @@ export class Change {
       ...checked,
       ...(this.#dataWarnings ?? []),
       ...removals,
-      ...(size ? [size] : []),
+      ...(size ? [problem("above-measured-size", size)] : []),
       ...aclWarnings(cib, after),
     ];
-    return { ...draft, after, warnings: [...warnings, ...added] };
+    return { ...draft, after, ...warningsOf([...problems, ...added]) };
   }
 
   /** For a change without a check of its own. The module is slow to load, and only watchdog fencing needs it. */
-  async #checkProperties(change: CibPair): Promise<readonly string[]> {
+  async #checkProperties(change: CibPair): Promise<readonly Problem[]> {
     if (watchdogUse(change.after) === undefined) return [];
     return await (await import("./agent-check.ts")).timeoutWarnings(this.#session, change);
   }
@@ -148,19 +156,21 @@ export class Change {
     requireValid(after);
     const plan = planChange(before, after);
     const unready = await unreadyTargets(draft);
-    const warnings = [...draft.warnings, ...reelectionWarnings(plan.actions), ...unready];
-    const dangers = await this.#dangers(draft);
+    const reelections = reelectionWarnings(plan.actions).map((text) => problem("primary-reelected", text));
+    const warnings = [...draft.problems, ...reelections, ...unready];
+    const dangers = newIn(warnings, await this.#dangers(draft));
     // The estimate assumes that each start succeeds.
     const mayFail = [...unready, ...(this.#parameterDangers ?? [])].length > 0;
     const interruptions = mayFail ? [] : await estimateDowntime(this.#session, draft, plan.actions);
     const denial = await aclRefusal(this.#session, draft);
-    const cautions = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
+    const notes = [...(draft.cautions ?? []), ...parameterNotes(before, after, plan.actions)];
     return {
       ...draft,
       ...plan,
-      warnings: [...warnings, ...denialWarnings(denial)],
-      dangers: dangers.filter((text) => !warnings.includes(text)),
-      cautions,
+      problems: [...warnings, ...denialWarnings(denial), ...dangers],
+      warnings: [...warnings, ...denialWarnings(denial)].map(problemLine),
+      dangers: dangers.map(problemLine),
+      cautions: notes,
       diff: diffConfigurations(before, after),
       interruptions,
       ...given({ veto, denial }),
@@ -252,7 +262,7 @@ export class Change {
     }
   }
 
-  async #dangers(draft: Draft): Promise<string[]> {
+  async #dangers(draft: Draft): Promise<Problem[]> {
     if (configSection(draft.before, "resources") !== configSection(draft.after, "resources"))
       this.#parameterDangers ??= await (await import("./new-parameters.ts")).unusableParameters(this.#session, draft);
 
@@ -264,7 +274,7 @@ export class Change {
     if (onDanger === undefined) return false;
 
     const dangers = await this.#dangers(draft);
-    if (dangers.length > 0) await onDanger(dangers);
+    if (dangers.length > 0) await onDanger(dangers.map(problemLine));
     return dangers.length > 0;
   }
 

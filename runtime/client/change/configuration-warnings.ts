@@ -1,16 +1,20 @@
 // Selects the findings that a change warns of: those that it adds, and all those of a whole file.
 
-import { configurationFindings, type Depth, type Finding, UNPLACED } from "../../advice/checks/configuration/list.ts";
+import {
+  configurationFindings,
+  type Depth,
+  type Finding,
+  type Format,
+  placedText,
+} from "../../advice/checks/configuration/list.ts";
+import type { Problem } from "../../advice/problem.ts";
+import { diagnosticProblem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { subtree } from "../../model/cib/elements.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import type { Problem } from "../../model/validate/problem.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import type { CibPair } from "./types.ts";
-
-/** Words a finding with its place in a file. */
-export type Format = (problem: Problem<string>) => string;
 
 /** Paths are ignored, because they change when a resource joins a group or a clone. */
 async function added({ before, after }: CibPair, find: (cib: Element) => Promise<Finding[]>): Promise<Finding[]> {
@@ -32,17 +36,19 @@ async function missingServices(cib: Element): Promise<Finding[]> {
   return (await import("../../advice/checks/configuration/programs.ts")).missingServices(cib);
 }
 
-export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<string[]> {
+export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<Problem[]> {
   const findings = await added(change, async (cib) => [
     ...(await configurationFindings(cib, momentNow(), depth)),
     ...(depth === "options" ? [] : await missingServices(cib)),
   ]);
 
   // The command's wait and the status say that.
-  return findings.filter((finding) => isWarning(finding) && finding.code !== "no-fence-device").map(({ text }) => text);
+  return findings
+    .filter((finding) => isWarning(finding) && finding.code !== "no-fence-device")
+    .map((finding) => diagnosticProblem(finding, finding.text));
 }
 
-export async function fileWarnings(change: CibPair, format: Format): Promise<string[]> {
+export async function fileWarnings(change: CibPair, format: Format): Promise<Problem[]> {
   const find = (cib: Element) => configurationFindings(cib, momentNow());
   // What ACLs hide would count as missing.
   const findings = isPartialView(change.before) ? await added(change, find) : await find(change.after);
@@ -51,9 +57,7 @@ export async function fileWarnings(change: CibPair, format: Format): Promise<str
   const { unknownOptions } = await import("../../advice/checks/configuration/mistakes.ts");
   const doubts = await added(change, async (cib) => [...unknownOptions(cib), ...(await missingServices(cib))]);
 
-  return [...findings, ...doubts].filter(isWarning).map((finding) => placedText(finding, format));
-}
-
-export function placedText(finding: Problem<string>, format: Format): string {
-  return finding.path === UNPLACED.path ? finding.text : format(finding);
+  return [...findings, ...doubts]
+    .filter(isWarning)
+    .map((finding) => diagnosticProblem(finding, placedText(finding, format)));
 }

@@ -1,6 +1,8 @@
 // Finds what an operator must hear before a change is committed, also in a script, which gets no plan. The scheduler
 // is large, so it is loaded only where a cheap test leaves a doubt.
 
+import type { Problem } from "../../advice/problem.ts";
+import { problem } from "../../advice/table.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -26,14 +28,17 @@ import { unreadyTargets } from "./unready-targets.ts";
 
 const STOPPING: ReadonlySet<PlannedAction["kind"]> = new Set(["stop", "restart", "recover", "move"]);
 
-/** One warning for each. */
-export async function dangersOf(change: CibPair, goal: Goal | undefined): Promise<string[]> {
+export function riskProblem({ code, subjects, text }: Risk): Problem {
+  return problem(code, text, subjects.join(", "));
+}
+
+export async function dangersOf(change: CibPair, goal: Goal | undefined): Promise<Problem[]> {
   return [
-    ...lostFencing(change, momentNow()).map(({ text }) => text),
+    ...lostFencing(change, momentNow()).map(riskProblem),
     ...(await unreadyTargets(change)),
     ...(await fencedNodes(change)),
     ...releasedFences(change),
-    ...unseenDangers(change),
+    ...unseenDangers(change).map((text) => problem("node-fenced", text)),
     ...(await endedInGuests(change)),
     ...(await futileStops(change)),
     ...(await resumedRecoveries(change)),
@@ -45,7 +50,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
  * A stopped node is fenced once the services that it has left running are managed again. The fence of an unclean member
  * waits for the end of maintenance.
  */
-async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
+async function fencedNodes({ before, after }: CibPair): Promise<Problem[]> {
   const left = leftOffline(withoutEnded(after)).map(({ node, resources }) => ({
     node,
     cause: `it has stopped and left ${resources.join(", ")} running. To avoid that, start ${node} first`,
@@ -64,23 +69,23 @@ async function fencedNodes({ before, after }: CibPair): Promise<string[]> {
   const fences = planChange(before, after).actions.filter(({ kind }) => kind === "fence");
   return candidates
     .filter(({ node }) => fences.some(({ nodes }) => nodes.includes(node)))
-    .map(({ node, cause }) => `${node} will be fenced, because ${cause}.`);
+    .map(({ node, cause }) => problem("node-fenced", `${node} will be fenced, because ${cause}.`, node));
 }
 
 /** The fences that have waited only for the maintenance that the change ends. */
-function releasedFences({ before, after }: CibPair): string[] {
+function releasedFences({ before, after }: CibPair): Problem[] {
   if (!nodeStates(before).some((state) => fenceObstacleIn(state) === "maintenance")) return [];
 
   const configuration = configurationAt(after, momentNow());
   return clusterStatus(before, undefined, { epochMs: Date.now() }).nodes.flatMap(({ id, name, waitingFence }) =>
     waitingFence?.obstacle !== "maintenance" || isHeldByMaintenance(after, configuration, id)
       ? []
-      : `${name} will be fenced, because ${waitingFence.cause}.`,
+      : problem("node-fenced", `${name} will be fenced, because ${waitingFence.cause}.`, name),
   );
 }
 
 /** An unmanaged service ends with the machine or container in which it runs. */
-async function endedInGuests({ before, after }: CibPair): Promise<string[]> {
+async function endedInGuests({ before, after }: CibPair): Promise<Problem[]> {
   const nodes = remoteNodes(before);
   const inGuests = nodes.size === 0 ? [] : leftRunning(after).filter(({ node }) => nodes.get(node)?.host !== undefined);
   if (inGuests.length === 0) return [];
@@ -90,12 +95,14 @@ async function endedInGuests({ before, after }: CibPair): Promise<string[]> {
   return inGuests.flatMap(({ node, resources }) => {
     const host = nodes.get(node)?.host;
     if (!stops.some(({ subject }) => subject === host)) return [];
-    return `${host} will stop, and with it the unmanaged ${resources.join(", ")}. To avoid that, first run "systole maintenance on --node ${node}".`;
+
+    const text = `${host} will stop, and with it the unmanaged ${resources.join(", ")}. To avoid that, first run "systole maintenance on --node ${node}".`;
+    return problem("unmanaged-ends", text, node);
   });
 }
 
 /** The stops that will fail, because their agent cannot be called. */
-async function futileStops({ before, after }: CibPair): Promise<string[]> {
+async function futileStops({ before, after }: CibPair): Promise<Problem[]> {
   const isPossible = [...historyPlaces(after)].some(({ history }) =>
     history.children.some((entry) => isUncallable(entry.attributes["exit-reason"])),
   );
@@ -108,14 +115,14 @@ async function futileStops({ before, after }: CibPair): Promise<string[]> {
     .filter(({ resource, node }) =>
       stops.some(({ subject, nodes }) => baseId(subject) === baseId(resource) && nodes.includes(node)),
     )
-    .map(
-      ({ resource, node, reason }) =>
-        `The stop of ${resource} will fail, which by default gets ${node} fenced. ${reason}`,
-    );
+    .map(({ resource, node, reason }) => {
+      const text = `The stop of ${resource} will fail, which by default gets ${node} fenced. ${reason}`;
+      return problem("stop-fails", text, `${baseId(resource)} on ${node}`);
+    });
 }
 
 /** A stop by hand is recorded as a failure, which the cluster acts on as soon as it manages the service again. */
-async function resumedRecoveries({ before, after }: CibPair): Promise<string[]> {
+async function resumedRecoveries({ before, after }: CibPair): Promise<Problem[]> {
   const isPossible = [...historyPlaces(before)].some(({ history }) => history.children.some(isLastFailure));
   if (!isPossible) return [];
 
@@ -128,10 +135,10 @@ async function resumedRecoveries({ before, after }: CibPair): Promise<string[]> 
   );
   return unattended
     .filter((id) => recoveries.some(({ subject }) => baseId(subject) === id))
-    .map(
-      (id) =>
-        `${id} has failed while it was unmanaged, and will be restarted. If it runs again, first run "systole resource cleanup ${id}".`,
-    );
+    .map((id) => {
+      const text = `${id} has failed while it was unmanaged, and will be restarted. If it runs again, first run "systole resource cleanup ${id}".`;
+      return problem("recovery-resumes", text, id);
+    });
 }
 
 function unattendedFailures(resources: readonly ResourceStatus[]): string[] {
@@ -143,7 +150,7 @@ function unattendedFailures(resources: readonly ResourceStatus[]): string[] {
 }
 
 /** What a stop or a standby will not stop, and what a standby leaves without a node. */
-async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<string[]> {
+async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<Problem[]> {
   const codes = isPartialView(change.before) ? [] : riskCodes(change, goal);
   if (codes.length === 0) return [];
 
@@ -154,7 +161,7 @@ async function missedGoal(change: CibPair, goal: Goal | undefined): Promise<stri
   const isService = (id: string) => !places.get(id)?.isFenceDevice;
   return risksOf(change, goal)
     .filter(({ code, subjects }) => codes.includes(code) && subjects.some(isService))
-    .map(({ text }) => text);
+    .map(riskProblem);
 }
 
 function riskCodes({ after }: CibPair, goal: Goal | undefined): Risk["code"][] {

@@ -1,5 +1,7 @@
 // Warns of the local data of the resources that a change creates, or whose parameters it changes.
 
+import type { Problem } from "../../advice/problem.ts";
+import { faultProblem } from "../../advice/table.ts";
 import { type Element, sameElement } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
@@ -47,7 +49,7 @@ function differingCalls(cib: Element, other: Element) {
   });
 }
 
-export async function dataWarnings(connection: Connection, { before, after }: CibPair): Promise<string[]> {
+export async function dataWarnings(connection: Connection, { before, after }: CibPair): Promise<Problem[]> {
   const names = allNodes(after).map(({ name }) => name);
   const known = new Set(differingCalls(before, after).map(({ call }) => JSON.stringify(call)));
   const changed = differingCalls(after, before)
@@ -84,6 +86,8 @@ export async function dataWarnings(connection: Connection, { before, after }: Ci
     const risk = source && data.worstRisk(resource, source.node, names);
 
     // A resource is created disabled so that its constraints can follow.
-    return risk?.command === undefined || (risk.code === "mount-not-tied" && isDisabled(resource)) ? [] : risk.text;
+    return risk?.command === undefined || (risk.code === "mount-not-tied" && isDisabled(resource))
+      ? []
+      : faultProblem(risk);
   });
 }

@@ -1,5 +1,7 @@
 // Tries the changed parameters of a running service on a standby node, before the service is stopped for them.
 
+import type { Problem } from "../../advice/problem.ts";
+import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -69,13 +71,15 @@ async function failureOf(connection: Connection, cib: Element, { resource, node 
   return state === "not-ready" ? reason : undefined;
 }
 
-export async function unusableParameters(connection: Connection, change: CibPair): Promise<string[]> {
+export async function unusableParameters(connection: Connection, change: CibPair): Promise<Problem[]> {
   const moment = momentNow();
-  const warnings: string[] = [];
+  const warnings: Problem[] = [];
   for (const trial of trialsOf(change, moment).slice(0, MAX_RESOURCES)) {
     const reason = await failureOf(connection, change.after, trial, moment);
-    if (reason !== undefined)
-      warnings.push(`With the new parameters, ${trial.resource.id} would fail to start on ${trial.node}: ${reason}`);
+    if (reason === undefined) continue;
+
+    const text = `With the new parameters, ${trial.resource.id} would fail to start on ${trial.node}: ${reason}`;
+    warnings.push(problem("parameters-unusable", text, trial.resource.id));
   }
   return warnings;
 }

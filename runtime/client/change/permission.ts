@@ -1,5 +1,7 @@
 // What ACLs mean for a change: whether they would refuse it, and who loses access if it enables them.
 
+import type { Problem } from "../../advice/problem.ts";
+import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { isPartialView } from "../../model/acl/partial.ts";
@@ -23,15 +25,15 @@ export async function aclRefusal(
   return (await connection.call("acl-check", { edits }, { timeoutMs: QUERY_TIMEOUT_MS })).refusal;
 }
 
-export function denialWarnings(denial: string | undefined): string[] {
-  return denial === undefined ? [] : [`This change would be refused: ${denial}`];
+export function denialWarnings(denial: string | undefined): Problem[] {
+  return denial === undefined ? [] : [problem("not-allowed", `This change would be refused: ${denial}`)];
 }
 
-export function aclWarnings(before: Element, after: Element): string[] {
+export function aclWarnings(before: Element, after: Element): Problem[] {
   if (!isEnforced(after) || isEnforced(before)) return [];
-  return [
-    "Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker's commands other than crm_node as another user fails until that user has a role. See docs/acls.md.",
-  ];
+  const text =
+    "Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker's commands other than crm_node as another user fails until that user has a role. See docs/acls.md.";
+  return [problem("access-lost", text)];
 }
 
 function isEnforced(cib: Element): boolean {

@@ -1,6 +1,8 @@
 // Guards the services that a remote node runs while the cluster cannot stop them. Without its connection, only a fence
 // could.
 
+import type { Problem } from "../../advice/problem.ts";
+import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isConnected, isSeen, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
@@ -29,7 +31,7 @@ export function formatHeld(held: LeftRunning): string {
  * Returns the warnings for a change that ends the maintenance of a disconnected node.
  * @throws SystoleError `protected` for a deletion that no stop beforehand would allow.
  */
-export function checkRemoteNodes(before: Element, after: Element): string[] {
+export function checkRemoteNodes(before: Element, after: Element): Problem[] {
   const held = heldOnRemoteNodes(before);
   const isStuck = (name: string) => !isSeen(before, name) || held.some(({ node }) => node === name);
   const deletesStuck = [...remoteNodes(before).keys()].some((name) => !remoteNodes(after).has(name) && isStuck(name));
@@ -48,6 +50,6 @@ export function checkRemoteNodes(before: Element, after: Element): string[] {
     const outlook = isDisabled
       ? `The cluster manages nothing there until the node is connected: ${commandLine("resource", "start", services.node)}`
       : "That node is fenced unless a member can connect to it.";
-    return `Still running: ${leftRunningText([services])}. ${outlook}`;
+    return problem("left-running", `Still running: ${leftRunningText([services])}. ${outlook}`, services.node);
   });
 }

@@ -1,5 +1,6 @@
 // The options and results of a configuration change.
 
+import type { Problem } from "../../advice/problem.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibChange, CibVersion } from "../../kernel/messages.ts";
 import type { EditPlan } from "../../model/edits/plan.ts";
@@ -13,7 +14,7 @@ export interface CibPair {
 }
 
 /** Validates a change before it is sent. Returns warnings, and throws on errors. */
-export type Check = (before: Element, after: Element) => Promise<readonly string[]>;
+export type Check = (before: Element, after: Element) => Promise<readonly Problem[]>;
 
 /** The estimated time from the stop of a service until it is back, with all that it waits for. */
 export interface Interruption {
@@ -84,6 +85,9 @@ export interface Plan {
 export interface Draft extends EditPlan, CibPair {
   /** Of `before`. */
   readonly version: CibVersion;
+  /** What the change would cause. A preview adds the problems of its plan. Secrets are not redacted. */
+  readonly problems: readonly Problem[];
+  /** The texts of the problems, but for the `dangers` of a preview. */
   readonly warnings: readonly string[];
   /** Secret values that a configuration file brings along or keeps. Redact them from any output. */
   readonly secrets: readonly string[];
@@ -103,7 +107,8 @@ export interface Preview extends Draft, Plan {
 }
 
 /** `Preview`, as `systole/client` exports it. */
-export interface ReleasedPreview extends Omit<Preview, "actions" | "alreadyPlanned"> {
+export interface ReleasedPreview extends Omit<Preview, "actions" | "alreadyPlanned" | "problems"> {
+  readonly problems?: readonly Problem[];
   readonly actions: readonly ReleasedAction[];
   readonly alreadyPlanned: readonly ReleasedAction[];
 }

@@ -2,7 +2,9 @@
 // those that it stops or demotes where they would not start again.
 
 import { leaseDoubt } from "../../advice/forecast/lease-doubt.ts";
+import { distinct, type Problem } from "../../advice/problem.ts";
 import { restartFaults } from "../../advice/standbys/restarts.ts";
+import { faultProblem, problem } from "../../advice/table.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { allNodes, resourcePlaces } from "../../model/edits/plan.ts";
 import { hasNotReady, hasSurveys, preflightOf } from "../../model/records/preflight.ts";
@@ -73,7 +75,7 @@ export async function recheckTargets(session: Session): Promise<void> {
   });
 }
 
-export async function unreadyTargets(change: CibPair): Promise<string[]> {
+export async function unreadyTargets(change: CibPair): Promise<Problem[]> {
   const nodes = allNodes(change.after).map(({ name }) => name);
   const data = await dataAtRisk(change, nodes);
   const files = await missingFiles(change, nodes);
@@ -88,7 +90,7 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
 
   const lacking = files
     .filter(({ resource, node }) => isActivatedOn(after, resource, node) && !isActivatedOn(before, resource, node))
-    .map(({ text }) => text);
+    .map(faultProblem);
 
   const unready = [...after.primitives.keys()].flatMap((id) => {
     // What only starts loses nothing.
@@ -99,20 +101,23 @@ export async function unreadyTargets(change: CibPair): Promise<string[]> {
     const added = arrivals(after, id).filter(({ node }) => !planned.includes(node));
     return added.flatMap(({ part, node, consequence }) => {
       const result = preflightOf(change.after, part, node, after.moment);
-      if (result.state === "not-ready")
-        return `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+      if (result.state === "not-ready") {
+        const text = `${part} would fail to start on ${node}: ${result.reason.replace(/\.?$/, ".")} ${consequence}`;
+        return faultProblem({ code: "preflight", node, text });
+      }
 
       const doubt = resourcePlaces(change.after).get(id)?.isFenceDevice ? undefined : leaseDoubt(change.after, node);
-      if (doubt !== undefined) return `${part} may fail to start on ${node}: ${doubt} ${consequence}`;
+      if (doubt !== undefined)
+        return problem("start-doubtful", `${part} may fail to start on ${node}: ${doubt} ${consequence}`, node);
 
       const risk = data?.risk(part, source, node);
-      return risk === undefined || risk.code === "data-unknown" ? [] : risk.text;
+      return risk === undefined || risk.code === "data-unknown" ? [] : faultProblem(risk);
     });
   });
 
   const unrestartable = [...after.primitives.keys()].flatMap((id) => {
     const added = interruptedOn(after, id).filter((node) => !interruptedOn(before, id).includes(node));
-    return restartFaults(change.after, after.moment, added, [id]).map(({ text }) => text);
+    return restartFaults(change.after, after.moment, added, [id]).map(faultProblem);
   });
-  return [...unready, ...unrestartable, ...new Set(lacking)];
+  return [...unready, ...unrestartable, ...distinct(lacking)];
 }

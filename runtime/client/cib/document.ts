@@ -1,5 +1,6 @@
 // Operations on the CIB as a whole: query, replace, compare and recover.
 
+import { cautions, diagnosticProblem } from "../../advice/table.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { childNamed, type Element, withChildren } from "../../kernel/cib/element.ts";
@@ -94,10 +95,9 @@ export async function replaceConfiguration(
       if (current === undefined) throw staleError(origin, version);
       return refuseUnusable(session, element, running, { force });
     },
-    warnings: [
-      ...keptWarning("the cluster maintains", kept),
-      ...keptWarning("agents write", current?.kept ?? []),
-      ...uncarriedProblems(document, cib).map(({ text }) => text),
+    problems: [
+      ...cautions([...keptWarning("the cluster maintains", kept), ...keptWarning("agents write", current?.kept ?? [])]),
+      ...uncarriedProblems(document, cib).map((diagnostic) => diagnosticProblem(diagnostic, diagnostic.text)),
     ],
     format: problemText,
     force,

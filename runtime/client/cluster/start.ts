@@ -1,5 +1,6 @@
 // Starts all services where they ran before a cluster stop, once the nodes are back.
 
+import { cautions } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { releaseEdits } from "../../model/edits/cluster-stop.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
@@ -36,7 +37,7 @@ export async function startCluster(
       if (holdOf(cib) !== undefined) await awaitNodes(session, skipped, options);
     },
     edit: (now) => releaseEdits(now, [...new Set(skipped)]),
-    check: async (_before, after) => pendingAttributeWarnings(after),
+    check: async (_before, after) => cautions(pendingAttributeWarnings(after)),
     // The id of a remote node is also that of its connection.
     goal: (before) => ({ kind: "running", resources: servicesToStart(before).filter((id) => !skipped.includes(id)) }),
   });

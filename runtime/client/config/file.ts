@@ -1,5 +1,6 @@
 // Configuration as code: exports the running configuration as TypeScript, and turns such a file into a change.
 
+import { cautions } from "../../advice/table.ts";
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { childNamed, type Element, element, withChildren } from "../../kernel/cib/element.ts";
 import { validateChangedView } from "../../model/acl/validate.ts";
@@ -104,7 +105,11 @@ async function specOf(
   return {
     base: { version, cib },
     edit: () => plan(edits, `config apply ${file}`),
-    warnings: [...read.notes, ...pins.notes, ...notes, ...warnings, ...shortDefaultWarnings(next, agents)],
+    problems: [
+      ...cautions([...read.notes, ...pins.notes, ...notes]),
+      ...warnings,
+      ...cautions(shortDefaultWarnings(next, agents)),
+    ],
     format,
     secrets,
     force,

@@ -1,12 +1,14 @@
 // The subject of a drill: a resource with all that moves with it, and what keeps it from a node. No I/O.
 
+import { blocks, problemLine } from "../../advice/problem.ts";
 import { knownFaults } from "../../advice/standbys/known-faults.ts";
 import { LocalData } from "../../advice/standbys/local-data.ts";
+import { faultProblem } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { partnersOf, prerequisitesOf } from "../../model/dependencies.ts";
-import { activeHosts, expiryAt, hostOf, moveConstraint, moveConstraints } from "../../model/edits/move.ts";
+import { activeHosts, expiryAt, hostOf, moveConstraint, moveConstraints, soleHost } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { patchRecordOf } from "../../model/records/patch-turn.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
@@ -33,11 +35,8 @@ export interface Service {
   readonly home: string;
 }
 
-/** The node of the promoted role, or else of the resource. Undefined unless there is exactly one. */
 export function nodeOf({ status }: Snapshot, id: string): string | undefined {
-  const primaries = activeHosts(status, id, true);
-  const [node, ...others] = new Set(primaries.length > 0 ? primaries : activeHosts(status, id, false));
-  return others.length === 0 ? node : undefined;
+  return soleHost(status, id);
 }
 
 export function serviceOf(now: Snapshot, name: string): Service {
@@ -122,8 +121,10 @@ export function placementObstacle(now: Snapshot, service: Service, node: string)
 export function knownFault({ cib, moment }: Snapshot, { primitives, home }: Service, node: string): string | undefined {
   const data = new LocalData(cib, moment);
   const faults = primitives.flatMap((id) => knownFaults(cib, moment, id, node));
+  const fault = faults.map(faultProblem).find(blocks("drill"));
+
   // Doubt is enough here: clients would write to the wrong copy.
-  return (faults[0] ?? primitives.flatMap((id) => data.risk(id, home, node) ?? [])[0])?.text;
+  return fault ? problemLine(fault) : primitives.flatMap((id) => data.risk(id, home, node) ?? [])[0]?.text;
 }
 
 /** The operations of the service that have failed since `before`, and the fences, which delete such history. */

@@ -1,8 +1,9 @@
 // What the other nodes lose when a member leaves: their quorum, or the means to fence one another.
 
 import { type JoinedReport, membersOf, type QuorumInput, survivorsOf } from "../../advice/forecast/survivors.ts";
-import type { Finding } from "../../advice/forecast/types.ts";
 import { someNames } from "../../advice/forecast/wording.ts";
+import { type Problem, problemLine } from "../../advice/problem.ts";
+import { problem } from "../../advice/table.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
@@ -76,11 +77,11 @@ export async function warnOfDeparture(
 ): Promise<void> {
   const input = onDanger && (await quorumInputOf(connection, report));
   const dangers = input === undefined ? [] : departureDangers(input, name);
-  if (dangers.length > 0) await onDanger?.(dangers.map(({ text }) => text));
+  if (dangers.length > 0) await onDanger?.(dangers.map(problemLine));
 }
 
 /** Nodes that have announced their stop count as gone. */
-export function departureDangers(input: QuorumInput, name: string): Finding<"quorum-lost" | "fencing-lost">[] {
+export function departureDangers(input: QuorumInput, name: string): Problem[] {
   const { report, moment } = input;
   const node = membersOf(report).find((member) => member.name === name);
   if (node === undefined || !report.standing.quorate) return [];
@@ -88,7 +89,7 @@ export function departureDangers(input: QuorumInput, name: string): Finding<"quo
   const { nodes, outlook } = survivorsOf(input, node, stoppingNodes(report));
   const staying = nodes.map((one) => one.name);
   if (outlook.code === "kept")
-    return fencingDangers(report, moment, name, staying).map((text) => ({ code: "fencing-lost", text }));
+    return fencingDangers(report, moment, name, staying).map((text) => problem("fencing-lost", text, name));
   if (outlook.code === "last-node") return [];
 
   const { noQuorumPolicy } = propertiesOf(report.cib, moment);
@@ -96,7 +97,7 @@ export function departureDangers(input: QuorumInput, name: string): Finding<"quo
   const effect = keepsServices ? "Nothing is started or recovered there" : "Services stop there";
   const votes = `${outlook.votes} of ${outlook.expectedVotes} votes`;
   const text = `Without ${name}, quorum ${outlook.code === "unknown" ? "may be" : "is"} lost on ${someNames(staying)} (${votes}). ${effect} until it is back (no-quorum-policy is ${noQuorumPolicy}).`;
-  return [{ code: "quorum-lost", text }];
+  return [problem("quorum-lost", text, name)];
 }
 
 function fencingDangers({ cib }: JoinedReport, moment: Moment, leaving: string, staying: readonly string[]): string[] {

@@ -1,6 +1,7 @@
 // Predicts what follows if an operator fences a node.
 
 import { type Effect, type Finding, isOutage } from "../../advice/forecast/types.ts";
+import { problemLine } from "../../advice/problem.ts";
 import { findAnyNode } from "../../model/edits/plan.ts";
 import { leftRunningText, named } from "../../model/status/format.ts";
 import { orThrow } from "../../os/errors.ts";
@@ -46,7 +47,7 @@ export async function planFence(connection: Connection, name: string): Promise<F
   const input = await quorumInputOf(connection, await queryReport(connection));
   const dangers = input === undefined ? [] : departureDangers(input, node);
   const risks = losses.flatMap(({ quorum, fencing, effects }) => [
-    ...dangers,
+    ...dangers.map((danger) => ({ code: danger.code, text: problemLine(danger) })),
     ...(quorum.code === "kept" || dangers.length > 0 ? [] : [{ code: "quorum-lost", text: quorum.text }]),
     ...(fencing.code === "ready" || fencing.code === "no-quorum" ? [] : [{ code: "unfenceable", text: fencing.text }]),
     ...outages(effects),

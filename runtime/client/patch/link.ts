@@ -1,18 +1,20 @@
 // The connection to the node that is patched. It outlasts restarts of that node, and changes of the coordinator.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { problemLine } from "../../advice/problem.ts";
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
-import { type ErrorCode, refused, SystoleError } from "../../os/errors.ts";
+import { problem, restated } from "../../advice/table.ts";
+import { type ErrorCode, SystoleError } from "../../os/errors.ts";
 import { DEFAULT_SOCKET } from "../../os/paths.ts";
 import { thisUser } from "../caller.ts";
 import type { WaitOptions } from "../change/types.ts";
 import { connectApi } from "../connection.ts";
 import { quorumInputOf } from "../nodes/departure.ts";
-import type { Obstacle } from "../resources/rolling-steps.ts";
+import { type Obstacle, temporary } from "../resources/rolling-steps.ts";
 import { createSession, pendingParams, type Session } from "../session.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
 import { Snapshot } from "../wait/snapshot.ts";
-import { type State, temporary } from "./obstacles.ts";
+import { RETRY, type State } from "./obstacles.ts";
 
 /** A turn takes tens of seconds, and every waiting node polls. */
 const POLL_MS = 750;
@@ -92,13 +94,16 @@ export class Link {
 
       const lastedMs = nowMs - last.sinceMs;
       if (obstacle === undefined && lastedMs >= stableMs) return;
-      if (obstacle?.isFinal && lastedMs >= graceMs) throw refused("not-spared", obstacle.text);
-      if (obstacle !== undefined && nowMs >= untilMs)
-        throw new SystoleError("still-working", `The wait has timed out. ${obstacle.text || this.#reported}`.trim());
 
-      if (obstacle?.text && obstacle.text !== this.#reported) {
-        this.#reported = obstacle.text;
-        this.options.onProgress?.({ kind: "waiting", text: `Waiting: ${obstacle.text}` });
+      const text = obstacle && problemLine(obstacle.problem);
+      const data = { problem: obstacle?.problem };
+      if (obstacle?.isFinal && lastedMs >= graceMs) throw new SystoleError("not-spared", text ?? "", { data });
+      if (obstacle !== undefined && nowMs >= untilMs)
+        throw new SystoleError("still-working", `The wait has timed out. ${text || this.#reported}`.trim(), { data });
+
+      if (text && text !== this.#reported) {
+        this.#reported = text;
+        this.options.onProgress?.({ kind: "waiting", text: `Waiting: ${text}` });
       }
       // Random, so that the losers of a race do not collide again.
       await sleep(POLL_MS * (0.5 + Math.random()));
@@ -112,13 +117,13 @@ export class Link {
       const { node } = session.hello;
       const report = await session.call("status", pendingParams(session), { timeoutMs: QUERY_TIMEOUT_MS });
       const input = await quorumInputOf(session, report);
-      if (!input?.report.standing.established) return temporary("The cluster is forming.");
+      if (!input?.report.standing.established) return temporary(restated("not-primary", "The cluster is forming."));
 
       return await attempt({ ...input, node, now: new Snapshot(report.cib, statusOfReport(report)) }, session);
     } catch (error) {
       if (!(error instanceof SystoleError)) throw error;
-      if (error.code === "stale") return temporary("");
-      if (TEMPORARY_ERRORS.has(error.code)) return temporary(error.message);
+      if (error.code === "stale") return RETRY;
+      if (TEMPORARY_ERRORS.has(error.code)) return temporary(problem("still-working", error.message));
       throw error;
     }
   }

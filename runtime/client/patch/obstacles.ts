@@ -1,7 +1,9 @@
 // Decides whether the cluster can spare a node, and whether the node is fit for service again. No I/O.
 
 import type { QuorumInput } from "../../advice/forecast/survivors.ts";
+import { blocks, type Problem, problemLine } from "../../advice/problem.ts";
 import { restartFaults } from "../../advice/standbys/restarts.ts";
+import { faultProblem, problem, restated } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { standbyEdits } from "../../model/edits/cluster.ts";
 import { cloneOf, runnableOn, targetsOn } from "../../model/records/preflight/targets.ts";
@@ -9,16 +11,17 @@ import { isChecked, preflightOf } from "../../model/records/preflight.ts";
 import { reportAttribute } from "../../model/records/resource-report.ts";
 import { sentence } from "../../model/status/format.ts";
 import { promotablePrimitives } from "../../model/status/kinds.ts";
-import { degradations, degradationText } from "../../model/status/reports.ts";
+import { type Degradation, degradations, degradationText } from "../../model/status/reports.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
 import { parseScore } from "../../model/values/score.ts";
 import { orThrow, refused } from "../../os/errors.ts";
 import { reportedFailover } from "../../protocol/failover-report.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
+import { riskProblem } from "../change/dangers.ts";
 import { risksOf } from "../change/risks.ts";
 import { unreadyTargets } from "../change/unready-targets.ts";
 import { departureDangers } from "../nodes/departure.ts";
-import type { Obstacle } from "../resources/rolling-steps.ts";
+import { final, type Obstacle, temporary } from "../resources/rolling-steps.ts";
 import { type Failure, FailureLog } from "../wait/failures.ts";
 import { pendingWork } from "../wait/idle.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
@@ -32,8 +35,12 @@ export interface State extends QuorumInput {
 /** A switchover counts for more than any usual number of moves. */
 const PRIMARY_LOAD = 1_000;
 
-export const temporary = (text: string): Obstacle => ({ text, isFinal: false });
-const final = (text: string): Obstacle => ({ text, isFinal: true });
+/** The attempt is repeated, without a new message. */
+export const RETRY = temporary(problem("still-working", ""));
+
+export function quorumObstacle(node: string): Obstacle {
+  return temporary(restated("no-quorum", `${node} has no quorum.`, node));
+}
 
 function statusOf({ status }: Snapshot, node: string): NodeStatus | undefined {
   return status.nodes.find(({ name }) => name === node);
@@ -75,6 +82,10 @@ export function promotableOn({ now, node, report }: State): string[] {
     .filter((id) => running.includes(id) && (parseScore(scoreOf(id)) ?? 0) > 0);
 }
 
+function degradationProblem(instance: Degradation): Problem {
+  return restated("resource-degraded", sentence(degradationText(instance)));
+}
+
 /** Why the node cannot be drained now. The agents' vetoes are not among these. */
 export async function drainObstacle(state: State): Promise<Obstacle | undefined> {
   const { now, node } = state;
@@ -85,16 +96,16 @@ export async function drainObstacle(state: State): Promise<Obstacle | undefined>
 
   const obstacle = configurationObstacle(state) ?? workObstacle(state) ?? absenceObstacle(state, services);
   if (obstacle !== undefined) return obstacle;
-  return degraded === undefined ? await moveObstacle(state) : temporary(sentence(degradationText(degraded)));
+  return degraded === undefined ? await moveObstacle(state) : temporary(degradationProblem(degraded));
 }
 
 /** What the state of the other nodes cannot change, so that it is known even during another node's turn. */
 export function configurationObstacle({ now, node, moment }: State): Obstacle | undefined {
-  if (now.status.maintenance) return final("The cluster is in maintenance.");
-  if (statusOf(now, node)?.maintenance) return final(`${node} is in maintenance.`);
+  if (now.status.maintenance) return final(restated("override", "The cluster is in maintenance."));
+  if (statusOf(now, node)?.maintenance) return final(restated("override", `${node} is in maintenance.`, node));
 
   const [fault] = restartFaults(now.cib, moment, [node], servicesOn(now, node));
-  if (fault !== undefined) return final(fault.text);
+  if (fault !== undefined) return final(faultProblem(fault));
 
   const others = now.status.nodes.flatMap(({ name }) =>
     name === node ? [] : runnableOn(now.cib, name, moment, "lasting"),
@@ -104,13 +115,18 @@ export function configurationObstacle({ now, node, moment }: State): Obstacle | 
     return resource !== undefined && !now.primitives.get(id)?.disabled && !others.some((mayRun) => mayRun(resource));
   });
   if (pinned === undefined) return undefined;
-  return final(`${pinned} may run only on ${node}. Allow it on another node, or stop it first.`);
+  return final(
+    problem("node-needed", `${pinned} may run only on ${node}. Allow it on another node, or stop it first.`, pinned),
+  );
 }
 
 export function workObstacle({ report, now }: State): Obstacle | undefined {
   const changing = now.status.nodes.find(({ state }) => state !== "online" && state !== "offline");
-  if (changing !== undefined) return temporary(`${changing.name} is ${changing.state}.`);
-  return pendingWork(report).length === 0 ? undefined : temporary("The cluster is still working.");
+  if (changing !== undefined)
+    return temporary(restated("node-changing", `${changing.name} is ${changing.state}.`, changing.name));
+  return pendingWork(report).length === 0
+    ? undefined
+    : temporary(problem("still-working", "The cluster is still working."));
 }
 
 /** Nothing is absent or impaired, so what the cluster cannot do now it cannot do later either. */
@@ -127,14 +143,18 @@ function isWhole({ now: { status }, node }: State): boolean {
 function absenceObstacle(state: State, services: readonly string[]): Obstacle | undefined {
   const { now, node, report } = state;
   const { members, backendVotes } = report.standing.view;
-  if (members.length === 1 && report.nodes.length > 1) return temporary("No other node is online.");
+  if (members.length === 1 && report.nodes.length > 1)
+    return temporary(problem("node-needed", "No other node is online."));
 
-  const [danger] = departureDangers(state, node);
+  const danger = departureDangers(state, node).find(blocks("patch"));
   const mayGainVote = report.arbiter !== undefined || backendVotes?.device !== undefined;
   if (danger !== undefined) {
     const absent = report.nodes.filter(({ id }) => !members.some((member) => member.id === id));
-    const text = [...absent.map(({ name }) => `${name} is offline.`), danger.text].join(" ");
-    return { text, isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote) };
+    const text = [...absent.map(({ name }) => `${name} is offline.`), problemLine(danger)].join(" ");
+    return {
+      problem: { ...danger, message: text },
+      isFinal: isWhole(state) && !(danger.code === "quorum-lost" && mayGainVote),
+    };
   }
 
   const stalled = services.find((id) => {
@@ -144,7 +164,7 @@ function absenceObstacle(state: State, services: readonly string[]): Obstacle | 
   });
   if (stalled === undefined) return undefined;
   const text = `Without ${node}, too few replicas of ${stalled} would confirm writes. Add a replica, or require fewer.`;
-  return { text, isFinal: isWhole(state) };
+  return { problem: problem("node-needed", text, stalled), isFinal: isWhole(state) };
 }
 
 function neededReplicas(now: Snapshot, id: string): number {
@@ -165,8 +185,8 @@ async function moveObstacle(state: State): Promise<Obstacle | undefined> {
   );
   // A replica gets its promotion score some time after its start.
   const isFinal = isWhole(state) && !risks.some(({ code }) => code === "not-promoted");
-  const text = risks[0]?.text ?? (await unreadyTargets(change))[0];
-  return text === undefined ? undefined : { text: `Without ${node}, ${text}`, isFinal };
+  const found = risks.map(riskProblem).find(blocks("patch")) ?? (await unreadyTargets(change)).find(blocks("patch"));
+  return found && { problem: { ...found, message: `Without ${node}, ${problemLine(found)}` }, isFinal };
 }
 
 /** The new failures, on other nodes, of the services that the node ran before its drain. */
@@ -179,30 +199,34 @@ export function drainFailures(before: Snapshot, now: Snapshot, node: string): Fa
 /** Why the drained node must not run the command, or reboot. `before`: the cluster before the drain. */
 export function drainedObstacle(state: State, before: Snapshot): Obstacle | undefined {
   const { now, node } = state;
-  if (!statusOf(now, node)?.standby) return final(`${node} was taken out of standby.`);
+  if (!statusOf(now, node)?.standby) return final(problem("not-drained", `${node} was taken out of standby.`, node));
   const work = workObstacle(state);
   if (work !== undefined) return work;
 
   const [left] = servicesOn(now, node);
-  if (left !== undefined) return final(`${left} is still active on ${node}.`);
+  if (left !== undefined) return final(problem("not-drained", `${left} is still active on ${node}.`, left));
 
   const moved = servicesOn(before, node).filter((id) => now.primitives.get(id)?.disabled === false);
   const down = moved.find(
     (id) => now.observed(id).length === 0 || (primariesOf(before, id).length > 0 && primariesOf(now, id).length === 0),
   );
-  if (down !== undefined) return final(`${down} does not serve on any other node.`);
+  if (down !== undefined) return final(problem("not-drained", `${down} does not serve on any other node.`, down));
 
   // The cluster may need this node, so it does not wait in standby for a repair.
   const obstacle = configurationObstacle(state) ?? absenceObstacle(state, moved);
-  return obstacle && final(obstacle.text);
+  return obstacle && final(obstacle.problem);
 }
 
 /** Why the patched node must not leave standby. */
 export function preflightObstacle({ now: { cib }, node, moment }: State): Obstacle | undefined {
   for (const [id, { isPaused }] of targetsOn(cib, node, moment)) {
     const result = preflightOf(cib, id, node, moment);
-    if (result.state === "not-ready") return final(sentence(`${id} would fail to start on ${node}: ${result.reason}`));
-    if (!isPaused && !isChecked(result)) return temporary(`${node} has not checked ${id} yet.`);
+    if (result.state === "not-ready") {
+      const text = sentence(`${id} would fail to start on ${node}: ${result.reason}`);
+      return final(faultProblem({ code: "preflight", node, text }));
+    }
+    if (!isPaused && !isChecked(result))
+      return temporary(problem("not-returned", `${node} has not checked ${id} yet.`, id));
   }
   return undefined;
 }
@@ -213,14 +237,17 @@ export function returnObstacle(state: State, promotable: readonly string[]): Obs
   const failure = now.status.failedOperations.find((operation) => now.isOn(operation, node));
   if (failure !== undefined) {
     const { operation, resource, reason, result } = failure;
-    return final(sentence(`The ${operation} of ${resource} has failed on ${node}: ${reason || result}`));
+    const text = sentence(`The ${operation} of ${resource} has failed on ${node}: ${reason || result}`);
+    return final(problem("not-returned", text, resource));
   }
 
-  if (now.status.maintenance || statusOf(now, node)?.maintenance) return temporary(`${node} is in maintenance.`);
+  if (now.status.maintenance || statusOf(now, node)?.maintenance)
+    return temporary(restated("override", `${node} is in maintenance.`, node));
   const degraded = degradations(now.status.resources).find((instance) => now.isOn(instance, node));
-  if (degraded !== undefined) return temporary(sentence(degradationText(degraded)));
+  if (degraded !== undefined) return temporary(degradationProblem(degraded));
 
   const ready = promotableOn(state);
   const behind = servicesOn(now, node).find((id) => promotable.includes(id) && !ready.includes(id));
-  return behind === undefined ? workObstacle(state) : temporary(`${behind} has not caught up on ${node} yet.`);
+  if (behind === undefined) return workObstacle(state);
+  return temporary(problem("not-returned", `${behind} has not caught up on ${node} yet.`, behind));
 }

@@ -11,7 +11,7 @@ import { usage } from "../errors.ts";
 import { requireUpgraded } from "../older-nodes.ts";
 import { snapshotOf } from "../wait/snapshot.ts";
 import { Link, type LinkOptions } from "./link.ts";
-import { temporary } from "./obstacles.ts";
+import { quorumObstacle } from "./obstacles.ts";
 import { readRecord, writeRecord } from "./record.ts";
 import { retreat } from "./retreat.ts";
 import { PHASE_MS, Turn, WRITE_TIMEOUT_MS } from "./turn.ts";
@@ -83,7 +83,7 @@ export function finishPatch(options: LinkOptions = {}): Promise<PatchResult> {
       const { turn } = readRecord(now.cib);
       recorded = turn?.node === node && turn.halt === undefined && turn.bootId !== containerBootId() ? turn : undefined;
       // Without quorum, the phase may be an old one.
-      return recorded === undefined || report.standing.primary ? undefined : temporary(`${node} has no quorum.`);
+      return recorded === undefined || report.standing.primary ? undefined : quorumObstacle(node);
     });
     if (recorded === undefined) return { node, state: "unchanged", summary: `${node} has no turn to finish.` };
 

@@ -1,13 +1,15 @@
 // Brings back the services that have failed where a drain has sent them. The cluster would keep restarting them there,
 // and never demotes a healthy primary for that.
 
+import { problem } from "../../advice/table.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { Change } from "../change/change.ts";
 import { absenceFrom, moveTo, placementObstacle, requireUnmoved, serviceOf } from "../drill/service.ts";
+import { temporary } from "../resources/rolling-steps.ts";
 import { queryCib } from "../session.ts";
 import { type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import type { Link } from "./link.ts";
-import { drainFailures, temporary } from "./obstacles.ts";
+import { drainFailures } from "./obstacles.ts";
 
 /** A former primary has to start, and catch up. */
 const RETURN_TIMEOUT_MS = 3 * 60_000;
@@ -42,7 +44,7 @@ async function moveBack(link: Link, before: Snapshot, resource: string, node: st
       await new Change(session, { edit: () => ({ ...moveTo(service, node), summary }) }).apply();
       isMoved = true;
     }
-    return temporary(`"${service.id}" is not back on ${node} yet.`);
+    return temporary(problem("not-returned", `"${service.id}" is not back on ${node} yet.`, service.id));
   });
   if (isMoved) onProgress?.({ kind: "step", text: `"${service.id}" is back on ${node}.` });
 }

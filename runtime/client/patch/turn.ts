@@ -1,6 +1,7 @@
 // The steps of one node's turn. Each verifies first that the turn is still this run's.
 
 import assert from "node:assert/strict";
+import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { onlineEdits, standbyEdits } from "../../model/edits/cluster.ts";
@@ -14,6 +15,7 @@ import type { Applied } from "../change/types.ts";
 import { isVeto } from "../change/veto.ts";
 import { standby } from "../nodes/nodes.ts";
 import { cleanupResources } from "../resources/control.ts";
+import { temporary } from "../resources/rolling-steps.ts";
 import { queryCib, type Session } from "../session.ts";
 import { CHECKUP_TIMEOUT_MS } from "../timeouts.ts";
 import { failureText } from "../wait/failures.ts";
@@ -27,9 +29,10 @@ import {
   loadsOf,
   preflightObstacle,
   promotableOn,
+  quorumObstacle,
+  RETRY,
   returnObstacle,
   type State,
-  temporary,
   workObstacle,
 } from "./obstacles.ts";
 import { activeTurn, predecessorOf, withoutRun, withTurn, withUpdate, withWaiter } from "./queue.ts";
@@ -86,7 +89,8 @@ export class Turn {
         readySinceMs ??= nowMs;
         const waiter = { node, waitedMs: nowMs - startedMs, readyMs: nowMs - readySinceMs };
         const predecessor = predecessorOf(record, waiter, loadsOf(state.now));
-        if (predecessor !== undefined) return temporary(`${predecessor} runs less, so it may go first.`);
+        if (predecessor !== undefined)
+          return temporary(problem("turn-awaited", `${predecessor} runs less, so it may go first.`));
 
         const { veto } = await standby(session).preview();
         if (veto !== undefined) throw veto;
@@ -177,7 +181,7 @@ export class Turn {
       const work = workObstacle(state);
       if (work !== undefined) return work;
 
-      const obstacle = renewedMs === undefined ? temporary("") : preflightObstacle(state);
+      const obstacle = renewedMs === undefined ? RETRY : preflightObstacle(state);
       if (obstacle !== undefined && performance.now() >= (renewedMs ?? -Infinity) + RECHECK_MS) {
         await session.call("checkup", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
         renewedMs = performance.now();
@@ -252,16 +256,19 @@ export class Turn {
 async function queueObstacle(state: State, session: Session, record: PatchRecord) {
   const { node, now, report } = state;
   const { turn, waiting } = record;
-  if (!report.standing.primary) return temporary(`${node} has no quorum.`);
+  if (!report.standing.primary) return quorumObstacle(node);
 
   const obstacle = turn === undefined ? await drainObstacle(state) : configurationObstacle(state);
   if (obstacle?.isFinal) return obstacle;
 
   if (!waiting.includes(node)) {
     await writeRecord(session, now.cib, withWaiter(record, node), `${node} waits for its turn to be patched.`);
-    return temporary("");
+    return RETRY;
   }
-  return turn === undefined
-    ? obstacle
-    : temporary(patchFailure(now.cib, report.epochMs) ?? `${turn.node} has the turn.`);
+  if (turn === undefined) return obstacle;
+
+  const halt = patchFailure(now.cib, report.epochMs);
+  return temporary(
+    halt === undefined ? problem("turn-awaited", `${turn.node} has the turn.`) : problem("patch-halted", halt),
+  );
 }

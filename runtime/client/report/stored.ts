@@ -21,7 +21,7 @@ import {
   secretNames,
 } from "../../plugin-host/describing.ts";
 import { MAX_EVENTS } from "../../protocol/peer/events.ts";
-import { checkHealthOffline } from "../diagnostics/doctor.ts";
+import { checkupOffline } from "../diagnostics/doctor.ts";
 import { ignoring } from "../errors.ts";
 import { describeHistory, type ReportData, type ReportTime } from "./data.ts";
 
@@ -57,7 +57,7 @@ export async function collectFromDisk(file: string, why: Error, time: ReportTime
     cib: await redactor.redactCib(cib),
     history: await describeHistory(history, (number) => at(number).catch(ignoring("not-found"))),
     events,
-    findings: await checkHealthOffline(why, file),
+    findings: (await checkupOffline(why, file)).findings,
     nodes: [{ node: config.self.name, files: await collectNodeReport(about) }],
     silent: config.nodes.map(({ name }) => name).filter((name) => name !== config.self.name),
   };

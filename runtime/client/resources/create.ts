@@ -1,5 +1,6 @@
 // Creates resources and fence devices. The agent is checked before anything changes.
 
+import { cautions } from "../../advice/table.ts";
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { createEdits, type GroupPlace, type NewResource } from "../../model/edits/create.ts";
@@ -107,7 +108,7 @@ function create(session: Session, options: CreateOptions, agent: Agent, defaultM
     },
     check: async (before, after) => [
       ...(await checkAgents(session, force)(before, after)),
-      ...(advice === undefined ? [] : dependencyWarnings(after, id, advice)),
+      ...(advice === undefined ? [] : cautions(dependencyWarnings(after, id, advice))),
     ],
     goal: (cib) => (disabled || isDisabled(cib, id) ? undefined : { kind: "running", resources: [id], otherwise }),
     force,

@@ -1,6 +1,7 @@
 // A rolling restart of a clone. Each step is one change, which the cluster completes by itself: a caller that dies
 // between two leaves nothing stopped.
 
+import { problemLine } from "../../advice/problem.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { findResource } from "../../model/edits/plan.ts";
@@ -136,9 +137,11 @@ async function planSteps(session: Session, id: string, ignoreFailedReload: boole
 function requireNoObstacle(now: Snapshot, subject: Subject, restarted: readonly string[]): void {
   const obstacle = obstacleOf(now, subject, restarted);
   if (obstacle === undefined) return;
+
+  const text = problemLine(obstacle.problem);
   throw obstacle.isFinal
-    ? refused("held", obstacle.text)
-    : refused("still-working", `${obstacle.text} Try again when "systole status" shows it healthy.`);
+    ? refused("held", text)
+    : refused("still-working", `${text} Try again when "systole status" shows it healthy.`);
 }
 
 /** Bounds the number of steps. */
@@ -248,10 +251,11 @@ class Run {
         continue;
       }
 
-      if (obstacle.isFinal) throw refused("held", obstacle.text);
-      if (obstacle.text !== reported) onProgress?.({ kind: "waiting", text: obstacle.text });
+      const text = problemLine(obstacle.problem);
+      if (obstacle.isFinal) throw refused("held", text);
+      if (text !== reported) onProgress?.({ kind: "waiting", text });
       dueAtMs = undefined;
-      reported = obstacle.text;
+      reported = text;
     }
     throw new SystoleError("still-starting", `This command has stopped waiting. ${reported}`.trim());
   }

@@ -1,5 +1,7 @@
 // The steps of a rolling restart: their order, their edits, and the state that each one needs. No I/O.
 
+import type { Problem } from "../../advice/problem.ts";
+import { restated } from "../../advice/table.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { engineOf, promotedReplicas } from "../../model/cib/replicas.ts";
 import { moveConstraints } from "../../model/edits/move.ts";
@@ -33,10 +35,13 @@ export interface RollingStep {
 
 /** Why the next step cannot begin. */
 export interface Obstacle {
-  readonly text: string;
+  readonly problem: Problem;
   /** Waiting does not help. */
   readonly isFinal: boolean;
 }
+
+export const temporary = (problem: Problem): Obstacle => ({ problem, isFinal: false });
+export const final = (problem: Problem): Obstacle => ({ problem, isFinal: true });
 
 export function subjectOf(now: Snapshot, name: string): Subject {
   const { element, parents } = orThrow(findResource(now.cib, name));
@@ -95,7 +100,7 @@ export function stepOn(now: Snapshot, subject: Subject, node: string): RollingSt
 export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly string[]): Obstacle | undefined {
   const { id, clone, nodes } = subject;
   if (now.partsOf([clone]).some((part) => hasWork(now, part)))
-    return { text: `The cluster is working on "${clone}".`, isFinal: false };
+    return temporary(restated("still-working", `The cluster is working on "${clone}".`));
 
   // A container does not serve without what it has inside.
   const serving = now.primitives.get(id)?.members[0]?.id ?? id;
@@ -103,15 +108,19 @@ export function obstacleOf(now: Snapshot, subject: Subject, restarted: readonly 
     !activitiesOn(now, serving, node).some(isRunning) || activitiesOn(now, clone, node).some(({ failed }) => failed);
   const down = nodes.find(isDown);
   if (down !== undefined)
-    return { text: `"${id}" does not run on ${down}. "systole resource why ${id}" says why.`, isFinal: true };
+    return final(
+      restated("resource-stopped", `"${id}" does not run on ${down}. "systole resource why ${id}" says why.`),
+    );
 
   const unobserved = nodes.find((node) => activitiesOn(now, serving, node).some(({ unknown }) => unknown));
-  if (unobserved !== undefined) return { text: `The state of "${id}" on ${unobserved} is unknown.`, isFinal: false };
+  if (unobserved !== undefined)
+    return temporary(restated("remote-unobserved", `The state of "${id}" on ${unobserved} is unknown.`));
 
   // A primary is degraded because of its replicas, which tell more.
   for (const node of restarted.toReversed()) {
     const reason = degradationOn(now, subject, node);
-    if (reason !== undefined) return { text: `"${id}" is degraded on ${node}. ${reason}`.trim(), isFinal: false };
+    if (reason !== undefined)
+      return temporary(restated("resource-degraded", `"${id}" is degraded on ${node}. ${reason}`.trim()));
   }
   return undefined;
 }

@@ -1,7 +1,10 @@
 // Checks a running cluster, with the code of this release, before the connected node restarts with that release.
-// It changes nothing. See docs/internals/findings.md.
+// It changes nothing. See docs/internals/problems.md.
 
+import { problemsIn } from "../../advice/checks/all.ts";
+import { blocks, merged, needsAction, type Problem, problemParagraph } from "../../advice/problem.ts";
 import { statusOfReport } from "../../advice/status/status-of-report.ts";
+import { releasedCode, rulesOf } from "../../advice/table.ts";
 import { MIN_MEMBER_LEVEL, PREVIOUS_RELEASE } from "../../kernel/release.ts";
 import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 import { releaseVersion } from "../../os/version.ts";
@@ -9,10 +12,10 @@ import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { membersBelow, refuseOlderNodes } from "../older-nodes.ts";
 import { QUERY_TIMEOUT_MS } from "../timeouts.ts";
-import { absenceFindings, stateFindings } from "./cluster.ts";
-import { planFindings, verifyFindings } from "./configuration.ts";
-import { nodeFindings } from "./node.ts";
-import type { UpgradeReport } from "./types.ts";
+import { absenceProblems, unfinishedWork } from "./cluster.ts";
+import { planProblems, verifyProblems } from "./configuration.ts";
+import { restartProblems } from "./node.ts";
+import type { UpgradeFinding, UpgradeReport } from "./types.ts";
 
 export interface UpgradeOptions {
   /** The configuration file of the connected node, on this machine. Default: the standard path. */
@@ -40,15 +43,31 @@ export async function checkUpgrade(
     .filter(({ local, version = "" }) => releaseVersion(local ? report.node.version : version) !== release)
     .map(({ name }) => name);
 
-  const findings = [
-    ...stateFindings(report, status),
-    ...planFindings(report.cib),
-    ...(await verifyFindings(report.cib)),
-    ...(await nodeFindings(connection, report, config)),
+  const all = [
+    ...merged(problemsIn({ report, status }), await restartProblems(connection, report, config)),
+    ...unfinishedWork(report, status),
+    ...planProblems(report.cib),
+    ...(await verifyProblems(report.cib)),
+    ...(remaining.includes(report.node.name) ? await absenceProblems(connection, report) : []),
   ];
-  if (remaining.includes(report.node.name)) findings.push(...(await absenceFindings(connection, report)));
 
-  findings.sort((left, right) => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity));
-  const ok = findings.every(({ severity }) => severity !== "blocker");
-  return { ok, node: report.node.name, release, remaining, findings };
+  const rank = (found: Problem) => SEVERITIES.indexOf(severityOf(found));
+  const problems = all.filter(concernsUpgrade).sort((left, right) => rank(left) - rank(right));
+  const ok = !problems.some(blocks("upgrade"));
+  return { ok, node: report.node.name, release, remaining, findings: problems.map(findingOf), problems };
+}
+
+/** Other advice is as true before the upgrade as after it, so it is left to `doctor`. */
+function concernsUpgrade(found: Problem): boolean {
+  return blocks("upgrade")(found) || needsAction(found) || rulesOf(found).concernsUpgrade === true;
+}
+
+function severityOf(found: Problem): UpgradeFinding["severity"] {
+  if (blocks("upgrade")(found)) return "blocker";
+  return found.level === 0 && found.isBenign ? "unchecked" : "warning";
+}
+
+function findingOf(found: Problem): UpgradeFinding {
+  const command = found.command ?? (found.level > 0 ? "systole status" : undefined);
+  return { severity: severityOf(found), code: releasedCode(found), text: problemParagraph(found), command };
 }

@@ -1,6 +1,9 @@
 // Finds whether the connected node would start with this release, and could manage its services again.
 
 import { missingServices } from "../../advice/checks/configuration/programs.ts";
+import { machineProblem } from "../../advice/checks/machines.ts";
+import type { Problem } from "../../advice/problem.ts";
+import { errorProblem, problem } from "../../advice/table.ts";
 import { childNamed, element } from "../../kernel/cib/element.ts";
 import { readPluginLock } from "../../model/records/plugin-lock.ts";
 import { loadConfig } from "../../node/config/config.ts";
@@ -8,39 +11,36 @@ import { checkNodeConfig } from "../../node/config/plugin-check.ts";
 import { checkMachine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
-import { problemsOf } from "../change/agent-check.ts";
+import { agentDiagnostics } from "../change/agent-check.ts";
 import type { Connection } from "../connection.ts";
 import { activeServices, isLeftOn } from "../left-running.ts";
-import { blocker, type UpgradeFinding, warning } from "./types.ts";
 
-export async function nodeFindings(
-  connection: Connection,
-  report: StatusReport,
-  file: string,
-): Promise<UpgradeFinding[]> {
-  const findings = await missingAgents(connection, report);
+export async function restartProblems(connection: Connection, report: StatusReport, file: string): Promise<Problem[]> {
+  const problems = await missingAgents(connection, report);
 
   try {
     const config = loadConfig(file);
     if (config.self.name !== report.node.name || config.cluster !== report.cluster) {
       const text = `${file} is for node ${config.self.name} of cluster ${config.cluster}. Name the file of ${report.node.name} with --config.`;
-      return [...findings, blocker("config-of-other-node", text)];
+      return [...problems, problem("config-of-other-node", text)];
     }
 
-    for (const { text, command } of await checkMachine(config, report.cib))
-      findings.push(warning("machine", text, command));
+    for (const result of await checkMachine(config, report.cib))
+      problems.push(machineProblem(report.node.name, result));
     await checkNodeConfig(config, readPluginLock(report.cib).plugins);
   } catch (error) {
     if (!(error instanceof SystoleError)) throw error;
-    findings.push(blocker(error.code, error.message));
+    problems.push(errorProblem(error.code, error.message));
   }
-  return findings;
+  return problems;
 }
 
-async function missingAgents(connection: Connection, { cib, node }: StatusReport): Promise<UpgradeFinding[]> {
-  const problems = await problemsOf(connection, childNamed(cib, "configuration") ?? element("configuration"));
+async function missingAgents(connection: Connection, { cib, node }: StatusReport): Promise<Problem[]> {
+  const diagnostics = await agentDiagnostics(connection, childNamed(cib, "configuration") ?? element("configuration"));
   const active = activeServices(cib);
-  return [...problems.filter(({ code }) => code === "plugin-missing"), ...missingServices(cib)]
+  return [...diagnostics.filter(({ code }) => code === "plugin-missing"), ...missingServices(cib)]
     .filter(({ id = "" }) => isLeftOn(active, id, node.name))
-    .map(({ code, id, text }) => blocker(code, `After a restart, this node could not monitor or stop ${id}. ${text}`));
+    .map(({ code, id, text }) =>
+      errorProblem(code, `After a restart, this node could not monitor or stop ${id}. ${text}`),
+    );
 }

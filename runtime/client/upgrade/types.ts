@@ -1,9 +1,11 @@
 // The result of `systole upgrade check`.
 
+import type { Problem } from "../../advice/problem.ts";
+
 export interface UpgradeFinding {
   /** `blocker`: do not restart the node yet. `unchecked`: it may apply, and only the operator can tell. */
   readonly severity: "blocker" | "warning" | "unchecked";
-  /** Listed in docs/upgrade.md, or the code of an error, or of a problem in the status or the configuration. */
+  /** Listed in docs/problems.md, or the code of an error. */
   readonly code: string;
   readonly text: string;
   /** Corrects it, or tells more. It works while nodes run the previous release. */
@@ -20,12 +22,6 @@ export interface UpgradeReport {
   readonly remaining: readonly string[];
   /** Blockers first. */
   readonly findings: readonly UpgradeFinding[];
+  /** The same, as `doctor` lists them. */
+  readonly problems?: readonly Problem[];
 }
-
-function withSeverity(severity: UpgradeFinding["severity"]) {
-  return (code: string, text: string, command?: string): UpgradeFinding => ({ severity, code, text, command });
-}
-
-export const blocker = withSeverity("blocker");
-export const warning = withSeverity("warning");
-export const unchecked = withSeverity("unchecked");

@@ -240,3 +240,10 @@ export function clearEdits(cib: Element, id: string, node?: string): EditResult 
     `"${id}" may run wherever the rest of the configuration allows (deleted: ${ids}).`,
   );
 }
+
+/** The node of the promoted role, or else of the resource. Undefined unless there is exactly one. */
+export function soleHost(status: ClusterStatus, id: string): string | undefined {
+  const primaries = activeHosts(status, id, true);
+  const [node, ...others] = new Set(primaries.length > 0 ? primaries : activeHosts(status, id, false));
+  return others.length === 0 ? node : undefined;
+}

@@ -10,7 +10,7 @@ import { type Definition, definitionOn, primitivesById } from "../../model/recor
 import { untiedUnits } from "../../model/unit-dependencies.ts";
 import { parseBoolean } from "../../model/values/text.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import { familyFindings, familyOf, relationsOf, starterFindings, UNIT_NAME, unitReader } from "./unit-starters.ts";
 
 /** Half of the findings that a health check may have. */
@@ -31,7 +31,7 @@ function unitsOf({ resource: { id: resource, config }, traits, parameters }: Def
   ];
 }
 
-export async function bootFindings(systemctl: Systemctl, cib: Element, node: string): Promise<Finding[]> {
+export async function bootFindings(systemctl: Systemctl, cib: Element, node: string): Promise<MachineResult[]> {
   const moment = momentNow();
   const all = [...primitivesById(configurationAt(cib, moment)).values()]
     .filter(runnableOn(cib, node, moment, "lasting"))
@@ -40,12 +40,12 @@ export async function bootFindings(systemctl: Systemctl, cib: Element, node: str
   const units = all.filter(({ name }) => UNIT_NAME.test(name)).slice(0, MAX_UNITS);
 
   const read = unitReader(systemctl);
-  const findingsOf = async ({ resource, name, isPackaged }: ServiceUnit): Promise<Finding[]> => {
+  const findingsOf = async ({ resource, name, isPackaged }: ServiceUnit): Promise<MachineResult[]> => {
     const family = await familyOf(read, name);
     if (family === undefined) return [];
     if (!isPackaged) {
       const untied = untiedUnits(cib, resource, await relationsOf(read, family), moment);
-      const ofOthers = untied.map((finding): Finding => ({ topic: "cluster", ...finding }));
+      const ofOthers = untied.map((finding): MachineResult => ({ code: "unit-untied", topic: "cluster", ...finding }));
       return [...(await familyFindings(read, family, resource)), ...ofOthers];
     }
 

@@ -14,7 +14,7 @@ import { unescapedField } from "../../os/files/mounts.ts";
 import { fileCall } from "../../os/files/resource-files.ts";
 import { deviceNumber } from "../../os/files/storage.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 
 export const FSTAB = "/etc/fstab";
 
@@ -84,7 +84,12 @@ async function diskNumbers(volumes: readonly Volume[], findDisk: FindDisk): Prom
 }
 
 /** `table`: the content of fstab, decoded as Latin-1. */
-export async function fstabFindings(table: string, findDisk: FindDisk, cib: Element, node: string): Promise<Finding[]> {
+export async function fstabFindings(
+  table: string,
+  findDisk: FindDisk,
+  cib: Element,
+  node: string,
+): Promise<MachineResult[]> {
   const volumes = clusterVolumes(cib, node);
   const entries = entriesIn(table).filter(({ isAutomatic }) => isAutomatic);
   if (volumes.length === 0 || entries.length === 0) return [];
@@ -105,12 +110,12 @@ export async function fstabFindings(table: string, findDisk: FindDisk, cib: Elem
     );
   };
 
-  const findings = entries.flatMap((entry): Finding[] => {
+  const findings = entries.flatMap((entry): MachineResult[] => {
     const volume = volumes.find((one) => isSame(entry, one));
     if (volume === undefined) return [];
 
     const text = `Line ${entry.line} of ${FSTAB} mounts ${entry.source}, so the file system of ${volume.resource} can be mounted outside the cluster's control, or on two nodes. Remove the line, and run "systemctl daemon-reload".`;
-    return [{ topic: "cluster", text, command: `vi +${entry.line} ${FSTAB}` }];
+    return [{ code: "mounted-outside", topic: "cluster", text, command: `vi +${entry.line} ${FSTAB}` }];
   });
   return findings.slice(0, MAX_FINDINGS);
 }

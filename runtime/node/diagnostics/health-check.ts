@@ -11,7 +11,7 @@ import { watchdogUse } from "../../model/watchdog.ts";
 import { runTool } from "../../os/programs/run.ts";
 import { grantedPriority } from "../../os/scheduling-priority.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode, NodeConfig } from "../config/config.ts";
 import { STORE_DIRECTORY } from "../store/store.ts";
 import { freeMiB, LOW_SPACE_MIB } from "./disk-space.ts";
@@ -33,7 +33,7 @@ export type CheckedNode = Pick<
 >;
 
 /** Runs all checks concurrently. Never rejects: a check that fails is omitted. */
-export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+export async function checkMachine(node: CheckedNode, cib: Element): Promise<readonly MachineResult[]> {
   const systemctl = (args: readonly string[]) => output("systemctl", ...args);
   const parts = [
     checkDiskSpace(node.stateDirectory),
@@ -51,27 +51,28 @@ export async function checkMachine(node: CheckedNode, cib: Element): Promise<rea
   return settled.flatMap((part) => (part.status === "fulfilled" ? part.value : []));
 }
 
-function checkPriority({ warnWithoutPriority }: CheckedNode): readonly Finding[] {
+function checkPriority({ warnWithoutPriority }: CheckedNode): readonly MachineResult[] {
   const text = warnWithoutPriority ? grantedPriority()?.problem : undefined;
-  return text === undefined ? [] : [{ topic: "cluster", text, command: "systole status" }];
+  return text === undefined ? [] : [{ code: "priority-denied", topic: "cluster", text, command: "systole status" }];
 }
 
-async function checkFstab({ self }: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+async function checkFstab({ self }: CheckedNode, cib: Element): Promise<readonly MachineResult[]> {
   const { FSTAB, fstabFindings } = await import("./fstab.ts");
   const findDisk = async (tag: string) => (await output("findfs", tag)).trim();
   return await fstabFindings(readFileSync(FSTAB, "latin1"), findDisk, cib, self.name);
 }
 
-async function checkDiskSpace(directory: string): Promise<readonly Finding[]> {
+async function checkDiskSpace(directory: string): Promise<readonly MachineResult[]> {
   const free = await freeMiB(directory);
   if (free >= LOW_SPACE_MIB) return [];
   const text = `Only ${Math.round(free)} MiB are free where ${directory} is. A node whose disk is full leaves the cluster.`;
-  return [{ topic: "space", text, command: `df -h ${directory}` }];
+  return [{ code: "space-low", topic: "space", text, command: `df -h ${directory}` }];
 }
 
-async function checkDiscarded(directory: string): Promise<readonly Finding[]> {
+async function checkDiscarded(directory: string): Promise<readonly MachineResult[]> {
   const names = (await readdir(directory)).filter((name) => name.startsWith(DISCARDED_PREFIX)).sort();
   return names.map((name) => ({
+    code: "changes-discarded",
     topic: "cluster",
     text: `Changes that this node had have been discarded, after a restore or a command with --accept-loss. ${join(directory, name)} has that configuration. Repeat what you need, then delete the file.`,
     command: `systole cib apply ${join(directory, name)} --plan`,
@@ -79,7 +80,7 @@ async function checkDiscarded(directory: string): Promise<readonly Finding[]> {
 }
 
 /** Full-size datagrams must arrive on each link. A peer that does not answer pings yields no finding. */
-async function checkLinks({ self, nodes }: CheckedNode): Promise<readonly Finding[]> {
+async function checkLinks({ self, nodes }: CheckedNode): Promise<readonly MachineResult[]> {
   const paths = nodes
     .filter(({ id }) => id !== self.id)
     .flatMap((peer) =>
@@ -89,7 +90,11 @@ async function checkLinks({ self, nodes }: CheckedNode): Promise<readonly Findin
   return found.flat();
 }
 
-async function checkPathMtu(path: { peer: ConfiguredNode; address: string; own: string }): Promise<readonly Finding[]> {
+async function checkPathMtu(path: {
+  peer: ConfiguredNode;
+  address: string;
+  own: string;
+}): Promise<readonly MachineResult[]> {
   const { peer, address, own } = path;
   const passes = (bytes: number) => {
     const args = ["-n", "-q", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", `${bytes}`, "-I", own, address];
@@ -100,7 +105,7 @@ async function checkPathMtu(path: { peer: ConfiguredNode; address: string; own: 
   };
   if ((await passes(DATAGRAM_BYTES)) || !(await passes(SMALL_BYTES))) return [];
   const text = `Datagrams of ${DATAGRAM_BYTES} bytes do not arrive at ${peer.name} (${address}), and small ones do. The cluster will fail as soon as it sends a large message. Set the same MTU along the whole path.`;
-  return [{ topic: "links", text, command: raiseMtuCommand(own) ?? `tracepath -n ${address}` }];
+  return [{ code: "link-mtu", topic: "links", text, command: raiseMtuCommand(own) ?? `tracepath -n ${address}` }];
 }
 
 /** The command that raises the MTU, if the local interface is the bottleneck. */
@@ -114,11 +119,11 @@ function raiseMtuCommand(own: string): string | undefined {
 }
 
 /** Agents and operators reach nodes by name. */
-async function checkHostNames({ nodes }: CheckedNode): Promise<readonly Finding[]> {
+async function checkHostNames({ nodes }: CheckedNode): Promise<readonly MachineResult[]> {
   const hosts = readFileSync("/etc/hosts", "utf8")
     .split("\n")
     .map((line) => line.replace(/#.*/, "").trim().split(/\s+/));
-  return nodes.flatMap((node): Finding[] => {
+  return nodes.flatMap((node): MachineResult[] => {
     const wrong = nodes.find(
       (other) =>
         other.id !== node.id &&
@@ -129,14 +134,14 @@ async function checkHostNames({ nodes }: CheckedNode): Promise<readonly Finding[
     );
     if (wrong === undefined) return [];
     const text = `In /etc/hosts, the name ${node.name} resolves to an address of ${wrong.name}.`;
-    return [{ topic: "names", text, command: "vi /etc/hosts" }];
+    return [{ code: "host-name-wrong", topic: "names", text, command: "vi /etc/hosts" }];
   });
 }
 
-async function checkWatchdog({ watchdog: { device } }: CheckedNode, cib: Element): Promise<readonly Finding[]> {
+async function checkWatchdog({ watchdog: { device } }: CheckedNode, cib: Element): Promise<readonly MachineResult[]> {
   if (watchdogUse(cib, momentNow()) === undefined || device === undefined || existsSync(device)) return [];
   const text = `The cluster relies on watchdogs, and this machine has no ${device}. Load the driver of its watchdog; softdog is the one that needs no hardware.`;
-  return [{ topic: "watchdog", text, command: "modprobe softdog" }];
+  return [{ code: "watchdog-missing", topic: "watchdog", text, command: "modprobe softdog" }];
 }
 
 /** Rejects if the program fails, is missing or times out. */

@@ -10,7 +10,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Binding, bindingOn, isVirtualIpPlugin, virtualIpsOf } from "../../model/cib/virtual-ips.ts";
 import { runnableOn } from "../../model/records/preflight/targets.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { ConfiguredNode } from "../config/config.ts";
 import { propertyOf } from "./own-unit.ts";
 
@@ -54,7 +54,7 @@ async function keepsAddresses(networkFile: string): Promise<boolean> {
   return KEEPING.test([...text.matchAll(/^\s*KeepConfiguration[ \t]*=[ \t]*(\S*)/gm)].at(-1)?.[1] ?? "");
 }
 
-export async function networkdFindings(cib: Element, self: ConfiguredNode): Promise<Finding[]> {
+export async function networkdFindings(cib: Element, self: ConfiguredNode): Promise<MachineResult[]> {
   const moment = momentNow();
   const configuration = configurationAt(cib, moment);
   const resourceOfDevice = new Map(
@@ -64,7 +64,7 @@ export async function networkdFindings(cib: Element, self: ConfiguredNode): Prom
       .flatMap((resource) => devicesOf(bindingOn(self, resource, configuration)).map((name) => [name, resource.id])),
   );
 
-  const findings: Finding[] = [];
+  const findings: MachineResult[] = [];
   for (const [device, resource] of resourceOfDevice) {
     const file = await networkFileOf(device);
     if (file === "" || (await keepsAddresses(file))) continue;
@@ -72,7 +72,7 @@ export async function networkdFindings(cib: Element, self: ConfiguredNode): Prom
     const directory = `/etc/systemd/network/${basename(file)}.d`;
     const text = `A restart of systemd-networkd, as by an upgrade of systemd, removes the virtual IPs of ${device}. Then ${resource} fails, and what depends on it restarts. Set KeepConfiguration=static for that interface.`;
     const command = `mkdir -p ${directory} && printf '[Network]\\nKeepConfiguration=static\\n' > ${directory}/zz-systole.conf`;
-    findings.push({ topic: "cluster", text, command });
+    findings.push({ code: "address-not-kept", topic: "cluster", text, command });
   }
   return findings;
 }

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { orderingCycle, type Systemctl } from "../../../sdk/systemd/ordering.ts";
 import { hasControlGroups } from "../../os/processes/control-groups.ts";
 import { runTool } from "../../os/programs/run.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { NodeConfig } from "../config/config.ts";
 
 export const COROSYNC_UNIT = "corosync.service";
@@ -44,12 +44,12 @@ export async function isDelegated(): Promise<boolean> {
 }
 
 /** For the node's own process. Only root can run `su`, behind which the fallback can lose a process. */
-export function trackingFindings(): readonly Finding[] {
+export function trackingFindings(): readonly MachineResult[] {
   if (hasControlGroups() || process.geteuid?.() !== 0) return [];
 
   const text =
     "This node tracks the processes of its services by marks, because it has no delegated control group of version 2. A stop can miss a process that has detached behind su. Run the node in its systemd unit, with Delegate set.";
-  return [{ topic: "limits", text, command: "systemctl status systole" }];
+  return [{ code: "tracking-by-marks", topic: "limits", text, command: "systemctl status systole" }];
 }
 
 /** The settings of this unit that endanger services. */
@@ -57,7 +57,7 @@ export async function unitFindings(
   systemctl: Systemctl,
   name: string | undefined,
   needsCorosync = false,
-): Promise<readonly Finding[]> {
+): Promise<readonly MachineResult[]> {
   if (name === undefined) return [];
 
   const [properties, cycle] = await Promise.all([
@@ -66,39 +66,44 @@ export async function unitFindings(
   ]);
   const value = (property: string) => propertyOf(properties, property);
 
-  const findings: Finding[] = [];
+  const findings: MachineResult[] = [];
   // A node that was started by hand runs in the unit of another service, such as sshd.
   if (name.startsWith("systole") && ["disabled", "enabled-runtime", "linked"].includes(value("UnitFileState"))) {
     const text = `The unit ${name} does not start at boot, so after a reboot or a fence this node stays out of the cluster.`;
-    findings.push({ topic: "cluster", text, command: `systemctl enable ${name}` });
+    findings.push({ code: "boot-disabled", topic: "cluster", text, command: `systemctl enable ${name}` });
   }
   if (["control-group", "mixed"].includes(value("KillMode"))) {
     const text = `The unit ${name} has KillMode=${value("KillMode")}: when the node exits, systemd kills its services, too. Set KillMode=process.`;
-    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+    findings.push({ code: "unit-setting", topic: "limits", text, command: `systemctl edit ${name}` });
   }
   if (["stop", "kill"].includes(value("OOMPolicy"))) {
     const text = `The unit ${name} has OOMPolicy=${value("OOMPolicy")}: when memory is short, systemd kills the node with all its services. Set OOMPolicy=continue.`;
-    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+    findings.push({ code: "unit-setting", topic: "limits", text, command: `systemctl edit ${name}` });
   }
   if (Number(value("TasksMax")) < MIN_TASKS && value("TasksMax") !== "") {
     const text = `The node and its services may have ${value("TasksMax")} tasks together. With more, services fail to start.`;
-    findings.push({ topic: "limits", text, command: `systemctl set-property ${name} TasksMax=infinity` });
+    findings.push({
+      code: "unit-setting",
+      topic: "limits",
+      text,
+      command: `systemctl set-property ${name} TasksMax=infinity`,
+    });
   }
 
   const missing = PREREQUISITES.filter((unit) => !value("After").split(" ").includes(unit));
   if (missing.length > 0 && value("After") !== "") {
     const text = `At a shutdown, systemd can stop file systems or Corosync while services still need them. Add to the unit ${name}: After=${missing.join(" ")}`;
-    findings.push({ topic: "limits", text, command: `systemctl edit ${name}` });
+    findings.push({ code: "unit-setting", topic: "limits", text, command: `systemctl edit ${name}` });
   }
 
   if (needsCorosync && name.startsWith("systole") && !value("PartOf").split(" ").includes(COROSYNC_UNIT)) {
     const text = `A restart of Corosync, as by its upgrade, gets this node fenced. Add to the unit ${name}: PartOf=${COROSYNC_UNIT}`;
-    findings.push({ topic: "cluster", text, command: `systemctl edit ${name}` });
+    findings.push({ code: "unit-setting", topic: "cluster", text, command: `systemctl edit ${name}` });
   }
 
   if (cycle !== undefined) {
     const text = `Units are ordered in a cycle: ${cycle}. At a shutdown, systemd can then unmount file systems under running services. Remove one of these orders.`;
-    findings.push({ topic: "limits", text, command: `systemd-analyze verify ${name}` });
+    findings.push({ code: "unit-setting", topic: "limits", text, command: `systemd-analyze verify ${name}` });
   }
 
   return findings;

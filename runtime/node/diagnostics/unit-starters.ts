@@ -16,7 +16,7 @@ import {
   unitProperty,
 } from "../../../sdk/systemd/properties.ts";
 import type { UnitRelations } from "../../model/unit-dependencies.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 
 const STARTED_BY = ["WantedBy", "RequiredBy", "BoundBy", "UpheldBy", "TriggeredBy"];
 const PROPERTIES = [STATE_PROPERTIES, ...STARTED_BY, "Restart,TimeoutStartUSec,TimeoutStopUSec"].join(",");
@@ -61,7 +61,7 @@ function isLiveStarter(starter: ShownUnit, unit: ShownUnit): boolean {
 }
 
 /** `chain`: a member of the family, then each unit that starts the previous one. */
-function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", resource: string): Finding {
+function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", resource: string): MachineResult {
   const [member = "", ...starters] = chain.map(idOf);
   const enabled = chain.findLast((unit) => unitProperty(unit, "UnitFileState") === "enabled");
   const cause = when === "running" || enabled === undefined ? (starters.at(-1) ?? member) : idOf(enabled);
@@ -69,6 +69,7 @@ function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", res
 
   if (when === "boot" && cause === member && enabled !== undefined)
     return {
+      code: "started-outside",
       topic: "cluster",
       text: `${member} starts at boot, ${risk}. Disable the unit.`,
       command: `systemctl disable ${member}`,
@@ -77,13 +78,13 @@ function startFinding(chain: readonly ShownUnit[], when: "boot" | "running", res
   const subject = when === "boot" ? `${cause} starts at boot, and` : `${cause} is active, and`;
   if (TRIGGER.test(cause)) {
     const text = `${subject} can start ${member}, ${risk}. Disable and stop it.`;
-    return { topic: "cluster", text, command: `systemctl disable --now ${cause}` };
+    return { code: "started-outside", topic: "cluster", text, command: `systemctl disable --now ${cause}` };
   }
 
   const isEnabled = when === "boot" && enabled !== undefined;
   const text = `${subject} starts ${member}, ${risk}. ${isEnabled ? "Disable it, or remove" : "Remove"} that dependency.`;
   const command = isEnabled ? `systemctl disable ${cause}` : `systemctl list-dependencies --reverse ${member}`;
-  return { topic: "cluster", text, command };
+  return { code: "started-outside", topic: "cluster", text, command };
 }
 
 /** Follows the dependents of the family, breadth first, except the `skipped` ones. */
@@ -92,8 +93,8 @@ export async function starterFindings(
   family: Family,
   resource: string,
   skipped: readonly string[] = [],
-): Promise<Finding[]> {
-  const findings: Finding[] = [];
+): Promise<MachineResult[]> {
+  const findings: MachineResult[] = [];
   const seen = new Set([...membersOf(family).map(idOf), ...skipped]);
   const chains = membersOf(family).map((unit) => ({ unit, chain: [unit] }));
 
@@ -113,7 +114,7 @@ export async function starterFindings(
 }
 
 /** A drop-in whose name sorts after the cluster's has the last word. */
-async function restartFindings(unit: ShownUnit, resource: string): Promise<Finding[]> {
+async function restartFindings(unit: ShownUnit, resource: string): Promise<MachineResult[]> {
   const restart = unitProperty(unit, "Restart");
   const later = listProperty(unit, "DropInPaths").filter((path) => basename(path) > DROP_INS.resource);
 
@@ -121,19 +122,19 @@ async function restartFindings(unit: ShownUnit, resource: string): Promise<Findi
     if (!/^\s*Restart\s*=/m.test(await readFile(path, "utf8").catch(() => ""))) continue;
 
     const text = `${path} sets Restart=${restart}, which overrides the cluster's Restart=no. systemd then restarts ${idOf(unit)}, and the cluster may miss the failures of ${resource}. Remove that line.`;
-    return [{ topic: "cluster", text, command: `vi ${path}` }];
+    return [{ code: "restarted-outside", topic: "cluster", text, command: `vi ${path}` }];
   }
   return [];
 }
 
 /** A target or a one-shot unit has no process of its own, so the services that it starts are what the resource runs. */
-async function uncoveredFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
+async function uncoveredFindings(read: ReadUnits, family: Family, resource: string): Promise<MachineResult[]> {
   const { main } = family;
   if (!idOf(main).endsWith(".target") && unitProperty(main, "Type") !== "oneshot") return [];
 
   const covered = membersOf(family).map(idOf);
   const names = pulledInBy([main]).filter((name) => name.endsWith(".service") && !covered.includes(name));
-  const findings: Finding[] = [];
+  const findings: MachineResult[] = [];
 
   for (const unit of await read(names)) {
     const isDaemon = unitProperty(unit, "LoadState") === "loaded" && unitProperty(unit, "Type") !== "oneshot";
@@ -142,7 +143,7 @@ async function uncoveredFindings(read: ReadUnits, family: Family, resource: stri
     if ((await starterFindings(read, { main: unit, parts: [] }, resource, covered)).length > 0) continue;
 
     const text = `${idOf(main)} starts ${idOf(unit)}, but does not stop it. So ${resource} does not monitor it, and leaves it running after a move. If it belongs to the service, add PartOf=${idOf(main)} to its section [Unit].`;
-    findings.push({ topic: "cluster", text, command: `systemctl edit ${idOf(unit)}` });
+    findings.push({ code: "unit-uncovered", topic: "cluster", text, command: `systemctl edit ${idOf(unit)}` });
   }
   return findings;
 }
@@ -153,7 +154,7 @@ export async function relationsOf(read: ReadUnits, family: Family): Promise<Unit
   return { pulledIn: pulledInBy([...members, ...(await readTriggered(read, family))]), pulledBy };
 }
 
-export async function familyFindings(read: ReadUnits, family: Family, resource: string): Promise<Finding[]> {
+export async function familyFindings(read: ReadUnits, family: Family, resource: string): Promise<MachineResult[]> {
   const restarts = await Promise.all(membersOf(family).map((unit) => restartFindings(unit, resource)));
   return [
     ...(await starterFindings(read, family, resource)),

@@ -2,18 +2,20 @@
 
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { epochMs } from "../../os/clock.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
+import type { RpcParams } from "../../protocol/peer/rpc.ts";
 import type { PeerRpc } from "./peer-rpc.ts";
 
 export function serveHealthCheck(
   rpc: PeerRpc,
   version: string,
-  check: (asksScripts: boolean) => Promise<readonly Finding[]>,
+  check: (asksScripts: boolean) => Promise<readonly MachineResult[]>,
   clock = epochMs,
 ): void {
-  rpc.serve("checkup", async ({ asksScripts = false }) => {
+  rpc.serve("checkup", async ({ asksScripts = false, wantsCodes = false }) => {
     const heardEpochMs = clock();
-    const findings = await check(asksScripts);
+    const results = await check(asksScripts);
+    const findings = wantsCodes ? results : results.map(({ code: _, ...result }) => result);
     return { version, findings, heardEpochMs, saidEpochMs: clock() };
   });
 }
@@ -29,12 +31,16 @@ export function clockOffsetMs(
   return atLeast > 0 ? atLeast : Math.min(0, atMost);
 }
 
-/** Sorted by node id. `askingScripts`: the members that also ask scripts for stray copies. */
-export function collectHealthChecks(rpc: PeerRpc, clock = epochMs, askingScripts: readonly NodeId[] = []) {
+/** Sorted by node id. */
+export function collectHealthChecks(
+  rpc: PeerRpc,
+  clock = epochMs,
+  paramsFor = (_: NodeId): RpcParams<"checkup"> => ({}),
+) {
   return Promise.all(
     rpc.members.map(async (from) => {
       const sentMs = clock();
-      const result = await rpc.call(from, "checkup", askingScripts.includes(from) ? { asksScripts: true } : {});
+      const result = await rpc.call(from, "checkup", paramsFor(from));
       if (result === undefined) return { from };
       const clockAheadMs = from === rpc.self ? 0 : clockOffsetMs(sentMs, result, clock());
       return { from, answer: { version: result.version, findings: result.findings, clockAheadMs } };

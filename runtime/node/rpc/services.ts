@@ -7,7 +7,7 @@ import type { Log } from "../../os/log.ts";
 import { thisMachine } from "../../os/machine-identity.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
 import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
@@ -32,7 +32,7 @@ export interface RpcServiceDeps {
   readonly log: Log;
   readonly version: string;
   readonly cib: () => Element;
-  readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly Finding[]>;
+  readonly checkHealth: (cib: Element, asksScripts: boolean) => Promise<readonly MachineResult[]>;
   readonly nodeReport: (cib: Element) => Promise<readonly NodeReportFile[]>;
   readonly readPowers: () => Promise<readonly PowerReading[]>;
   readonly requestAgent: (request: AgentRequest) => Promise<RequestOutcome>;

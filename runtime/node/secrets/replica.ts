@@ -22,7 +22,7 @@ import {
 } from "../../model/records/cluster-secrets.ts";
 import { poll } from "../../os/poll.ts";
 import type { PluginHost, SecretLookup } from "../../plugin-host/contracts.ts";
-import type { Finding } from "../../protocol/peer/health-check.ts";
+import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { RpcResult } from "../../protocol/peer/rpc.ts";
 import { SECRETS_PER_RESPONSE, type Secret } from "../../protocol/peer/secrets.ts";
 import type { PeerRpc } from "../rpc/peer-rpc.ts";
@@ -120,20 +120,20 @@ export class SecretReplica {
   }
 
   /** For the health check. */
-  get findings(): Finding[] {
+  get findings(): MachineResult[] {
     const { cib } = this.#deps.host;
     const missing = [...secretUsers(cib).keys()].filter((name) => !this.#isStored(name));
-    const secrets = missing.map((name): Finding => {
+    const secrets = missing.map((name): MachineResult => {
       const text = this.has(name)
         ? `${secretReference(name)} is not on this node's disk.`
         : this.#describeMissing(name);
-      return { topic: "cluster", text, command: setCommand(name) };
+      return { code: "secret-missing", topic: "cluster", text, command: setCommand(name) };
     });
 
     const keyless = [...remoteKeyRecords(cib).keys()].filter((node) => !this.#isStored(remoteKeyName(node)));
-    const keys = keyless.map((node): Finding => {
+    const keys = keyless.map((node): MachineResult => {
       const text = `The key of the remote node ${node} is not on this node's disk.`;
-      return { topic: "cluster", text, command: `systole remote invite ${node}` };
+      return { code: "secret-missing", topic: "cluster", text, command: `systole remote invite ${node}` };
     });
     return [...secrets, ...keys].slice(0, MAX_FINDINGS);
   }

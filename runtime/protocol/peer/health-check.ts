@@ -1,24 +1,48 @@
 // Schemas of the health check behind `systole doctor`.
 
 import * as Type from "typebox";
+import { TopicSchema } from "../../model/status/problem-schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { Infer } from "../../services/wire/fields.ts";
 
+/** The keys of their rows in runtime/advice/table/machines.ts. */
+export type MachineCode =
+  | "address-not-kept"
+  | "boot-disabled"
+  | "changes-discarded"
+  | "host-name-wrong"
+  | "link-mtu"
+  | "mounted-outside"
+  | "observer-failed"
+  | "pair-without-quorum"
+  | "priority-denied"
+  | "restarted-outside"
+  | "secret-missing"
+  | "space-low"
+  | "started-outside"
+  | "tracking-by-marks"
+  | "unit-setting"
+  | "unit-uncovered"
+  | "unit-untied"
+  | "watchdog-missing";
+
 /** A present or imminent problem of a machine. */
-export const findingSchema = closed({
-  topic: Type.Enum(["clock", "links", "limits", "names", "space", "version", "watchdog", "cluster"]),
+export const machineResultSchema = closed({
+  code: Type.Optional(Type.String({ maxLength: 64, description: "Absent below feature level 8." })),
+  topic: TopicSchema,
   /** The problem and its consequence. */
   text: Type.String({ maxLength: 4_096 }),
   /** Fixes or locates the problem, when run on that machine. */
   command: Type.String({ maxLength: 4_096 }),
 });
-export type Finding = Infer<typeof findingSchema>;
+export type ReceivedResult = Infer<typeof machineResultSchema>;
+export type MachineResult = ReceivedResult & { readonly code: MachineCode };
 
 const name = Type.String({ maxLength: 256 });
 export const unitRequest = { unit: name, resource: name };
 /** The timeouts are the longest finite ones of the unit and its parts. */
 export const unitInspectionSchema = closed({
-  findings: Type.Array(findingSchema, { maxItems: 1_024 }),
+  findings: Type.Array(machineResultSchema, { maxItems: 1_024 }),
   /** The units that their start brings up, and the loaded ones whose start brings them up. */
   pulledIn: Type.Array(name),
   pulledBy: Type.Array(name),
@@ -33,7 +57,7 @@ export const healthCheckSchema = closed({
   answer: Type.Optional(
     closed({
       version: Type.String(),
-      findings: Type.Array(findingSchema),
+      findings: Type.Array(machineResultSchema),
       /** Smallest clock offset that network delay cannot explain. Negative if that node's clock is behind. */
       clockAheadMs: Type.Number(),
     }),

@@ -16,7 +16,7 @@ import { activitySchema } from "./activity.ts";
 import { agentRequestSchema } from "./agent-requests.ts";
 import { bundleSchema, sha512, trialSchema } from "./bundle.ts";
 import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
-import { findingSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
+import { machineResultSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
 import { nodeReportSchema } from "./node-report.ts";
@@ -105,13 +105,13 @@ const METHODS = {
   powers: { params: {}, result: powers, timeoutMs: POWER_CHECK_TIMEOUT_MS + TRANSIT_MS, isDiagnostic: true },
   /** Runs the health check. The timeout is several times that of the programs it starts. */
   checkup: {
-    params: { asksScripts: Type.Optional(Type.Boolean()) },
+    params: { asksScripts: Type.Optional(Type.Boolean()), wantsCodes: Type.Optional(Type.Boolean()) },
     result: {
       /** When the request arrived and when the response left, by the peer's clock. */
       heardEpochMs: epochMs,
       saidEpochMs: epochMs,
       version: Type.String({ maxLength: 64 }),
-      findings: Type.Array(findingSchema, { maxItems: 1_024 }),
+      findings: Type.Array(machineResultSchema, { maxItems: 1_024 }),
     },
     timeoutMs: 15_000,
     isDiagnostic: true,

@@ -27,6 +27,7 @@ export const topology = defineQuery(none, async ({ connection }) => {
 
 /** Has every node read real fence devices, so a view must not repeat it on each change. */
 export const fencingReadiness = defineQuery(none, async ({ connection }) => {
-  const { epochMs, ratings, board } = await rateFencing(connection);
+  const { report, ratings, board } = await rateFencing(connection);
+  const { epochMs } = report;
   return { epochMs, nodes: ratings, silent: board.silent };
 });

@@ -5,29 +5,29 @@ import { childrenNamed, type Element, element, withChildren } from "../../../ker
 import { filterChildren } from "../../../model/cib/sections.ts";
 import { ITEMS_PER_STEP, type Steps } from "../../../model/steps.ts";
 import { checkIneffective } from "../../../model/validate/ineffective.ts";
-import { Problems } from "../../../model/validate/problem.ts";
+import { type Problem, Problems } from "../../../model/validate/problem.ts";
 import { surveyConfiguration } from "../../../model/validate/structure.ts";
 
 /** Cached, because every status needs it. */
-const known = new WeakMap<Element, readonly string[]>();
+const known = new WeakMap<Element, readonly Problem[]>();
 /** Section children known to be free of such problems, regardless of their siblings. */
 const sound = new WeakSet<Element>();
 
-export function* ineffectiveSettings(configuration: Element): Steps<readonly string[]> {
+export function* ineffectiveSettings(configuration: Element): Steps<readonly Problem[]> {
   const remembered = known.get(configuration);
   if (remembered !== undefined) return remembered;
   const sections: Element[] = [];
   for (const section of configuration.children) sections.push(yield* withoutSound(section));
-  const texts = textsOf(sections);
-  known.set(configuration, texts);
-  return texts;
+  const diagnostics = diagnose(sections);
+  known.set(configuration, diagnostics);
+  return diagnostics;
 }
 
 function* withoutSound(section: Element): Steps<Element> {
   const unknown = section.children.filter((child) => !sound.has(child) && !sharesOperations(child));
   for (let at = 0; at < unknown.length; at += ITEMS_PER_STEP) {
     const some = unknown.slice(at, at + ITEMS_PER_STEP);
-    if (textsOf([withChildren(section, some)]).length === 0) for (const child of some) sound.add(child);
+    if (diagnose([withChildren(section, some)]).length === 0) for (const child of some) sound.add(child);
     yield;
   }
   return filterChildren(section, (child) => !sound.has(child));
@@ -40,12 +40,12 @@ function sharesOperations(one: Element): boolean {
   return one.attributes["template"] !== undefined && childrenNamed(one, "operations").length > 0;
 }
 
-function textsOf(sections: readonly Element[]): string[] {
+function diagnose(sections: readonly Element[]): Problem[] {
   const problems = new Problems("errors");
   const above = { parent: undefined, name: "cib", id: undefined };
   checkIneffective(
     surveyConfiguration(element("configuration", {}, sections), above, new Problems("errors")),
     problems,
   );
-  return problems.list().map((problem) => problem.text);
+  return problems.list();
 }

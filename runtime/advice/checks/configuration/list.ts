@@ -1,5 +1,5 @@
 // The one list of the checks of a configuration, behind every change, `cib verify` and `doctor`. The check of agents
-// and parameters is apart, because a node makes it. See docs/internals/findings.md.
+// and parameters is apart, because a node makes it. See docs/internals/problems.md.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { ProblemCode } from "../../../kernel/error-codes.ts";
@@ -21,6 +21,18 @@ export type Depth = "options" | "definitions" | "all";
 
 /** The place of a finding whose text names its subject. */
 export const UNPLACED = { element: "configuration", path: "/cib/configuration" };
+
+/** Words a diagnostic with its place in a file. */
+export type Format = (diagnostic: Problem<string>) => string;
+
+export function placedText(diagnostic: Problem<string>, format: Format): string {
+  return diagnostic.path === UNPLACED.path ? diagnostic.text : format(diagnostic);
+}
+
+/** One of `ignoredOptions`. A running cluster has these as the problem `setting-unused`. */
+export function isIgnoredOption({ code, path }: Problem<string>): boolean {
+  return code === "unknown-option" && path === UNPLACED.path;
+}
 
 export async function configurationFindings(cib: Element, moment: Moment, depth: Depth = "all"): Promise<Finding[]> {
   const options = ignoredOptions(configurationAt(cib, moment)).map(

@@ -16,7 +16,7 @@ import { unusedSettings } from "./unused.ts";
 
 export function* settingProblems(cib: Element, moment: Moment, plugins: PluginsStatus | undefined): Steps<Problem[]> {
   const written = childNamed(cib, "configuration") ?? cib;
-  const ineffective = new Set(yield* ineffectiveSettings(written));
+  const ineffective = new Set((yield* ineffectiveSettings(written)).map(({ text }) => text));
   const cycles = yield* cycleWarnings(written);
 
   const configuration = configurationAt(cib, moment);

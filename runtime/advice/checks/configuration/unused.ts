@@ -45,6 +45,12 @@ export const unusedSettings = cachedPerConfiguration((configuration): readonly s
   ...ignoredCapacities(configuration),
 ]);
 
+/** The rest of `settingsWithoutEffect`. */
+export function harmlessSettings(configuration: Configuration): string[] {
+  const properties = ignoredProperties(configuration).filter(([name]) => !MISLEADING_PROPERTIES.has(name));
+  return [...properties.map(propertyText), ...ignoredMetaAttributes(configuration)];
+}
+
 /** `settingsWithoutEffect` without the capacities, of which the validation warns. */
 export const ignoredOptions = cachedPerConfiguration((configuration): readonly string[] => [
   ...dormantProperties(configuration),

@@ -1,5 +1,6 @@
 // Output of --plan and --dry-run for the commands that replace the whole configuration.
 
+import { problemLine } from "../../../advice/problem.ts";
 import type { Change } from "../../../client/change/change.ts";
 import { denialWarnings } from "../../../client/change/permission.ts";
 import type { CibPair } from "../../../client/change/types.ts";
@@ -22,6 +23,6 @@ export async function printDryRun(io: CliIo, flags: ChangeOptions, change: Chang
   const { lines, data } = preview ? await renderPreview(io, preview) : { lines: diff.lines, data: {} };
   const report = { changes: diff.plain, warnings, ...data, interruptions: preview?.interruptions };
   const text = `Nothing was changed (${flags.plan ? "--plan" : "--dry-run"}).`;
-  const shown = [...(warnings ?? []), ...denialWarnings(preview?.denial), ...lines];
+  const shown = [...(warnings ?? []), ...denialWarnings(preview?.denial).map(problemLine), ...lines];
   printResult(io, flags, { ...report, changed: false, version: draft.version }, text, shown);
 }

@@ -1,5 +1,7 @@
 // Output of `systole compare`: the differences of each service between two nodes.
 
+import { comparisonProblems } from "../../../advice/checks/evidence.ts";
+import { needsAction } from "../../../advice/problem.ts";
 import type { Comparison } from "../../../advice/standbys/comparisons.ts";
 import {
   acceptDifferences,
@@ -8,10 +10,11 @@ import {
   type IntendedDifferences,
 } from "../../../client/diagnostics/compare.ts";
 import { commandLine } from "../../../model/command-line.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { abridged, counted } from "../../../model/values/wording.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { printable, type RenderOptions, wrap } from "../../render/text.ts";
+import { type RenderOptions, wrap } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
 import { type ChangeOptions, withClient } from "../../session.ts";
 
@@ -38,8 +41,9 @@ export async function runCompare(
   }
 
   const report = await withClient(io, flags, (session) => compareFiles(session, id));
-  const ok = !report.comparisons.some(({ differences }) => differences.some(({ severity }) => severity === "fault"));
-  io.out(`${flags.json ? JSON.stringify({ ok, ...report }) : reportLines(report, renderOptions(io)).join("\n")}\n`);
+  const problems = comparisonProblems(report.comparisons);
+  const ok = !problems.some(needsAction);
+  io.out(asLines(flags.json ? [JSON.stringify({ ok, ...report, problems })] : reportLines(report, renderOptions(io))));
   if (!ok) throw refused("findings", "");
 }
 
@@ -49,7 +53,7 @@ function reportLines({ comparisons, notCompared }: ComparisonReport, screen: Ren
   const all = comparisons.flatMap(({ resource, differences }) => differences.map((found) => ({ resource, ...found })));
   const remedies = REMEDIES.flatMap(([severity, condition, flag]) => {
     const first = all.find((found) => found.severity === severity && !HAS_NO_FLAG.includes(found.code));
-    return first ? printable(`${condition}: ${commandLine("compare", first.resource, flag, first.path)}`) : [];
+    return first ? `${condition}: ${commandLine("compare", first.resource, flag, first.path)}` : [];
   });
   const damaged = all.find(({ code }) => code === "damaged");
   if (damaged !== undefined) {

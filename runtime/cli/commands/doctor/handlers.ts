@@ -1,48 +1,63 @@
-// `systole doctor`: prints the findings of the health check.
+// `systole doctor`: prints all problems of the cluster.
 
 import { readinessLines } from "../../../advice/forecast/readiness.ts";
 import { differenceTexts } from "../../../advice/forecast/readiness-evidence.ts";
-import { type Checkup, checkHealthOffline, checkup, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
+import { type Problem, problemLine } from "../../../advice/problem.ts";
+import { rulesOf } from "../../../advice/table.ts";
+import { type Checkup, checkup, checkupOffline, type NodeFinding } from "../../../client/diagnostics/doctor.ts";
+import { groupBy } from "../../../kernel/objects.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { hasCode, refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
 export interface DoctorOptions extends SessionOptions {
   readonly config: string;
+  readonly devices: boolean;
 }
 
+/** The members of `--json` that have the advice as texts, in the order in which it is printed. */
+const LISTS = ["mistakes", "fencingRisks", "deprecations", "unused"] as const;
+
 export async function runDoctor(io: CliIo, options: DoctorOptions): Promise<void> {
-  const {
-    findings,
-    readiness,
-    warnings = [],
-    deprecations = [],
-    unused = [],
-    fencingRisks = [],
-    mistakes = [],
-  } = await withClient(io, options, checkup).catch(async (error): Promise<Checkup> => {
-    if (isDown(error)) return { findings: await checkHealthOffline(error, options.config) };
+  const run = withClient(io, options, (session) => checkup(session, { readsDevices: options.devices }));
+  const result = await run.catch((error: unknown) => {
+    if (isDown(error)) return checkupOffline(error, options.config);
     throw error;
   });
 
+  const { findings, readiness, problems } = result;
+  const ok = findings.length === 0;
+  const report = { ok, findings, readiness, ...Object.fromEntries(adviceLists(problems)), problems };
+  io.out(asLines(options.json ? [JSON.stringify(report)] : reportLines(result)));
+  if (!ok) throw refused("findings", "");
+}
+
+function adviceLists(problems: readonly Problem[]): [list: string, texts: string[]][] {
+  const advice = problems.filter(({ level, isBenign }) => level === 0 && !isBenign);
+  const byList = groupBy(advice, (found) => rulesOf(found).list ?? "mistakes");
+  return LISTS.flatMap((list) => {
+    const texts = byList.get(list)?.map(problemLine);
+    return texts === undefined ? [] : [[list, texts]];
+  });
+}
+
+function reportLines({ problems, findings, readiness }: Checkup): string[] {
+  const expected = problems.filter(({ level, isBenign }) => level > 0 && isBenign).map(problemLine);
+  const advice = adviceLists(problems).flatMap(([, texts]) => texts);
   const caveats = readiness === undefined || readiness.verdict === "survives" ? [] : readinessLines(readiness);
-  const advice = [...mistakes, ...fencingRisks, ...deprecations, ...unused];
   const allClear =
-    caveats.length + warnings.length + advice.length === 0 ? "No problems found." : "No fault was found.";
-  const notes = warnings.map((text) => `Note: ${text}`);
-  const lines = [
-    ...(findings.length === 0 ? [allClear, ...notes] : findings.flatMap(findingLines)),
-    ...differenceTexts(readiness?.evidence).map((text) => `Note: ${text}`),
+    expected.length + advice.length + caveats.length === 0 ? "No problems found." : "No fault was found.";
+
+  // The differences of files can be many, so they are abridged.
+  const notes = problems.filter(({ level, isBenign, code }) => level === 0 && isBenign && code !== "files-differ");
+  return [
+    ...(findings.length === 0 ? [allClear] : findings.flatMap(findingLines)),
+    ...[...expected, ...differenceTexts(readiness?.evidence)].map((text) => `Note: ${text}`),
     ...advice.map((text) => `Warning: ${text}`),
     ...caveats.map(({ text }) => text),
+    ...notes.flatMap((note) => [`Note: ${problemLine(note)}`, ...(note.command ? [`    ${note.command}`] : [])]),
   ];
-
-  const lists = Object.entries({ deprecations, unused, fencingRisks, mistakes }).filter(([, list]) => list.length > 0);
-  const report = { ok: findings.length === 0, findings, readiness, ...Object.fromEntries(lists) };
-  if (options.json) io.out(`${JSON.stringify(report)}\n`);
-  else io.out(`${lines.map(printable).join("\n")}\n`);
-  if (findings.length > 0) throw refused("findings", "");
 }
 
 export function findingLines({ node, text, command }: NodeFinding): string[] {

@@ -49,9 +49,15 @@ export async function runConfirm(io: CliIo, options: FenceFlags, name: string): 
 
 export async function showFencing(io: CliIo, options: SessionOptions): Promise<void> {
   const rated = await withClient(io, options, rateFencing);
-  io.out(asLines(options.json ? [JSON.stringify(rated.board)] : statusLines(rated)));
+  io.out(asLines(options.json ? [JSON.stringify(await reportOf(rated))] : statusLines(rated)));
   const text = "Not every node can be fenced from every other node. Correct the problems listed above.";
   if (!rated.ready) throw refused("not-ready", options.json ? "" : text);
+}
+
+/** The checks are slow to load, and `fence` must be quick. */
+async function reportOf({ board, report, ratings }: RatedFencing) {
+  const { fencingProblems } = await import("../../../advice/checks/all.ts");
+  return { ...board, problems: fencingProblems(report, ratings) };
 }
 
 function statusLines({ board: { nodes, silent }, ratings }: RatedFencing): string[] {

@@ -1,5 +1,6 @@
 // Handler of `resource restart`: of whole resources, of the instances on one node, or rolling.
 
+import { problemLine } from "../../../advice/problem.ts";
 import { denialWarnings } from "../../../client/change/permission.ts";
 import { usage } from "../../../client/errors.ts";
 import * as control from "../../../client/resources/control.ts";
@@ -41,7 +42,7 @@ function restartRolling(io: CliIo, flags: RestartFlags, id: string): Promise<voi
       const preview = await restart.preview(applyOptions(io, flags));
       warnOfVeto(io, flags, preview.veto);
       const data = { changed: false, steps: preview.steps, ...refusalData(preview) };
-      const lines = [...denialWarnings(preview.denial), ...(await stepLines(preview.steps))];
+      const lines = [...denialWarnings(preview.denial).map(problemLine), ...(await stepLines(preview.steps))];
       return printResult(io, flags, data, "Nothing was changed (--plan).", lines);
     }
 

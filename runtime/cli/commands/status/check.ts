@@ -1,10 +1,11 @@
 // `systole status --check`: one line and an exit code, in the format of Nagios plugins.
 
+import type { Problem } from "../../../advice/problem.ts";
 import { countOnline, countRunning, LEVELS, type Level } from "../../../advice/status/check.ts";
 import { checkStatus, type StatusCheck } from "../../../client/diagnostics/check.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { CommandExit, reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
 const MAX_FINDINGS_SHOWN = 5;
@@ -31,7 +32,7 @@ export async function printCheck(io: CliIo, options: SessionOptions): Promise<vo
     `resources_running=${running};;;0;${all}`,
     ...(remotes.all === 0 ? [] : [`remote_nodes_online=${remotes.online};;;0;${remotes.all}`]),
   ].join(" ");
-  printResult(io, options, level, level === 0 ? [good, ...caveat] : texts, performanceData);
+  printResult(io, options, level, level === 0 ? [good, ...caveat] : texts, performanceData, check.problems);
 }
 
 /** A vertical bar starts the performance data, so the text must not contain one. */
@@ -41,12 +42,13 @@ function printResult(
   level: Level,
   texts: readonly string[],
   performanceData = "",
+  problems: readonly Problem[] = [],
 ): void {
   const state = LEVELS[level];
   const more = texts.length > MAX_FINDINGS_SHOWN ? [`and ${texts.length - MAX_FINDINGS_SHOWN} more`] : [];
   const summary = [...texts.slice(0, MAX_FINDINGS_SHOWN), ...more].map((text) => text.replace(/\.$/, "")).join("; ");
-  const line = `SYSTOLE ${state} - ${printable(summary).replaceAll("|", "/")}`;
-  if (options.json) io.out(`${JSON.stringify({ level, state, texts })}\n`);
-  else io.out(`${performanceData === "" ? line : `${line} | ${performanceData}`}\n`);
+  const line = `SYSTOLE ${state} - ${summary.replaceAll("|", "/")}`;
+  if (options.json) io.out(`${JSON.stringify({ level, state, texts, problems })}\n`);
+  else io.out(asLines([performanceData === "" ? line : `${line} | ${performanceData}`]));
   if (level !== 0) throw new CommandExit(level);
 }

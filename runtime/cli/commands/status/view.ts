@@ -1,12 +1,12 @@
 // `systole status` and `status --watch`.
 
 import { statusWithEvents, watchStatus } from "../../../client/diagnostics/status.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { clockTime } from "../../../model/status/format.ts";
 import type { ClusterStatus, StatusEvent } from "../../../model/status/schema.ts";
 import { control } from "../../../os/terminal.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { renderStatus } from "../../render/status.ts";
-import { printable } from "../../render/text.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
 
 /** Each line is overwritten in place, because clearing the screen first would flicker. */
@@ -28,7 +28,7 @@ export async function showStatus(io: CliIo, options: StatusOptions): Promise<voi
 /** Redraws the status on a terminal, prints it as one line per change with --json, and otherwise prints only events. */
 export async function followStatus(io: CliIo, options: StatusOptions): Promise<void> {
   const onEvent = ({ epochMs, severity, text }: StatusEvent): void =>
-    io.out(`${clockTime(epochMs)} ${severity === "info" ? "" : `${severity}: `}${printable(text)}\n`);
+    io.out(asLines([`${clockTime(epochMs)} ${severity === "info" ? "" : `${severity}: `}${text}`]));
   const printJson = (status: ClusterStatus): void => io.out(`${JSON.stringify(status)}\n`);
   const redraw = (status: ClusterStatus): void => {
     const lines = renderStatus(status, renderOptions(io), options.full).slice(0, Math.max(1, io.rows - 1));

@@ -4,7 +4,6 @@ import { checkUpgrade, type UpgradeOptions } from "../../../client/upgrade/check
 import type { UpgradeReport } from "../../../client/upgrade/types.ts";
 import { refused } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
-import { printable } from "../../render/text.ts";
 import { printResult, type SessionOptions, withClient } from "../../session.ts";
 import { exitDespitePlugins } from "../node/check.ts";
 
@@ -18,7 +17,7 @@ export async function runCheck(io: CliIo, options: SessionOptions & UpgradeOptio
     ...(command === undefined ? [] : [`    ${command}`]),
   ]);
   if (report.remaining.length > 0) lines.push(`Not upgraded to ${report.release} yet: ${report.remaining.join(", ")}.`);
-  printResult(io, options, report, verdictOf(report), lines.map(printable));
+  printResult(io, options, report, verdictOf(report), lines);
 
   exitDespitePlugins(io);
   if (!report.ok) throw refused("findings", "");

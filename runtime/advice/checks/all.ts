@@ -1,0 +1,60 @@
+// Runs every check for which there are facts. `doctor` collects all facts, so it lists whatever another view reports.
+// See docs/internals/problems.md.
+
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { momentAt } from "../../model/cib/moment.ts";
+import type { ClusterStatus } from "../../model/status/schema.ts";
+import type { Problem as Diagnostic } from "../../model/validate/problem.ts";
+import { localZone } from "../../os/time-zone.ts";
+import type { StatusReport } from "../../protocol/control/schema.ts";
+import type { NodeReadiness } from "../forecast/fencing-readiness.ts";
+import { merged, type Problem } from "../problem.ts";
+import { vetoesIn } from "../standbys/vetoes.ts";
+import { statusOfReport } from "../status/status-of-report.ts";
+import { FENCE_RISKS, FENCING } from "../table/fencing.ts";
+import { faultProblem, isKeyOf, problem } from "../table.ts";
+import { diagnosticProblems } from "./configuration/diagnostics.ts";
+import { harmlessSettings } from "./configuration/unused.ts";
+import { differenceProblems, unprovenServices } from "./evidence.ts";
+import { deviceProblems, fencingRisks } from "./fencing.ts";
+import { type MachineAnswers, machineProblems } from "./machines.ts";
+import { problemsOf } from "./status.ts";
+
+export interface Facts {
+  readonly report: StatusReport;
+  /** Of `report`. */
+  readonly status: ClusterStatus;
+  /** What each member has just found on its machine. */
+  readonly machines?: MachineAnswers | undefined;
+  /** What the fence devices have just read. */
+  readonly devices?: readonly NodeReadiness[] | undefined;
+  /** What the validation, the scheduler and the agents make of the configuration. */
+  readonly diagnostics?: readonly Diagnostic<string>[] | undefined;
+}
+
+/** Where two checks find the same problem, the one with the more recent facts comes first, and words it. */
+export function problemsIn({ report, status, machines, devices = [], diagnostics = [] }: Facts): Problem[] {
+  const moment = momentAt(report.epochMs, localZone);
+  const harmless = harmlessSettings(configurationAt(report.cib, moment));
+
+  // The status holds a fault back until it has lasted for a minute. An operator who asks need not wait.
+  const vetoes = vetoesIn(report.cib).map(({ fault }) => faultProblem(fault));
+  const unconfirmed = status.readiness?.unconfirmed?.map(faultProblem) ?? [];
+
+  return merged(
+    machines === undefined ? [] : machineProblems(report, status, machines),
+    vetoes,
+    [...problemsOf(status), ...unconfirmed, ...harmless.map((text) => problem("setting-harmless", text))],
+    deviceProblems(status, devices),
+    diagnosticProblems(report.cib, diagnostics),
+    fencingRisks(report),
+    differenceProblems(status.readiness?.evidence?.differences ?? []),
+    unprovenServices(report.cib, status, moment),
+  );
+}
+
+/** Those that concern fencing. */
+export function fencingProblems(report: StatusReport, devices: readonly NodeReadiness[]): Problem[] {
+  const problems = problemsIn({ report, status: statusOfReport(report), devices });
+  return problems.filter(({ code }) => code === "fence-device" || isKeyOf(FENCING, code) || isKeyOf(FENCE_RISKS, code));
+}
