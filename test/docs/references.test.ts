@@ -9,9 +9,11 @@ import { controlApiPage } from "./control-api-page.ts";
 import { errorsPage } from "./errors-page.ts";
 import { explainPage } from "./explain-page.ts";
 import { ROOT, readPage } from "./pages.ts";
+import { problemsPage } from "./problems-page.ts";
 
 for (const [path, generate] of Object.entries({
   "docs/errors.md": errorsPage,
+  "docs/problems.md": problemsPage,
   "docs/control-api.md": controlApiPage,
   "docs/explain-json.md": explainPage,
 })) {

@@ -118,7 +118,7 @@ function problemsWithin(status: ClusterStatus, id: string): Problem[] {
   const failures = status.failures.filter((failure) => ids.includes(failure.resource));
   const reported = problemsOf(status).filter(
     ({ code, message = "" }) =>
-      ["details-hidden", "transition-loop", "rollout-halted", "failover-at-risk"].includes(code) &&
+      ["details-hidden", "transition-loop", "rollout-halted", "preflight"].includes(code) &&
       ids.some((part) => message.includes(part)),
   );
   return [...resourceProblems({ ...status, resources, failures }), ...reported];

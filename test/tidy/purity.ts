@@ -85,6 +85,17 @@ test("kernel, model and services use no clock, randomness or timers", () => {
   assert.deepEqual(pure.flatMap(impureUses), []);
 });
 
+test("the checks and the table of problems have no effects, and wait only for their modules", () => {
+  const checks = sources.filter(({ path }) => /^runtime\/advice\/(checks\/|table|problem)/.test(path));
+  assert.ok(checks.length > 10);
+
+  const builtins = checks.flatMap(({ path, imports }) =>
+    imports.flatMap(({ specifier }) => (specifier.startsWith("node:") ? `${path} imports ${specifier}` : [])),
+  );
+  const uses = checks.flatMap(impureUses).filter((use) => !/ uses (async|await|Promise)$/.test(use));
+  assert.deepEqual([...builtins, ...uses], []);
+});
+
 test("the check for impure names detects them", () => {
   const text =
     "const a = Date.now(); const b = { Date: 1 }; b.Date; export async function f() { await Math.random(); }";

@@ -26,7 +26,7 @@ export async function verifyCib(cib: Element): Promise<Finding[]> {
   if (tooLarge !== undefined) return [tooLarge];
 
   return [
-    ...(await configurationFindings(cib, lastWritten(cib))),
+    ...(await configurationFindings(cib, lastWritten(cib), "all", Date.now())),
     ...capacityProblems(cib),
     ...(await unusable(cib)),
     ...environmentProblems(cib),

@@ -58,7 +58,7 @@ export async function checkUpgrade(
 }
 
 /** Other advice is as true before the upgrade as after it, so it is left to `doctor`. */
-function concernsUpgrade(found: Problem): boolean {
+export function concernsUpgrade(found: Problem): boolean {
   return blocks("upgrade")(found) || needsAction(found) || rulesOf(found).concernsUpgrade === true;
 }
 

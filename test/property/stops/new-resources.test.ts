@@ -165,7 +165,7 @@ test("a change that has to stop a service without its agent is warned of", async
   const warningsOf = (settings) => {
     const before = site.node(1).machine.cib;
     site.configure(settings);
-    return dangersOf({ before, after: site.node(1).machine.cib }, undefined);
+    return (await dangersOf({ before, after: site.node(1).machine.cib }, undefined)).map(({ message }) => message);
   };
   assert.deepEqual(await warningsOf({ size: "2" }), []);
   assert.match((await warningsOf({ isStandby: true })).join(), /wrong mode/);

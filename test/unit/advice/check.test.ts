@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { statusWithProblems } from "./examined.ts";
@@ -22,7 +22,7 @@ function status(states: string, meta = "", wrap = (primitive: string) => primiti
   return { ...found, quorum: { ...found.quorum, quorate: true, primary: true, established: true } };
 }
 
-const texts = (of: ClusterStatus): string[] => findingsOf(of).map(({ level, text }) => `${level} ${text}`);
+const texts = (of: ClusterStatus): string[] => checkOf(of).findings.map(({ level, text }) => `${level} ${text}`);
 
 describe("the overall state", () => {
   const stopped = '<meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/></meta_attributes>';
@@ -78,7 +78,7 @@ describe("a promotable clone", () => {
       ["is-managed", "false"],
       ["maintenance", "true"],
     ] as const;
-    const critical = (of: ClusterStatus) => findingsOf(of).filter(({ level }) => level === 2);
+    const critical = (of: ClusterStatus) => checkOf(of).findings.filter(({ level }) => level === 2);
     for (const [name, value] of reasons) assert.deepEqual(critical(clone(unpromoted, { [name]: value })), [], name);
     assert.deepEqual(critical({ ...clone(unpromoted), maintenance: true }), []);
   });

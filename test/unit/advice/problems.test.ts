@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { snapshotOf } from "../../../runtime/web/snapshot.ts";
 import { NO_QUORUM, nodes, on, parent, primitive, QUORATE, statusWith } from "../model/status/statuses.ts";
@@ -108,7 +108,7 @@ for (const [name, [changes, codes]] of Object.entries(CASES)) {
       problems.map(({ code }) => code),
       codes,
     );
-    assert.equal(health.tone, ["good", "warn", "bad"][findingsOf(status)[0]?.level ?? 0]);
+    assert.equal(health.tone, ["good", "warn", "bad"][checkOf(status).findings[0]?.level ?? 0]);
     for (const { command = "" } of problems) assert.doesNotMatch(command, /systole fence |accept-loss|--force/);
   });
 }

@@ -290,7 +290,7 @@ test("the probe of such a Redis writes its property only when no replica can be 
 test("the grants of well-known agents are named where a remote node may need them", async () => {
   for (const type of ["redis", "mysql", "mariadb", "galera", "pgsql"]) {
     const onMembers = cibWith("", type, { constraints: ban("r1") + ban("r2") });
-    const [warning = ""] = await commandWarnings({ before: onMembers, after: cibWith("", type) }, "options");
+    const [{ message: warning }] = await commandWarnings({ before: onMembers, after: cibWith("", type) }, "options");
     const [, grants = ""] = /remote-grants=([^']+)/.exec(warning) ?? assert.fail(type);
     assert.deepEqual([await missingGrants(onMembers), await missingGrants(cibWith(grants, type))], [[], []]);
   }

@@ -208,6 +208,9 @@ export class FakeNode {
   editOverview: (status: ApiResult<"overview">) => ApiResult<"overview"> = (status) => status;
   /** What `cib-check` reports about the quorum settings. */
   quorumProblems: readonly Problem[] = [];
+  machines: ApiResult<"checkup">["nodes"] = HEALTH_CHECKS;
+  /** Default: that of `POWER_VIEWS`. */
+  board: ApiResult<"fencing"> | undefined;
   readonly socket: string;
   readonly #directory = mkdtempSync(join(tmpdir(), "systole-cli-"));
   #close: () => Promise<void> = async () => {};
@@ -342,10 +345,10 @@ export class FakeNode {
       "web-tokens": () => ({ ...webTokens(this.cib), hasQuorum: true }),
       availability: ({ sinceEpochMs }) => recordSince(this.record, sinceEpochMs),
       links: () => ({ transport: "udp", nodes: [] }),
-      checkup: () => ({ nodes: HEALTH_CHECKS }),
+      checkup: () => ({ nodes: this.machines }),
       "alert-test": async ({ id }) => ({ sent: await testAlert({ host: this, ...ALERTING }, id) }),
       accounts: () => ({ nodes: [{ node: "n1", files: [{ name: "log.txt", text: "started\n" }] }, { node: "n2" }] }),
-      fencing: () => fencingBoard(NODES, POWER_VIEWS, this.cib),
+      fencing: () => this.board ?? fencingBoard(NODES, POWER_VIEWS, this.cib),
       "start-override": ({ who }) => {
         this.requests.push({ request: "start-override", who });
         return { accepted: true };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { NOT_ASSESSED, readinessLines } from "../../../runtime/advice/forecast/readiness.ts";
 import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
@@ -36,7 +36,7 @@ test("all views agree, and only a fault changes an exit code", async () => {
     const status = statusOfReport(report);
     const { health, problems } = consoleSnapshot(status);
     return {
-      check: findingsOf(status).map(({ level }) => level),
+      check: checkOf(status).findings.map(({ level }) => level),
       doctor: healthFindings(report, []).map(({ node }) => node),
       console: [health.tone, ...problems.map(({ code }) => code)],
       metric: /^systole_readiness\{verdict="(\w+)"\} 1$/m.exec(await formatMetrics(report))?.[1],
@@ -78,7 +78,7 @@ test("a departure is a danger if it ends quorum, or takes away the only caller o
   const dangers = (setup: Partial<Setup>, node: string) => {
     const { report } = snapshotOf(settledCluster({ ...WEB, ...setup }));
     return departureDangers({ report, moment: momentAt(report.epochMs) }, node)
-      .map(({ text }) => text)
+      .map(({ message }) => message)
       .join();
   };
   assert.equal(dangers({}, "n2"), "");

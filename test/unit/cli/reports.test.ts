@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
@@ -31,7 +31,7 @@ async function views(t: TestContext, resource: string, report: object, cibText =
   return {
     text: (await node.run("status", { columns: 80 })).out,
     replica: json.resources.at(-1)?.members[0]?.activities.find((activity) => activity.node === "n2"),
-    level: findingsOf(json).find(({ text }) => text.includes("degraded"))?.level,
+    level: checkOf(json).findings.find(({ text }) => text.includes("degraded"))?.level,
     warnings: check.texts.filter((text) => text.includes("degraded")),
     findings: doctor.findings.filter(({ text }) => text.includes("degraded")).map(({ node }) => node),
     degraded: metrics.match(/^systole_resource_degraded.* 1$/gm) ?? [],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dueReplicas } from "../../../runtime/advice/checks/due-replicas.ts";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { digestText } from "../../../runtime/model/history/digest-text.ts";
 import { reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
@@ -33,7 +33,7 @@ function levels(second: string, constraints = ""): number[] {
     <primitive id="db" ${AGENT}><operations><op id="o" name="monitor" interval="10s"/></operations></primitive></clone></resources>
     <constraints>${constraints}</constraints></configuration><status>${nodeState(1, MONITORED, "streaming")}${second}</status></cib>`);
   const status = statusWithProblems(cib, undefined, { epochMs: 1_700_000_000_000 });
-  const findings = [...findingsOf(status), ...dueReplicas(cib, status)];
+  const findings = [...checkOf(status).findings, ...checkOf(status, dueReplicas(cib, status)).findings];
   return [...new Set(findings.filter(({ text }) => text.startsWith("db ")).map(({ level }) => level))];
 }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { ORDINARY_START_MS, statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
@@ -122,7 +122,7 @@ test("the disaster recovery steps are shown only after a long wait, or on reques
     });
     assert.equal(status.quorum.reason, why.reason);
     const lines = renderStatus(status, { width: 200, colour: false, unicode: false }, isFull);
-    return [...lines, ...(isFull ? [] : findingsOf(status).map((finding) => finding.text))].join("\n");
+    return [...lines, ...(isFull ? [] : checkOf(status).findings.map((finding) => finding.text))].join("\n");
   };
   assert.match(text(1_000, 0), /n1 started and is waiting for n2\./);
   assert.doesNotMatch(text(1_000, 0), /accept-loss/);
@@ -165,7 +165,7 @@ test("each message of a node has a code, and is one warning of the check", () =>
     ],
   );
   assert.deepEqual(
-    findingsOf(status)
+    checkOf(status).findings
       .filter(({ level }) => level === 1)
       .map(({ text }) => text),
     status.problems,

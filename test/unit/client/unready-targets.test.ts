@@ -20,7 +20,7 @@ test("only a move to the node without the file is warned of", async () => {
   const warningsOf = (constraint: string) => {
     const edited = applyEdits(before, orThrow(addConstraint(before, [constraint])).edits);
     assert.ok(edited.ok);
-    return unreadyTargets({ before, after: edited.cib });
+    return (await unreadyTargets({ before, after: edited.cib })).map(({ message }) => message);
   };
   assert.match((await warningsOf("db avoids n1 INFINITY")).join(), /n2.*\/etc\/main/);
   assert.deepEqual(await warningsOf("db prefers n3 INFINITY"), []);
@@ -32,5 +32,6 @@ test("a move to a node that has lost its shared disk is warned of", async () => 
   const before = editNodeState(cib, "n2", (state) => withTransientAttribute(state, "systole-unfenceable", "disk"));
 
   const edited = applyEdits(before, orThrow(addConstraint(before, ["db avoids n1 INFINITY"])).edits);
-  assert.match((await unreadyTargets({ before, after: edited.cib })).join(), /^db may fail to start on n2/);
+  const [danger] = await unreadyTargets({ before, after: edited.cib });
+ assert.deepEqual([danger.code, danger.subject], ["start-doubtful", "n2"]);
 });

@@ -3,8 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
-import { stateFindings } from "../../../runtime/client/upgrade/cluster.ts";
-import { planFindings, verifyFindings } from "../../../runtime/client/upgrade/configuration.ts";
+import { problemsIn } from "../../../runtime/advice/checks/all.ts";
+import { blocks } from "../../../runtime/advice/problem.ts";
+import { concernsUpgrade } from "../../../runtime/client/upgrade/check.ts";
+import { unfinishedWork } from "../../../runtime/client/upgrade/cluster.ts";
+import { planProblems, verifyProblems } from "../../../runtime/client/upgrade/configuration.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { cibFromLines } from "../../golden/scheduler/cib-text.ts";
 import { pairs } from "../../lab/configuration.ts";
@@ -22,6 +25,8 @@ import type { Cluster } from "../services/cluster.ts";
 const cibOf = (lines: string) => cibFromLines(lines.replaceAll(";", "\n"));
 const codesOf = (findings: readonly { code: string }[]) => findings.map(({ code }) => code);
 
+const verifyFindings = async (cib) => (await verifyProblems(cib)).filter(concernsUpgrade);
+
 function cibWith(resources: string) {
   return parseXml(`<cib validate-with="pacemaker-3.9" epoch="1" admin_epoch="0" num_updates="0"><configuration><crm_config/>
     <nodes><node id="1" uname="n1"/></nodes><resources>${resources}</resources><constraints/></configuration><status/></cib>`);
@@ -31,10 +36,10 @@ test("a stop blocks the upgrade, a start does not, and maintenance hides both", 
   const base = "property stonith-enabled=false; nodes n1; primitive db";
   const banned = `${base}; ran db start n1 0; location db on n1 -INFINITY`;
 
-  assert.deepEqual(codesOf(planFindings(cibOf(`${base}; ran db start n1 0`))), []);
-  assert.deepEqual(codesOf(planFindings(cibOf(base))), ["would-start"]);
-  assert.deepEqual(codesOf(planFindings(cibOf(banned))), ["would-interrupt"]);
-  assert.deepEqual(codesOf(planFindings(cibOf(`${banned}; property maintenance-mode=true`))), ["unmanaged"]);
+  assert.deepEqual(codesOf(planProblems(cibOf(`${base}; ran db start n1 0`))), []);
+  assert.deepEqual(codesOf(planProblems(cibOf(base))), ["would-start"]);
+  assert.deepEqual(codesOf(planProblems(cibOf(banned))), ["would-interrupt"]);
+  assert.deepEqual(codesOf(planProblems(cibOf(`${banned}; property maintenance-mode=true`))), ["unmanaged"]);
 });
 
 test("the removal of a ticket constraint is never advised", async () => {
@@ -56,7 +61,7 @@ test("a missing grant leads to the whole repair", async () => {
     findings.map(({ code, command }) => [code, command]),
     [["grant-missing", undefined]],
   );
-  assert.match(findings[0]?.text ?? "", /docs\/remote-grants\.md/);
+  assert.match(findings[0]?.message ?? "", /docs\/remote-grants\.md/);
 });
 
 const OBSTACLES: [code: string, cause: (cluster: Cluster) => void][] = [
@@ -105,7 +110,8 @@ for (const [code, cause] of OBSTACLES) {
     const cluster = settledCluster({ resources: service("db", {}, stop), constraints: location("db", "n2", 50) });
     const blockers = () => {
       const { report } = snapshotOf(cluster);
-      return codesOf(stateFindings(report, statusOfReport(report)).filter(({ severity }) => severity === "blocker"));
+      const status = statusOfReport(report);
+      return codesOf([...problemsIn({ report, status }), ...unfinishedWork(report, status)].filter(blocks("upgrade")));
     };
     assert.deepEqual(blockers(), []);
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { findingsOf } from "../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { formatXml, parseXml } from "../../../runtime/formats/xml.ts";
 import { applyEdits } from "../../../runtime/kernel/cib/edits.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
@@ -116,7 +116,7 @@ describe("nodes", () => {
     assert.equal(nodeLabel(second).text, "offline for an upgrade; 1 resource was left running");
     assert.equal(resourceLabel(running).text, "Started n2 (left running on n2)");
     assert.equal(second.state, "unclean", "as released");
-    assert.equal(findingsOf(status)[0]?.level, 1);
+    assert.equal(checkOf(status).findings[0]?.level, 1);
     assert.equal(
       statusWithProblems(cib(node(1, ONLINE) + gone)).nodes[1]?.leftRunning,
       undefined,

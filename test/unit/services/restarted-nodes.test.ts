@@ -106,6 +106,7 @@ test("the end of maintenance warns of the fence, and another change does not", a
     return dangersOf({ before, after: edited.cib }, undefined);
   };
 
-  assert.match((await dangersOfSetting("maintenance-mode", "false")).join(), /^n3 will be fenced/);
+  const [danger] = await dangersOfSetting("maintenance-mode", "false");
+ assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n3"]);
   assert.deepEqual(await dangersOfSetting("batch-limit", "5"), []);
 });

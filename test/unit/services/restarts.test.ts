@@ -188,7 +188,8 @@ for (const node of [undefined, "n2"]) {
 
     setMaintenance(false);
     const after = cluster.node(1).machine.cib;
-    assert.match((await dangersOf({ before, after }, undefined)).join(), /^n2 will be fenced/);
+    const [danger] = await dangersOf({ before, after }, undefined);
+ assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n2"]);
     assert.deepEqual([fenced(cluster), cluster.doubles], [["n2"], []]);
   });
 }

@@ -34,7 +34,8 @@ export function isIgnoredOption({ code, path }: Problem<string>): boolean {
   return code === "unknown-option" && path === UNPLACED.path;
 }
 
-export async function configurationFindings(cib: Element, moment: Moment, depth: Depth = "all"): Promise<Finding[]> {
+/** `planEpochMs`: when the next plan would be made. */
+export async function configurationFindings(cib: Element, moment: Moment, depth: Depth = "all", planEpochMs = moment.nowEpochSeconds * 1_000): Promise<Finding[]> {
   const options = ignoredOptions(configurationAt(cib, moment)).map(
     (text): Finding => ({ severity: "warning", code: "unknown-option", ...UNPLACED, text }),
   );
@@ -48,7 +49,7 @@ export async function configurationFindings(cib: Element, moment: Moment, depth:
   if (depth === "definitions" || isPartialView(cib)) return findings;
 
   // The scheduler is large. It finds some of the mistakes in operations too, and its code is the released one.
-  const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated);
+  const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated, planEpochMs);
   const paths = new Set(scheduled.map(({ path }) => path));
   return [...findings.filter(({ code, path }) => code !== "operation" || !paths.has(path)), ...scheduled];
 }

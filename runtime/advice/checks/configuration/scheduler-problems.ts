@@ -25,11 +25,11 @@ export const OF_STATE: ReadonlySet<EventCode> = new Set([
 const CHECKED_ELSEWHERE: ReadonlySet<EventCode> = new Set(["no-fence-device", "agent-not-promotable"]);
 
 /** All are warnings, because a cluster accepts such a configuration. `validated`: the result of `validateCib`. */
-export function schedulerProblems(cib: Element, validated: readonly Problem[]): Problem<EventCode>[] {
+export function schedulerProblems(cib: Element, validated: readonly Problem[], epochMs: number): Problem<EventCode>[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined || validated.some(({ severity }) => severity === "error")) return [];
 
-  const cluster = readCluster(cib, scheduleOptionsAt(Date.now()));
+  const cluster = readCluster(cib, scheduleOptionsAt(epochMs));
   const problems = [...cluster.problems, ...ticketFences(cluster), ...enforcements(cluster)]
     .filter(({ code }) => !OF_STATE.has(code) && !CHECKED_ELSEWHERE.has(code))
     .filter(({ code, element }) => code !== "constraint-ignored" || !namesCloneMember(element, validated));

@@ -1,5 +1,5 @@
 // Asks the primaries on this node whether they would hand over to their replicas, and publishes the refusals for the
-// readiness assessment. See docs/internals/findings.md.
+// readiness assessment. See docs/internals/problems.md.
 
 import { randomUUID } from "node:crypto";
 import type { Element } from "../../../kernel/cib/element.ts";

@@ -63,7 +63,7 @@ test("a missing reading makes the verdict unknown", () => {
 });
 
 test("equal readings are grouped, and a gap in the configuration is named", () => {
-  const group = { result: "on", isWrong: false, from: ["n1", "n2"], slowestMs: 2 };
+  const group = { result: "on", isWrong: false, isFaulty: false, from: ["n1", "n2"], slowestMs: 2 };
   assert.deepEqual(rater()([read("power", "on", "on")]).devices[0]?.readings, [group]);
 
   const { verdict, notes } = rater({ devices: device("power", {}, { "target-role": "Stopped" }) })([]);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { problemsOf } from "../../../../runtime/advice/checks/status.ts";
-import { countRunning, findingsOf } from "../../../../runtime/advice/status/check.ts";
+import { countRunning } from "../../../../runtime/advice/status/check.ts";
+import { checkOf } from "../../../../runtime/client/diagnostics/check.ts";
 import { renderStatus } from "../../../../runtime/cli/render/status.ts";
 import { unmet } from "../../../../runtime/client/wait/goal.ts";
 import { Snapshot } from "../../../../runtime/client/wait/snapshot.ts";
@@ -50,7 +51,7 @@ test("a fenced remote node whose service has recovered is a warning", () => {
   const states = [member(1, ["r1!", "web"]), ...OTHERS, remote("r1", [], 'in_ccm="false" node_fenced="1700000000"')];
   const { state, status, problems } = examine({ states });
   assert.deepEqual([state, problems], [["offline", "fenced"], ["node-offline r1"]]);
-  assert.equal(findingsOf(status)[0]?.level, 1);
+  assert.equal(checkOf(status).findings[0]?.level, 1);
 });
 
 test("the loss of the owner does not make the services of a remote node unclean", () => {
@@ -87,7 +88,7 @@ test("a remote node that an operator has disabled is no problem", () => {
     constraints: "",
     states: [member(1), ...OTHERS],
   });
-  assert.deepEqual([problems, findingsOf(status)], [[], []]);
+  assert.deepEqual([problems, checkOf(status).findings], [[], []]);
 });
 
 test("a remote node needs a fence device, and a guest does not", () => {

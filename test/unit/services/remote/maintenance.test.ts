@@ -123,7 +123,8 @@ for (const { create, node, service, parts } of [
         const cluster = create();
         change(cluster, hold(cluster, true));
         stopFirst(cluster);
-        assert.match((await dangersOf(preview(cluster, hold(cluster, false)), undefined)).join(), /^n1 will be fenced/);
+        const [danger] = await dangersOf(preview(cluster, hold(cluster, false)), undefined);
+ assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n1"]);
 
         change(cluster, hold(cluster, false));
         assert.deepEqual(fenced(cluster), ["n1"]);

@@ -106,7 +106,7 @@ for (const [name, [running, constraint, changes]] of Object.entries(ENFORCED)) {
     const cib = settled(running, constraint);
 
     assert.deepEqual(outcome(cib).changes, changes);
-    assert.deepEqual([...new Set(schedulerProblems(cib, []).map(({ code }) => code))], ["constraint-enforced"]);
+    assert.deepEqual([...new Set(schedulerProblems(cib, [], 0).map(({ code }) => code))], ["constraint-enforced"]);
   });
 }
 
