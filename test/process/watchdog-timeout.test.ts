@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { localTimeoutProblems } from "../../runtime/advice/checks/configuration/watchdog-timeout.ts";
 import { verifyCib } from "../../runtime/client/cib/verify.ts";
+import { localTimeoutProblems } from "../../runtime/client/cib/watchdog-timeout.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import { Cluster } from "../lab/cluster.ts";
 

@@ -33,7 +33,7 @@ function isWarning({ severity, code }: Finding): boolean {
 async function missingServices(cib: Element): Promise<Finding[]> {
   const isService = ({ attributes }: Element) => ["lsb", "systemd", "service"].includes(attributes["class"] ?? "");
   if (!subtree(configSection(cib, "resources")).some(isService)) return [];
-  return (await import("../../advice/checks/configuration/programs.ts")).missingServices(cib);
+  return (await import("../cib/programs.ts")).missingServices(cib);
 }
 
 export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<Problem[]> {

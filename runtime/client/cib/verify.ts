@@ -1,8 +1,6 @@
 // Verifies a CIB without a cluster: its findings, and with the means of this machine what a node would check.
 
 import { configurationFindings, type Finding } from "../../advice/checks/configuration/list.ts";
-import { type Exists, missingPrograms } from "../../advice/checks/configuration/programs.ts";
-import { localTimeoutProblems } from "../../advice/checks/configuration/watchdog-timeout.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
@@ -13,6 +11,8 @@ import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
 import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
+import { type Exists, missingPrograms } from "./programs.ts";
+import { localTimeoutProblems } from "./watchdog-timeout.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
 export function environmentProblems(cib: Element, exists?: Exists): Problem[] {

@@ -1,6 +1,5 @@
 // Finds whether the connected node would start with this release, and could manage its services again.
 
-import { missingServices } from "../../advice/checks/configuration/programs.ts";
 import { machineProblem } from "../../advice/checks/machines.ts";
 import type { Problem } from "../../advice/problem.ts";
 import { errorProblem, problem } from "../../advice/table.ts";
@@ -12,6 +11,7 @@ import { checkMachine } from "../../node/diagnostics/health-check.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import { agentDiagnostics } from "../change/agent-check.ts";
+import { missingServices } from "../cib/programs.ts";
 import type { Connection } from "../connection.ts";
 import { activeServices, isLeftOn } from "../left-running.ts";
 

@@ -30,7 +30,14 @@ test("an earlier list replaces the same problem of the same subject, whatever it
 });
 
 test("a diagnostic that a status also finds is listed once, under the status's code", () => {
-  const diagnostic = { severity: "warning", code: "shared-plug", element: "primitive", id: "pdu", path: "/", text: "A" };
+  const diagnostic = {
+    severity: "warning",
+    code: "shared-plug",
+    element: "primitive",
+    id: "pdu",
+    path: "/",
+    text: "A",
+  };
   const ofFile = [diagnosticProblem(diagnostic, "pdu: A")];
 
   assert.deepEqual(identities(merged([], ofFile)), ["plug-shared -"]);

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { formatMetrics } from "../../../runtime/advice/metrics/metrics.ts";
-import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { readReport, reportAttribute, reportText } from "../../../runtime/model/records/resource-report.ts";
 import { RECORD_PREFIX } from "../../../runtime/model/records/safety-state.ts";

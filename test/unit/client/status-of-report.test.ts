@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { ORDINARY_START_MS, statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { renderStatus } from "../../../runtime/cli/render/status.ts";
 import { connectApi } from "../../../runtime/client/connection.ts";
+import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import { readStatus } from "../../../runtime/client/read-status.ts";
 import { withRedactedTexts } from "../../../runtime/client/redacted.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
@@ -165,8 +165,8 @@ test("each message of a node has a code, and is one warning of the check", () =>
     ],
   );
   assert.deepEqual(
-    checkOf(status).findings
-      .filter(({ level }) => level === 1)
+    checkOf(status)
+      .findings.filter(({ level }) => level === 1)
       .map(({ text }) => text),
     status.problems,
   );

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { problemsIn } from "../../../runtime/advice/checks/all.ts";
 import { blocks } from "../../../runtime/advice/problem.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { concernsUpgrade } from "../../../runtime/client/upgrade/check.ts";
 import { unfinishedWork } from "../../../runtime/client/upgrade/cluster.ts";
 import { planProblems, verifyProblems } from "../../../runtime/client/upgrade/configuration.ts";

@@ -14,7 +14,9 @@ const INERT = cibOf({ properties: { [NAME]: "1min" } });
 
 async function warningsOf(before: Element, after: Element, isWholeFile: boolean): Promise<string> {
   const change = { before, after };
-  return (await (isWholeFile ? fileWarnings(change, ({ text }) => text) : commandWarnings(change, "options"))).map(({ message }) => message).join();
+  return (await (isWholeFile ? fileWarnings(change, ({ text }) => text) : commandWarnings(change, "options")))
+    .map(({ message }) => message)
+    .join();
 }
 
 test("A command warns of what it sets, and a whole file of all that it has", async () => {

@@ -107,6 +107,6 @@ test("the end of maintenance warns of the fence, and another change does not", a
   };
 
   const [danger] = await dangersOfSetting("maintenance-mode", "false");
- assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n3"]);
+  assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n3"]);
   assert.deepEqual(await dangersOfSetting("batch-limit", "5"), []);
 });

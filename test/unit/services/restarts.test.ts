@@ -189,7 +189,7 @@ for (const node of [undefined, "n2"]) {
     setMaintenance(false);
     const after = cluster.node(1).machine.cib;
     const [danger] = await dangersOf({ before, after }, undefined);
- assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n2"]);
+    assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n2"]);
     assert.deepEqual([fenced(cluster), cluster.doubles], [["n2"], []]);
   });
 }

@@ -35,7 +35,12 @@ export function isIgnoredOption({ code, path }: Problem<string>): boolean {
 }
 
 /** `planEpochMs`: when the next plan would be made. */
-export async function configurationFindings(cib: Element, moment: Moment, depth: Depth = "all", planEpochMs = moment.nowEpochSeconds * 1_000): Promise<Finding[]> {
+export async function configurationFindings(
+  cib: Element,
+  moment: Moment,
+  depth: Depth = "all",
+  planEpochMs = moment.nowEpochSeconds * 1_000,
+): Promise<Finding[]> {
   const options = ignoredOptions(configurationAt(cib, moment)).map(
     (text): Finding => ({ severity: "warning", code: "unknown-option", ...UNPLACED, text }),
   );

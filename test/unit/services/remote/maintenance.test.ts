@@ -124,7 +124,7 @@ for (const { create, node, service, parts } of [
         change(cluster, hold(cluster, true));
         stopFirst(cluster);
         const [danger] = await dangersOf(preview(cluster, hold(cluster, false)), undefined);
- assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n1"]);
+        assert.deepEqual([danger.code, danger.subject], ["node-fenced", "n1"]);
 
         change(cluster, hold(cluster, false));
         assert.deepEqual(fenced(cluster), ["n1"]);

@@ -2,15 +2,15 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { Element } from "../../../kernel/cib/element.ts";
-import { serviceNameProblem } from "../../../model/agent-names.ts";
-import { agentRefusal } from "../../../model/fence-agents.ts";
-import { isFenceAgent, KINDS } from "../../../model/plugin-kinds.ts";
-import { type Problem, Problems } from "../../../model/validate/problem.ts";
-import { foundNamed, surveyCib } from "../../../model/validate/structure.ts";
-import { ALERT_DIRECTORIES, isInAlertDirectory } from "../../../node/config/config.ts";
-import { FENCE_DIRECTORIES } from "../../../os/paths.ts";
-import { needsPacemaker, SYSTEM_PATHS } from "../../../plugin-host/describing.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { serviceNameProblem } from "../../model/agent-names.ts";
+import { agentRefusal } from "../../model/fence-agents.ts";
+import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
+import { type Problem, Problems } from "../../model/validate/problem.ts";
+import { foundNamed, surveyCib } from "../../model/validate/structure.ts";
+import { ALERT_DIRECTORIES, isInAlertDirectory } from "../../node/config/config.ts";
+import { FENCE_DIRECTORIES } from "../../os/paths.ts";
+import { needsPacemaker, SYSTEM_PATHS } from "../../plugin-host/describing.ts";
 
 export type Exists = (path: string) => boolean;
 
