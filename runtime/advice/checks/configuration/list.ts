@@ -1,5 +1,5 @@
 // The one list of the checks of a configuration, behind every change, `cib verify` and `doctor`. The check of agents
-// and parameters is apart, because a node makes it. See docs/internals/findings.md.
+// and parameters is apart, because a node makes it. See docs/internals/problems.md.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { ProblemCode } from "../../../kernel/error-codes.ts";
@@ -22,7 +22,25 @@ export type Depth = "options" | "definitions" | "all";
 /** The place of a finding whose text names its subject. */
 export const UNPLACED = { element: "configuration", path: "/cib/configuration" };
 
-export async function configurationFindings(cib: Element, moment: Moment, depth: Depth = "all"): Promise<Finding[]> {
+/** Words a diagnostic with its place in a file. */
+export type Format = (diagnostic: Problem<string>) => string;
+
+export function placedText(diagnostic: Problem<string>, format: Format): string {
+  return diagnostic.path === UNPLACED.path ? diagnostic.text : format(diagnostic);
+}
+
+/** One of `ignoredOptions`. A running cluster has these as the problem `setting-unused`. */
+export function isIgnoredOption({ code, path }: Problem<string>): boolean {
+  return code === "unknown-option" && path === UNPLACED.path;
+}
+
+/** `planEpochMs`: when the next plan would be made. */
+export async function configurationFindings(
+  cib: Element,
+  moment: Moment,
+  depth: Depth = "all",
+  planEpochMs = moment.nowEpochSeconds * 1_000,
+): Promise<Finding[]> {
   const options = ignoredOptions(configurationAt(cib, moment)).map(
     (text): Finding => ({ severity: "warning", code: "unknown-option", ...UNPLACED, text }),
   );
@@ -36,7 +54,7 @@ export async function configurationFindings(cib: Element, moment: Moment, depth:
   if (depth === "definitions" || isPartialView(cib)) return findings;
 
   // The scheduler is large. It finds some of the mistakes in operations too, and its code is the released one.
-  const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated);
+  const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated, planEpochMs);
   const paths = new Set(scheduled.map(({ path }) => path));
   return [...findings.filter(({ code, path }) => code !== "operation" || !paths.has(path)), ...scheduled];
 }
