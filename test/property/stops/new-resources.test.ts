@@ -162,7 +162,7 @@ test("a change that has to stop a service without its agent is warned of", async
   site.machines[2].override = ({ resource }) => (resource.id === "db" ? OBSTACLE : undefined);
   site.settle();
 
-  const warningsOf = (settings) => {
+  const warningsOf = async (settings) => {
     const before = site.node(1).machine.cib;
     site.configure(settings);
     return (await dangersOf({ before, after: site.node(1).machine.cib }, undefined)).map(({ message }) => message);

@@ -17,7 +17,7 @@ test("only a move to the node without the file is warned of", async () => {
   const lacking = { entries: [file("/etc/main", { state: "missing" })] };
   const before = withFiles(cib, { n1: complete, n2: lacking, n3: complete });
 
-  const warningsOf = (constraint: string) => {
+  const warningsOf = async (constraint: string) => {
     const edited = applyEdits(before, orThrow(addConstraint(before, [constraint])).edits);
     assert.ok(edited.ok);
     return (await unreadyTargets({ before, after: edited.cib })).map(({ message }) => message);
