@@ -59,7 +59,7 @@ test("the line that says OK never quotes a failing verdict", async (t) => {
   const { report } = snapshotOf(settledCluster(WEB));
   const node = await fakeNode(t);
   const check = (readiness: Readiness) => {
-    node.editStatus = () => ({ ...report, readiness: { ...readiness, isCurrent: true } });
+    node.editOverview = () => statusOfReport({ ...report, readiness: { ...readiness, isCurrent: true } });
     return node.run("status --check");
   };
 

@@ -1,12 +1,12 @@
 // Decides which changes of the assessment are worth an event and an alert: a new fault, and the end of the last one.
 
-import { FAILOVER_FAILS, type Fault, type Readiness } from "../../../model/status/readiness-schema.ts";
+import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
 import type { RiskChange } from "../../../services/alerts/events.ts";
+import { FAULTS } from "../../table/failover.ts";
 
 /** Further simultaneous faults are only counted. */
 const MAX_NAMED = 3;
-/** The faults that a drained or stopped node or a restarted replica causes. */
-const EXPECTED: ReadonlySet<string> = new Set(["replication", "capacity", FAILOVER_FAILS]);
+const EXPECTED = Object.entries(FAULTS).flatMap(([code, row]) => ("followsPlannedWork" in row ? code : []));
 
 export class Announcements {
   /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */
@@ -17,7 +17,7 @@ export class Announcements {
     if (!isCurrent) return undefined;
     const before = this.#announced;
     const isPlanned = (fault: Fault) =>
-      hasPlannedWork && EXPECTED.has(fault.code) && before.get(keyOf(fault)) !== false;
+      hasPlannedWork && EXPECTED.includes(fault.code) && before.get(keyOf(fault)) !== false;
     const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
     // A halt is read from the CIB, so it is never unseen. If it were kept, the next one would not alert.
     const unseen = isComplete ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
