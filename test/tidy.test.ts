@@ -1,6 +1,7 @@
 // Checks the project's conventions, which CONTRIBUTING.md states. The parts share a process, so that each source file
 // is parsed once.
 
+import "./tidy/display-texts.ts";
 import "./tidy/form.ts";
 import "./tidy/layers.ts";
 import "./tidy/observers.ts";

@@ -7,8 +7,9 @@ import { membershipOf } from "../client/cluster/membership.ts";
 import { withRedactedTexts } from "../client/redacted.ts";
 import { childNamed, type Element, withChildren } from "../kernel/cib/element.ts";
 import { versionOf } from "../kernel/cib/version.ts";
+import type { NodeId } from "../kernel/membership/view.ts";
 import { given } from "../kernel/objects.ts";
-import { FEATURES } from "../kernel/release.ts";
+import { FEATURE_LEVEL, FEATURES } from "../kernel/release.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
@@ -216,7 +217,11 @@ function readHandlers(deps: NodeApiDeps) {
     }),
     events: async (query, caller) => {
       const redact = caller.role === "change" ? undefined : await redactorFor(caller).historyRedactor(host.cib);
-      const found = await collectEvents(host.rpc, query, (id) => nodeName(config.nodes, id));
+      const featureLevelOf = (id: NodeId) =>
+        id === host.rpc.self
+          ? FEATURE_LEVEL
+          : host.standing?.view.members.find((member) => member.id === id)?.featureLevel;
+      const found = await collectEvents(host.rpc, query, (id) => nodeName(config.nodes, id), featureLevelOf);
       // A match in a part that only this redaction removes would reveal that part, so filter again.
       const { events } = redact === undefined ? found : withRedactedTexts(found, redact);
       return { events: events.filter(eventFilter(query)), silent: found.silent };

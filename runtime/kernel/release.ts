@@ -61,4 +61,6 @@ export const FEATURES = {
   strayChecks: 8,
   /** A node reads its own cut-off mark and ends, and checks its key before it registers again. */
   ownCutOff: 8,
+  /** `code` in a query of events. */
+  eventsByCode: 8,
 } as const;

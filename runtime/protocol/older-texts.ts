@@ -1,17 +1,38 @@
 // Reads the facts that earlier releases send or store only as sentences. Those sentences are released, so they no longer
-// change, also where this release still writes them.
+// change, also where this release still writes them. A client can meet a node of any release, as in the `stop` that
+// follows an installation, so an entry outlives the support for that release as a member.
+//
+// The layers below cannot import this file. The marks that they read are constants that the writer shares, in
+// model/history/stop-rules.ts and model/records/resource-report.ts, or patterns for stored authors and reasons, in
+// kernel/cib/authors.ts and services/guard.ts.
 
-/** For a quorum state without `advisesRecovery`. */
+import { given } from "../kernel/objects.ts";
+import { FEATURES } from "../kernel/release.ts";
+import type { EventQuery } from "./peer/events.ts";
+
+const EVENT_TEXTS = new Map([
+  ["departed", "is no longer a member"],
+  ["fenced", " is off: "],
+]);
+
+/** The query as a node of this feature level accepts it. An older one may also return events with other codes. */
+export function eventQueryFor(featureLevel: number | undefined, query: EventQuery): EventQuery {
+  const { code, ...rest } = query;
+  if (code === undefined || (featureLevel ?? 0) >= FEATURES.eventsByCode) return query;
+  return { ...given({ text: EVENT_TEXTS.get(code) }), ...rest };
+}
+
+/** For a quorum state without `advisesRecovery`, from 0.1.0. */
 export function advisesRecoveryByText(reason: string): boolean {
   return reason.includes("systole cib recover --accept-loss");
 }
 
-/** For the answer to a cleanup without `skipped`. */
+/** For the answer to a cleanup without `skipped`, from 0.1.0. */
 export function skippedByText(text: string): readonly string[] {
   return /Not probed again.*/.exec(text) ?? [];
 }
 
-/** For a status report without `quorum`. `text`: that of the problem `two-nodes`. */
+/** For a status report without `quorum`, from 0.1.0. `text`: that of the problem `two-nodes`. */
 export function hasTieBreakerByText(text: string): boolean {
   return text.startsWith("With the tie breaker");
 }

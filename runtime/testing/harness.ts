@@ -183,6 +183,10 @@ export class ClusterHarness implements SimEnvironment {
     else if (observation.seen === "ended") this.record(`Systole exits on ${observation.node.name}: ${observation.why}`);
     else if (observation.seen === "resource") this.#resourceChanged(observation.resource);
     else if (observation.seen === "cib") this.lastEventMs = this.queue.nowMs;
+    else if (observation.seen === "event") {
+      const { kind, code, text } = observation.event;
+      if (LOGGED_EVENTS.has(kind) || LOGGED_EVENTS.has(code)) this.record(text);
+    }
   }
 
   #resourceChanged(resource: string): void {
@@ -206,10 +210,8 @@ export class ClusterHarness implements SimEnvironment {
     this.violation(resource, `${resource} is ${how} on ${where.map(({ name }) => name).join(" and ")}`);
   }
 
-  note(_who: string, text: string): void {
-    const [, kind = "", code = "", message = ""] = /^([\w-]+) ([\w-]+): (.*)$/s.exec(text) ?? [];
-    if (LOGGED_EVENTS.has(kind) || LOGGED_EVENTS.has(code)) this.record(message);
-  }
+  /** The log has no use for the simulator's trace. */
+  note(): void {}
 
   record(text: string): void {
     this.lastEventMs = this.queue.nowMs;

@@ -10,7 +10,7 @@ import { historiesOf } from "./entries.ts";
 
 const MAX_REASON_CHARACTERS = 400;
 
-/** Never reword it: the reports in the CIB record the fact only as this text, which client/older-texts.ts reads. */
+/** Never reword it: the reports in the CIB record the fact only as this text, which protocol/older-texts.ts reads. */
 const FAILED = "Reload failed, and the service keeps running";
 
 const RECORDED_AS = ["start", "promote"];

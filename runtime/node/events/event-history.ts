@@ -23,12 +23,13 @@ const MAX_BACKLOG_BYTES = 1024 * 1024;
 const record = Compile(eventSchema);
 
 export function eventFilter(query: EventQuery): (event: ClusterEvent) => boolean {
-  const { sinceEpochMs, untilEpochMs, node } = query;
+  const { sinceEpochMs, untilEpochMs, node, code } = query;
   const text = query.text?.toLowerCase();
   const resources = query.resources && new Set(query.resources);
   return (event) => {
     if (event.epochMs < sinceEpochMs || event.epochMs > untilEpochMs) return false;
     if (node !== undefined && event.node !== node) return false;
+    if (code !== undefined && event.code !== code) return false;
     if (text !== undefined && !event.text.toLowerCase().includes(text)) return false;
     if (resources === undefined) return true;
     return (event.resources ?? [event.resource]).some((id) => id !== undefined && resources.has(baseId(id)));
