@@ -69,24 +69,17 @@ export function twoNodesProblems(
 }
 
 /**
- * For a file, which has no quorum settings. `isOurs`: a Systole cluster wrote it, and has given this advice already.
+ * For a file. It has no quorum settings, so it cannot show whether two nodes fail over: only that it relies on
+ * no-quorum-policy=ignore.
  */
-export function quorumProblemsOfFile(configuration: Element, isOurs: boolean): Problem[] {
+export function quorumProblemsOfFile(configuration: Element): Problem[] {
+  const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");
+  if (policy?.toLowerCase() !== "ignore" || unfencedModeIn(configuration) !== "off") return [];
+
   const nodes = childrenNamed(childNamed(configuration, "nodes"), "node");
   const members = nodes.filter(({ attributes }) => attributes["type"] !== "remote").length;
-  const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");
-  if (unfencedModeIn(configuration) !== "off") return [];
-  if (policy?.toLowerCase() === "ignore") {
-    const why =
-      "Unlike in Pacemaker, no-quorum-policy=ignore starts nothing without quorum: services only keep running.";
-    return [
-      warning(members > 2 ? why : `${why} It does not let two nodes fail over. ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`),
-    ];
-  }
-  if (members !== 2 || isOurs) return [];
+  const why = "Unlike in Pacemaker, no-quorum-policy=ignore starts nothing without quorum: services only keep running.";
   return [
-    warning(
-      `One of two nodes has no quorum by default, so nothing would fail over. ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`,
-    ),
+    warning(members > 2 ? why : `${why} It does not let two nodes fail over. ${TWO_NODE_REMEDY} ${UNFENCED_REMEDY}`),
   ];
 }

@@ -11,14 +11,13 @@ import type { Problem } from "../../model/validate/problem.ts";
 import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
-import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
 export function environmentProblems(cib: Element, exists?: Exists): Problem[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined) return [];
-  return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...missingPrograms(cib, exists)];
+  return [...quorumProblemsOfFile(configuration), ...missingPrograms(cib, exists)];
 }
 
 export async function verifyCib(cib: Element): Promise<Finding[]> {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { commandWarnings, fileWarnings } from "../../../runtime/client/change/configuration-warnings.ts";
 import { verifyCib } from "../../../runtime/client/cib/verify.ts";
 import type { Element } from "../../../runtime/kernel/cib/element.ts";
+import { INERT_OPERATION_META, INERT_PROPERTIES, inertPart } from "../../../runtime/model/validate/inert-options.ts";
 import { statusWithProblems } from "../advice/examined.ts";
 import { cibOf, FORMED } from "./machines.ts";
 
@@ -23,6 +24,21 @@ test("A command warns of what it sets, and a whole file of all that it has", asy
 
   const dormant = cibOf({ properties: { ...FORMED, "shutdown-lock": "true" } });
   assert.match(await warningsOf(dormant, dormant, true), /property set shutdown-lock true/);
+});
+
+test("an option without effect needs no advice if it has its default value", () => {
+  for (const [options, name, value, isReported] of [
+    [INERT_OPERATION_META, "record-pending", "true", false],
+    [INERT_OPERATION_META, "record-pending", "Yes", false],
+    [INERT_OPERATION_META, "record-pending", "false", true],
+    [INERT_PROPERTIES, "election-timeout", "120", false],
+    [INERT_PROPERTIES, "election-timeout", "2s", true],
+    [INERT_PROPERTIES, "transition-delay", "0", false],
+    [INERT_PROPERTIES, "load-threshold", "80%", false],
+    [INERT_PROPERTIES, "load-threshold", "50%", true],
+    [INERT_PROPERTIES, "no-quorum-policy", "suicide", true],
+  ] as const)
+    assert.equal(inertPart(options, name, value) !== undefined, isReported, `${name}=${value}`);
 });
 
 test("cib verify warns of a harmless option, and the status does not", async () => {

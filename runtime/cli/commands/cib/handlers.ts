@@ -11,7 +11,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import { durableDocument, formatVersion, versionOf } from "../../../kernel/cib/version.ts";
 import type { Patchset } from "../../../kernel/messages.ts";
 import { validateChangedView } from "../../../model/acl/validate.ts";
-import { problemText, validateCib } from "../../../model/validate.ts";
+import { validateCib } from "../../../model/validate.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { readCibFile, refuse } from "../../cib-file.ts";
 import type { CliIo } from "../../io.ts";
@@ -19,6 +19,7 @@ import { applyChange, printApplied } from "../../run-change.ts";
 import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 import { printDryRun, renderDiff } from "./dry-run.ts";
 import { isNumber } from "./history.ts";
+import { warningLines } from "./warning-lines.ts";
 
 const INDENT = { indent: "  " };
 
@@ -123,7 +124,7 @@ export async function verifyFile(io: CliIo, options: { readonly json?: true }, f
     if (!valid) throw new SystoleError("invalid", "");
     return;
   }
-  for (const problem of problems) if (problem.severity === "warning") io.out(`warning: ${problemText(problem)}\n`);
+  for (const line of warningLines(problems)) io.out(`warning: ${line}\n`);
   refuse(problems, file);
   io.out(problems.length === 0 ? "The CIB is valid.\n" : "The CIB is valid, with warnings.\n");
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { environmentProblems } from "../../../../../runtime/client/cib/verify.ts";
 import { parseXml } from "../../../../../runtime/formats/xml.ts";
+import { systole } from "../../fake-node.ts";
 
 function problemsOf(sections: string, ...files: string[]) {
   return environmentProblems(parseXml(`<cib><configuration>${sections}</configuration></cib>`), (path) =>
@@ -49,9 +50,33 @@ test("two nodes with no-quorum-policy=ignore get advice on what to set", () => {
       .map(({ text }) => text)
       .join();
   const ignore = property("no-quorum-policy", "ignore");
-  assert.match(advice(nodes("member", "member", "remote")), /twoNode.*arbiter/);
+  assert.match(advice(ignore + nodes("member", "member", "remote")), /twoNode.*arbiter/);
   assert.match(advice(ignore), /ignore.*twoNode/);
   assert.match(advice(ignore + nodes("member", "member", "member")), /^(?!.*twoNode).*ignore/);
   assert.equal(advice(nodes("member", "member", "member")), "");
-  assert.equal(advice(property("systole-voters", "1:1 2:1") + nodes("member", "member")), "");
+  assert.equal(advice(nodes("member", "member")), "");
+});
+
+test("cib verify says once what an agent lacks, and --json says it for each resource", async () => {
+  const agents = {
+    ocf: 'class="ocf" provider="nobody" type="one"',
+    other: 'class="ocf" provider="nobody" type="two"',
+    plugin: 'class="ocf" provider="systole" type="no-such-plugin"',
+    script: 'class="lsb" type="no-such-script"',
+    fence: 'class="stonith" type="fence_no_such_agent"',
+    glue: 'class="stonith" type="external/none"',
+  };
+  const pairs = Object.keys(agents).map((name) => [`${name}-a`, `${name}-b`]);
+  const primitives = Object.entries(agents).map(
+    ([name, agent]) => `<primitive id="${name}-a" ${agent}/><primitive id="${name}-b" ${agent}/>`,
+  );
+  const stdin = `<cib validate-with="pacemaker-3.0" epoch="1" admin_epoch="0" num_updates="0"><configuration><crm_config/><nodes/><resources>${primitives.join("")}</resources><constraints/></configuration><status/></cib>`;
+  const idsIn = (text: string): string[] => text.match(/\b[a-z]+-[ab]\b/g) ?? [];
+
+  const { out } = await systole(["cib", "verify", "-"], { stdin });
+  const shown = out.split("\n").filter((line) => line.startsWith("warning: ") && idsIn(line).length > 0);
+  assert.deepEqual(shown.map(idsIn).sort(), pairs.toSorted());
+
+  const json = await systole(["cib", "verify", "-", "--json"], { stdin });
+  for (const id of pairs.flat()) assert.ok(json.out.includes(`"id":"${id}"`), id);
 });
