@@ -63,4 +63,6 @@ export const FEATURES = {
   ownCutOff: 8,
   /** `code` in a query of events. */
   eventsByCode: 8,
+  /** The members of a survey that `withoutDetails` removes. */
+  surveyDetails: 8,
 } as const;
