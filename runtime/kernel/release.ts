@@ -63,6 +63,8 @@ export const FEATURES = {
   ownCutOff: 8,
   /** `code` in a query of events. */
   eventsByCode: 8,
+  /** `plugin` in the events of a subscription. */
+  pluginOfEvent: 8,
   /** The members of a survey that `withoutDetails` removes. */
   surveyDetails: 8,
 } as const;

@@ -55,11 +55,9 @@ function locationText(constraint: Element): string {
   const { rsc, "rsc-pattern": pattern, node, score = "INFINITY", role } = constraint.attributes;
   const subject = pattern === undefined ? (rsc ?? setsText(constraint, ", ")) : `whatever matches ${pattern}`;
   if (node !== undefined) return `${formatOperand(subject, role)} ${placeText(score)(node)}`;
-  const rules = childrenNamed(constraint, "rule");
-  const [only] = rules;
-  const nodes = only === undefined || rules.length > 1 ? undefined : onlyNodes(only);
+  const nodes = onlyNodes(constraint);
   if (nodes !== undefined) return `${subject} only-on ${nodes.join(" ")}`;
-  return rules
+  return childrenNamed(constraint, "rule")
     .map((rule) => {
       const { score: own = "INFINITY", "score-attribute": attribute, role: ownRole } = rule.attributes;
       const place = attribute === undefined ? placeText(own) : (where: string) => `prefers ${where} by ${attribute}`;
@@ -75,8 +73,11 @@ function placeText(score: string): (where: string) => string {
   return (where) => `prefers ${where} ${score.replace("+", "")}`;
 }
 
-/** The allowed nodes of a rule that bans all others. */
-function onlyNodes(rule: Element): string[] | undefined {
+/** The allowed nodes, if the constraint has a single rule that bans all others. */
+export function onlyNodes(constraint: Element): string[] | undefined {
+  const [rule, ...others] = childrenNamed(constraint, "rule");
+  if (rule === undefined || others.length > 0 || constraint.attributes["node"] !== undefined) return undefined;
+
   const { score = "", "boolean-op": operator = "and", role } = rule.attributes;
   const isOnly =
     role === undefined &&

@@ -52,6 +52,8 @@ export interface PluginEvent {
   readonly text: string;
   readonly severity: "info" | "warning" | "error";
   readonly resource?: string;
+  /** The plugin whose version has taken over, or cannot run. Messages between nodes do not carry it. */
+  readonly plugin?: string;
 }
 
 export interface PluginReference {

@@ -2,12 +2,11 @@
 // change, also where this release still writes them. A client can meet a node of any release, as in the `stop` that
 // follows an installation, so an entry outlives the support for that release as a member.
 //
-// The layers below cannot import this file. The marks that they read are constants that the writer shares, in
-// model/history/stop-rules.ts and model/records/resource-report.ts, or patterns for stored authors and reasons, in
-// kernel/cib/authors.ts and services/guard.ts.
+// The layers below cannot import this file: test/tidy/display-texts.ts lists the released texts that they read.
 
 import { given } from "../kernel/objects.ts";
 import { FEATURES } from "../kernel/release.ts";
+import type { ClusterEvent } from "../services/messages.ts";
 import type { EventQuery } from "./peer/events.ts";
 
 const EVENT_TEXTS = new Map([
@@ -20,6 +19,15 @@ export function eventQueryFor(featureLevel: number | undefined, query: EventQuer
   const { code, ...rest } = query;
   if (code === undefined || (featureLevel ?? 0) >= FEATURES.eventsByCode) return query;
   return { ...given({ text: EVENT_TEXTS.get(code) }), ...rest };
+}
+
+/** Plugin events that are not about a version. */
+const OTHER_PLUGIN_EVENTS = new Set(["plugin-signature", "plugin-ended", "plugin-hangs", "plugin-excess"]);
+
+/** For an event from a node of this feature level. An older one names the plugin only in the text. */
+export function isAboutVersionOf(plugin: string, event: ClusterEvent, featureLevel: number | undefined): boolean {
+  if ((featureLevel ?? 0) >= FEATURES.pluginOfEvent) return event.plugin === plugin;
+  return event.kind === "plugin" && !OTHER_PLUGIN_EVENTS.has(event.code) && event.text.includes(plugin);
 }
 
 /** For a quorum state without `advisesRecovery`, from 0.1.0. */

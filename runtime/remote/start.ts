@@ -135,7 +135,7 @@ async function assemble(
 }
 
 function openPlugins({ config, port, log, owner, cluster, host }: Parts, audit: Audit | undefined): PluginHost {
-  const onEvent = ({ text: raw, ...event }: PluginEvent): void => {
+  const onEvent = ({ text: raw, plugin: _, ...event }: PluginEvent): void => {
     const { code, severity, resource } = event;
     const text = redactReason(raw);
     log.write(severity === "warning" ? "warn" : severity, text, { code, resource });

@@ -14,6 +14,10 @@ import {
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import type { ValueKind } from "../../runtime/model/validate/values.ts";
 
+const HARMLESS = [INERT_PROPERTIES, INERT_RESOURCE_META, INERT_OPERATION_META].flatMap(({ harmless }) =>
+  Object.entries(harmless).map(([name, value]) => `\`${name}=${value}\``),
+);
+
 const OPENING = `# Cluster and resource options
 
 <!-- Written by the program. After a change of its options: npm run golden -- --rewrite -->
@@ -26,7 +30,7 @@ The options are stored in the CIB, which all nodes share. The keys of a node's o
 
 - \`systole property list\` and \`systole defaults list\` show the same with the current values.
 - An invalid value is refused, and the message says what is allowed.
-- An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`, unless it has its default value in Pacemaker.
+- An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`. These values are not reported: ${HARMLESS.join(", ")}.
 - A duration is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;
 

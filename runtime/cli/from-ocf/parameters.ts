@@ -35,21 +35,26 @@ function builder({ type, default: defaultValue }: AgentParameter): {
   return { call: "Type.String(", ...text };
 }
 
+/** Pacemaker also treats user names as secret, but an author needs to see them. */
+function isConfidential({ name, secret }: AgentParameter): boolean {
+  return secret && name !== "user";
+}
+
+export function becomesSecret(parameter: AgentParameter): boolean {
+  return isConfidential(parameter) && builder(parameter).call === "Type.String(";
+}
+
 /** `port: Type.Integer({ description: "Port", default: 80 })` */
 export function parameterSchema(parameter: AgentParameter): string {
   const { name, summary, required } = parameter;
-  // Pacemaker also treats user names as secret, but an author needs to see them.
-  const secret = parameter.secret && name !== "user";
   const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
   const { call, preset: defaultValue } = builder(parameter);
   const options = [
-    ...(summary === "" || secret ? [] : [`description: ${JSON.stringify(summary)}`]),
+    ...(summary === "" || isConfidential(parameter) ? [] : [`description: ${JSON.stringify(summary)}`]),
     ...(defaultValue === undefined ? [] : [`default: ${JSON.stringify(defaultValue)}`]),
   ].join(", ");
-  const isText = call === "Type.String(";
-  const schema =
-    secret && isText
-      ? `Secret(${JSON.stringify(summary || name)}${options === "" ? "" : `, { ${options} }`})`
-      : `${call}{ ${options} })`;
+  const schema = becomesSecret(parameter)
+    ? `Secret(${JSON.stringify(summary || name)}${options === "" ? "" : `, { ${options} }`})`
+    : `${call}{ ${options} })`;
   return `${key}: ${required || defaultValue !== undefined ? schema : `Type.Optional(${schema})`}`;
 }

@@ -7,7 +7,7 @@ import {
   restartParameters,
 } from "../../formats/agent-metadata.ts";
 import { README_END } from "../project/settings.ts";
-import { parameterSchema } from "./parameters.ts";
+import { becomesSecret, parameterSchema } from "./parameters.ts";
 
 /** An installed OCF agent. */
 export interface OcfOrigin {
@@ -113,7 +113,7 @@ export function agentText(name: string, origin: OcfOrigin): string {
   const { reference, provider, type, path, root, metadata } = origin;
   const { promotion } = supportedFunctions(origin);
   const parameters = metadata.parameters.map(parameterSchema);
-  const isSecret = parameters.some((text) => /\bSecret\(/.test(text));
+  const isSecret = metadata.parameters.some(becomesSecret);
   const score = `
     // This replaces the crm_master call of an OCF agent.
     await ctx.promotionScore(10);`;

@@ -5,8 +5,8 @@ import { literalValue } from "../../model/cib/attribute-sets.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { agentOf, isClone, primitiveIds, writtenOperations } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { constraintText } from "../../model/constraint-text.ts";
-import { type GroupPlace, type NewResource, onlyOn } from "../../model/edits/create.ts";
+import { onlyNodes } from "../../model/constraint-text.ts";
+import type { GroupPlace, NewResource } from "../../model/edits/create.ts";
 import type { OperationSpec } from "../../model/edits/operation-syntax.ts";
 import { type EditPlan, findAnyNode, plan, resourcePlaces } from "../../model/edits/plan.ts";
 import { parseIntervalMs } from "../../model/values/duration.ts";
@@ -72,7 +72,9 @@ function isOperation(operation: Element, { name, options }: OperationSpec): bool
 function isRestrictedTo(cib: Element, id: string, nodes: readonly string[]): boolean {
   const names = new Set(nodes.map((node) => orThrow(findAnyNode(cib, node)).name));
   const locations = childrenNamed(configSection(cib, "constraints"), "rsc_location");
-  return locations.map(constraintText).includes(constraintText(onlyOn(id, [...names], String)));
+  return locations.some(
+    (location) => location.attributes["rsc"] === id && onlyNodes(location)?.join(" ") === [...names].join(" "),
+  );
 }
 
 /** Undefined if none of the resources is in the group. */

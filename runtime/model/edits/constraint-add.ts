@@ -7,7 +7,7 @@ import { lastWritten } from "../cib/moment.ts";
 import { isClone, readResource } from "../cib/resources.ts";
 import { constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
-import { constraintText, VERBS, type Verb } from "../constraint-text.ts";
+import { constraintText, onlyNodes, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { canBePromoted } from "../order-graph.ts";
 import { ID, SCORE } from "../validate/values.ts";
@@ -232,7 +232,7 @@ function keyOf(cib: Element, constraint: Element): string | undefined {
     .map(([key, value]) => [key, (RESOURCE_ATTRIBUTES.includes(key) ? enclosingClone(cib, value) : undefined) ?? value])
     .sort();
   const key = (...more: readonly unknown[]): string => JSON.stringify([name, about, more]);
-  if (constraintText(constraint).startsWith(`${attributes["rsc"]} only-on `)) return key("only-on");
+  if (attributes["rsc"] !== undefined && onlyNodes(constraint) !== undefined) return key("only-on");
   const [rule] = children;
   // Constraints with sets or several rules, and those from "resource move", are never replaced.
   if (/^cli-(prefer|ban)-/.test(id) || children.length > 1 || (rule !== undefined && rule.name !== "rule"))

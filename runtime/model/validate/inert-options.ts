@@ -8,57 +8,61 @@ import { parseBoolean } from "../values/text.ts";
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 
 export interface InertOptions<Name extends string = string> {
-  /** The options of which no value has an effect, each with its default in Pacemaker's manual. */
-  readonly defaults: Readonly<Partial<Record<Name, string>>>;
+  /** No value has an effect. */
+  readonly names: readonly Name[];
+  /** For some of `names`: the value that asks for nothing that Systole lacks, and so needs no advice. */
+  readonly harmless: Readonly<Partial<Record<Name, boolean | 0>>>;
   /** These values act like the default. */
   readonly values: readonly `${Name}=${string}`[];
 }
 
 export const INERT_PROPERTIES: InertOptions<PropertyName> = {
-  defaults: {
-    "cluster-ipc-limit": "500",
-    "crmd-finalization-timeout": "30min",
-    "crmd-integration-timeout": "3min",
-    "crmd-transition-delay": "0s",
-    "election-timeout": "2min",
-    "fencing-max-attempts": "10",
-    "join-finalization-timeout": "30min",
-    "join-integration-timeout": "3min",
-    "load-threshold": "80%",
-    "node-action-limit": "0",
-    "node-pending-timeout": "0s",
-    "pe-error-series-max": "-1",
-    "pe-input-series-max": "4000",
-    "pe-warn-series-max": "5000",
-    "remove-after-stop": "false",
-    "stonith-max-attempts": "10",
-    "transition-delay": "0s",
+  names: [
+    "cluster-ipc-limit",
+    "crmd-finalization-timeout",
+    "crmd-integration-timeout",
+    "crmd-transition-delay",
+    "election-timeout",
+    "fencing-max-attempts",
+    "join-finalization-timeout",
+    "join-integration-timeout",
+    "load-threshold",
+    "node-action-limit",
+    "node-pending-timeout",
+    "pe-error-series-max",
+    "pe-input-series-max",
+    "pe-warn-series-max",
+    "remove-after-stop",
+    "stonith-max-attempts",
+    "transition-delay",
+  ],
+  harmless: {
+    "crmd-transition-delay": 0,
+    "node-action-limit": 0,
+    "node-pending-timeout": 0,
+    "remove-after-stop": false,
+    "transition-delay": 0,
   },
   values: ["no-quorum-policy=fence", "no-quorum-policy=suicide"],
 };
 
 export const INERT_RESOURCE_META: InertOptions<ResourceMetaName> = {
-  defaults: {},
+  names: [],
+  harmless: {},
   values: ["multiple-active=stop_only"],
 };
 
 export const INERT_OPERATION_META: InertOptions<OperationMetaName> = {
-  defaults: { "record-pending": "true" },
+  names: ["record-pending"],
+  harmless: { "record-pending": true },
   values: [],
 };
 
-/**
- * What has no effect: the name, or `name=value`. Undefined if the setting has one, or only repeats the default, and so
- * asks for nothing.
- */
-export function inertPart({ defaults, values }: InertOptions, name: string, value: string): string | undefined {
-  const usual = Object.hasOwn(defaults, name) ? defaults[name] : undefined;
-  if (usual !== undefined) return isDefault(value, usual) ? undefined : name;
-  return values.find((setting) => setting === `${name}=${value.toLowerCase()}`);
-}
+/** What has no effect: the name, or `name=value`. Undefined if the setting has one, or is harmless. */
+export function inertPart({ names, harmless, values }: InertOptions, name: string, value: string): string | undefined {
+  if (!names.includes(name)) return values.find((setting) => setting === `${name}=${value.toLowerCase()}`);
 
-/** In any spelling: "yes" is "true", and "120" is "2min". */
-function isDefault(value: string, usual: string): boolean {
-  if (usual === "true" || usual === "false") return parseBoolean(value) === parseBoolean(usual);
-  return /\d(s|min)$/.test(usual) ? parseMilliseconds(value) === parseMilliseconds(usual) : value === usual;
+  const accepted = harmless[name];
+  if (accepted === undefined) return name;
+  return accepted === (accepted === 0 ? parseMilliseconds(value) : parseBoolean(value)) ? undefined : name;
 }

@@ -29,8 +29,8 @@ export function serveEvents(rpc: PeerRpc, find: EventSearch): void {
   });
 }
 
-/** In the released format, a list travels in `resource`. Ids have no spaces. */
-function packed({ resources, ...event }: ClusterEvent): ClusterEvent {
+/** In the released format, a list travels in `resource`. Ids have no spaces. It has no `plugin`. */
+function packed({ resources, plugin: _, ...event }: ClusterEvent): ClusterEvent {
   return resources === undefined ? event : { ...event, resource: resources.join(" ") };
 }
 

@@ -47,6 +47,11 @@ export function isForeign(path: string): boolean {
   return isolation?.mounts.foreignMountOf(path) !== undefined;
 }
 
+/** For a call that is refused because too many wait. As in the system's errors, the message begins with the code. */
+export function hangingError(): Error {
+  return Object.assign(new Error("EAGAIN: its file system does not respond"), { code: "EAGAIN" });
+}
+
 /** Each mount has its own queue, so that one that hangs delays no other. */
 async function callOn<Name extends CallName>(
   mount: MountId | undefined,
@@ -56,8 +61,7 @@ async function callOn<Name extends CallName>(
   if (mount === undefined || isolation === undefined) return await ownTurn(() => callHere(name, args));
   const { callHelper } = isolation;
 
-  if (lanes.size(mount) >= MAX_WAITING_CALLS && name !== "close")
-    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
+  if (lanes.size(mount) >= MAX_WAITING_CALLS && name !== "close") throw hangingError();
 
   return await lanes.run(mount, () => callHelper(name, args));
 }

@@ -3,8 +3,8 @@
 import { systemCode } from "../../os/errors.ts";
 import { runTool } from "../../os/programs/run.ts";
 
-/** Disk errors, a file system that hangs, and the lack of processes, memory or descriptors. */
-const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)\b|file system does not respond/;
+/** The system's codes for disk errors, a file system that hangs, and the lack of processes, memory or descriptors. */
+const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)\b/;
 /** Far longer than a shell needs on a busy machine, and well within a monitor's usual timeout. */
 const TRIAL_TIMEOUT_MS = 5_000;
 

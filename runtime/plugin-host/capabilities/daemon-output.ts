@@ -12,6 +12,7 @@ import { errorText, systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";
 import {
   fileCall,
+  hangingError,
   isForeign,
   type OpenFile,
   openFile,
@@ -163,8 +164,7 @@ export async function withLogFile<Result>(
   logFile: LogFile,
   use: (log: OpenLog) => Promise<Result>,
 ): Promise<Result | undefined> {
-  if (turns.size(logFile.path) >= MAX_WAITING)
-    throw Object.assign(new Error("its file system does not respond"), { code: "EAGAIN" });
+  if (turns.size(logFile.path) >= MAX_WAITING) throw hangingError();
 
   return await turns.run(logFile.path, async () => {
     const path = (await locate(logFile))?.path;

@@ -322,7 +322,7 @@ export class AgreedPlugins implements PluginTrust {
   #warnIfUntested({ locked, present }: LockedState): void {
     const { nodeName } = this.#options;
     const news = this.#known.warningFor(displayName(locked), nodeName, present?.version, locked.current);
-    if (news !== undefined) this.#emit("warning", "plugin-other-bytes", news);
+    if (news !== undefined) this.#emit("warning", "plugin-other-bytes", news, locked.name);
   }
 
   #remove(key: string, agreed: LockedState): void {
@@ -345,7 +345,12 @@ export class AgreedPlugins implements PluginTrust {
     const problem = await this.#tryActivate(agreed, locked.current);
     if (problem === undefined) {
       if (agreed.problem !== undefined)
-        this.#emit("info", "plugin-runs", `${displayName(locked)} runs on ${this.#options.nodeName} as agreed.`);
+        this.#emit(
+          "info",
+          "plugin-runs",
+          `${displayName(locked)} runs on ${this.#options.nodeName} as agreed.`,
+          locked.name,
+        );
       agreed.problem = undefined;
       return;
     }
@@ -357,10 +362,11 @@ export class AgreedPlugins implements PluginTrust {
     if (!kept) this.#end(agreed);
 
     if (!news) return;
-    const stays = (what: string) => this.#emit("warning", problem.code, `${problem.message} ${what} stays in use.`);
+    const stays = (what: string) =>
+      this.#emit("warning", problem.code, `${problem.message} ${what} stays in use.`, locked.name);
     if (kept) stays(`The previous version (${versionLabel(locked.previous)})`);
     else if (await this.yields(locked)) stays("The plugin from this node's configuration file");
-    else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message);
+    else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message, locked.name);
   }
 
   /** Resolves to the error if the version cannot be activated. */
@@ -416,6 +422,7 @@ export class AgreedPlugins implements PluginTrust {
       "info",
       "plugin-updated",
       `${shown} runs ${formatUpdate(present.version, version, this.#options.nodeName)}; no resource was stopped for it.`,
+      locked.name,
     );
     this.#drain.add(present.pluginProcess);
   }
@@ -485,8 +492,8 @@ export class AgreedPlugins implements PluginTrust {
     }
   }
 
-  #emit(severity: PluginEvent["severity"], code: EventCode, text: string): void {
-    this.#options.onEvent({ kind: "plugin", code, text, severity });
+  #emit(severity: PluginEvent["severity"], code: EventCode, text: string, plugin?: string): void {
+    this.#options.onEvent({ kind: "plugin", code, text, severity, ...(plugin && { plugin }) });
   }
 }
 

@@ -58,5 +58,8 @@ export const eventSchema = closed({
   resources: Type.Optional(
     Type.Array(Type.String(), { description: "Instead of `resource`, if it is about several." }),
   ),
+  plugin: Type.Optional(
+    Type.String({ description: "The plugin whose version it is about. Only for the subscribers of that node." }),
+  ),
   durationMs: Type.Optional(Type.Number()),
 });

@@ -26,16 +26,17 @@ test("A command warns of what it sets, and a whole file of all that it has", asy
   assert.match(await warningsOf(dormant, dormant, true), /property set shutdown-lock true/);
 });
 
-test("an option without effect needs no advice if it has its default value", () => {
+test("an option without effect needs no advice if it asks for nothing that Systole lacks", () => {
   for (const [options, name, value, isReported] of [
     [INERT_OPERATION_META, "record-pending", "true", false],
     [INERT_OPERATION_META, "record-pending", "Yes", false],
     [INERT_OPERATION_META, "record-pending", "false", true],
-    [INERT_PROPERTIES, "election-timeout", "120", false],
-    [INERT_PROPERTIES, "election-timeout", "2s", true],
-    [INERT_PROPERTIES, "transition-delay", "0", false],
-    [INERT_PROPERTIES, "load-threshold", "80%", false],
-    [INERT_PROPERTIES, "load-threshold", "50%", true],
+    [INERT_PROPERTIES, "transition-delay", "0s", false],
+    [INERT_PROPERTIES, "transition-delay", "2s", true],
+    [INERT_PROPERTIES, "node-action-limit", "0", false],
+    [INERT_PROPERTIES, "node-action-limit", "4", true],
+    [INERT_PROPERTIES, "remove-after-stop", "off", false],
+    [INERT_PROPERTIES, "load-threshold", "80%", true],
     [INERT_PROPERTIES, "no-quorum-policy", "suicide", true],
   ] as const)
     assert.equal(inertPart(options, name, value) !== undefined, isReported, `${name}=${value}`);

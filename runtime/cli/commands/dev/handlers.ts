@@ -15,6 +15,7 @@ import { permissionChanges } from "../../../model/records/plugin-lock.ts";
 import { errorText } from "../../../os/errors.ts";
 import { codeFrame, openPackage } from "../../../plugin-host/bundling.ts";
 import type { Push } from "../../../protocol/control/schema.ts";
+import { isAboutVersionOf } from "../../../protocol/older-texts.ts";
 import { reportOf } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { applyOptions } from "../../run-change.ts";
@@ -40,7 +41,7 @@ export async function develop(io: CliIo, options: DevFlags, spec: string): Promi
   const stop = io.interrupted();
 
   const run = async (session: Session, { approve }: PluginOptions): Promise<void> => {
-    const events = new VersionEvents(io);
+    const events = new VersionEvents(io, session.hello.featureLevel);
     await session.subscribe(0, (push) => events.receive(push));
 
     // A missing path cannot be watched; bundling reports it properly.
@@ -187,26 +188,26 @@ function frameOf(message: string, directory: string): string {
     .join("");
 }
 
-/** Plugin events that are not about a version. */
-const IGNORED_CODES = new Set(["plugin-signature", "plugin-ended", "plugin-hangs", "plugin-excess"]);
-
 /** Prints the events about one plugin's versions. */
 class VersionEvents {
   plugin = "";
   readonly #io: CliIo;
+  readonly #featureLevel: number | undefined;
   #held: string[] | undefined;
   /** When the last deployment started. */
   #startMs = 0;
   #onPrinted: () => void = () => undefined;
 
-  constructor(io: CliIo) {
+  constructor(io: CliIo, featureLevel: number | undefined) {
     this.#io = io;
+    this.#featureLevel = featureLevel;
   }
 
   receive(push: Push): void {
-    if (push.push !== "event" || push.event.kind !== "plugin" || IGNORED_CODES.has(push.event.code)) return;
+    if (push.push !== "event" || this.plugin === "") return;
+    if (!isAboutVersionOf(this.plugin, push.event, this.#featureLevel)) return;
+
     const { text } = push.event;
-    if (this.plugin === "" || !text.includes(this.plugin)) return;
     if (this.#held === undefined) this.#print(text);
     else this.#held.push(text);
   }

@@ -150,6 +150,14 @@ test("a list of resources crosses the network without a member that older nodes 
   );
 });
 
+test("the plugin of an event is not sent to other nodes, of which older ones would refuse it", async () => {
+  const updated = event(5, "lamp runs a new version");
+  const { node } = rpcNetwork(2);
+  serveEvents(node(2), async () => [{ ...updated, plugin: "lamp" }]);
+
+  assert.deepEqual((await node(1).call(2, "events", { question: ALL }))?.events, [updated]);
+});
+
 test("a search by code finds old events on every member, and sends no code to one of level 7", async () => {
   const history = (name: string, epochMs: number) => [
     event(epochMs, `${name} is off: power says so`, { kind: "fence", code: "fenced" }),
