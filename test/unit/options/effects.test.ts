@@ -83,8 +83,9 @@ for (const [title, table] of Object.entries(TABLES)) {
     for (const name of Object.keys(table.kinds).filter((one) => !BOOKKEEPING.includes(one))) {
       const { same } = table.descriptions[name] ?? {};
       const scenario = table.scenarios[same ?? name];
+      const notDefault = table.descriptions[name]?.without === "true" ? "0" : "1";
       if (scenario === undefined)
-        it(`${name} has no scenario, so it is reported`, () => assert.ok(isReported(table, name, "1")));
+        it(`${name} has no scenario, so it is reported`, () => assert.ok(isReported(table, name, notDefault)));
       else if (same === undefined) it(`${name} has its effect`, () => checkOption(table, name, scenario));
       else it(`${name} does what ${same} does`, () => checkAlias(name, scenario));
     }
