@@ -14,7 +14,8 @@ import { nowMs } from "../../os/clock.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { hasCode, orThrow, refused } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
-import { MAX_EVENTS } from "../../protocol/peer/events.ts";
+import { eventQueryFor } from "../../protocol/older-texts.ts";
+import { type EventQuery, MAX_EVENTS } from "../../protocol/peer/events.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import type { Connection } from "../connection.ts";
 import { readFencingBoard } from "../fencing.ts";
@@ -25,8 +26,8 @@ import { observationsOf } from "./observations.ts";
 const HISTORY_MS = 365 * 86_400_000;
 /** The node waits at most half of this for its peers. */
 const EVENTS_TIMEOUT_MS = 15_000;
-/** Failures are rare, so the latest events seldom include one. These find the events `departed` and `fenced`. */
-const FAILURE_TEXTS = ["is no longer a member", " is off: "];
+/** Failures are rare, so the latest events seldom include one. */
+const FAILURE_EVENTS = ["departed", "fenced"];
 
 export interface WhatIfOptions {
   /** Only the loss of this node. Default: of each online node. */
@@ -100,9 +101,13 @@ function onlineNode({ nodes, cib, standing }: JoinedReport, wanted: string): Los
 /** One search after the other: a node serves only a few at once. */
 async function timedEvents(connection: Connection, untilEpochMs: number): Promise<StatusEvent[]> {
   const query = { sinceEpochMs: Math.max(0, untilEpochMs - HISTORY_MS), untilEpochMs, limit: MAX_EVENTS };
-  const search = async (filter: { readonly text?: string }) =>
-    (await connection.call("events", { ...query, ...filter }, { timeoutMs: EVENTS_TIMEOUT_MS })).events;
-  const found = (await search({})).filter(({ kind }) => kind === "operation");
-  for (const text of FAILURE_TEXTS) found.push(...(await search({ text })).filter(({ kind }) => kind !== "operation"));
+  const search = async (params: EventQuery) =>
+    (await connection.call("events", params, { timeoutMs: EVENTS_TIMEOUT_MS })).events;
+
+  const found = (await search(query)).filter(({ kind }) => kind === "operation");
+  for (const code of FAILURE_EVENTS) {
+    const events = await search(eventQueryFor(connection.hello.featureLevel, { ...query, code }));
+    found.push(...events.filter((event) => event.code === code));
+  }
   return found;
 }
