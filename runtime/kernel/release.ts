@@ -63,6 +63,10 @@ export const FEATURES = {
   machineCodes: 8,
   /** A node reads its own cut-off mark and ends, and checks its key before it registers again. */
   ownCutOff: 8,
+  /** `code` in a query of events. */
+  eventsByCode: 8,
+  /** `plugin` in the events of a subscription. */
+  pluginOfEvent: 8,
   /** The members of a survey that `withoutDetails` removes. */
   surveyDetails: 8,
 } as const;

@@ -9,7 +9,6 @@ import type { Problem } from "../../model/validate/problem.ts";
 import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
-import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
 import { type Exists, missingPrograms } from "./programs.ts";
 import { localTimeoutProblems } from "./watchdog-timeout.ts";
@@ -18,7 +17,7 @@ import { localTimeoutProblems } from "./watchdog-timeout.ts";
 export function environmentProblems(cib: Element, exists?: Exists): Problem[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined) return [];
-  return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...missingPrograms(cib, exists)];
+  return [...quorumProblemsOfFile(configuration), ...missingPrograms(cib, exists)];
 }
 
 export async function verifyCib(cib: Element): Promise<Finding[]> {

@@ -3,11 +3,15 @@
 //
 // What Pacemaker records by itself, such as dc-version, is not listed: nobody has set it.
 
+import { parseMilliseconds } from "../values/duration.ts";
+import { parseBoolean } from "../values/text.ts";
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 
 export interface InertOptions<Name extends string = string> {
   /** No value has an effect. */
   readonly names: readonly Name[];
+  /** For some of `names`: the value that asks for nothing that Systole lacks, and so needs no advice. */
+  readonly harmless: Readonly<Partial<Record<Name, boolean | 0>>>;
   /** These values act like the default. */
   readonly values: readonly `${Name}=${string}`[];
 }
@@ -32,20 +36,33 @@ export const INERT_PROPERTIES: InertOptions<PropertyName> = {
     "stonith-max-attempts",
     "transition-delay",
   ],
+  harmless: {
+    "crmd-transition-delay": 0,
+    "node-action-limit": 0,
+    "node-pending-timeout": 0,
+    "remove-after-stop": false,
+    "transition-delay": 0,
+  },
   values: ["no-quorum-policy=fence", "no-quorum-policy=suicide"],
 };
 
 export const INERT_RESOURCE_META: InertOptions<ResourceMetaName> = {
   names: [],
+  harmless: {},
   values: ["multiple-active=stop_only"],
 };
 
 export const INERT_OPERATION_META: InertOptions<OperationMetaName> = {
   names: ["record-pending"],
+  harmless: { "record-pending": true },
   values: [],
 };
 
-/** What has no effect: the name, or `name=value`. Undefined if the setting has one. */
-export function inertPart({ names, values }: InertOptions, name: string, value: string): string | undefined {
-  return names.includes(name) ? name : values.find((one) => one === `${name}=${value.toLowerCase()}`);
+/** What has no effect: the name, or `name=value`. Undefined if the setting has one, or is harmless. */
+export function inertPart({ names, harmless, values }: InertOptions, name: string, value: string): string | undefined {
+  if (!names.includes(name)) return values.find((setting) => setting === `${name}=${value.toLowerCase()}`);
+
+  const accepted = harmless[name];
+  if (accepted === undefined) return name;
+  return accepted === (accepted === 0 ? parseMilliseconds(value) : parseBoolean(value)) ? undefined : name;
 }
