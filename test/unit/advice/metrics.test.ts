@@ -84,6 +84,31 @@ test("availability counts the unplanned downtime within each window, between its
   ]);
 });
 
+test("a group has metrics of its own, and counts an outage of two members once", async () => {
+  const members = ["ip", "app"].map((id) => `<primitive id="${id}" class="ocf" provider="systole" type="dummy"/>`);
+  const resources = `<resources><group id="shop">${members.join("")}</group></resources>`;
+  const cib = parseXml(`<cib><configuration>${resources}</configuration><status/></cib>`);
+  const downSince = (id: string, epochMs: number) => {
+    const outages = [{ lastGoodEpochMs: epochMs, downEpochMs: epochMs, incident: "a" }];
+    return { id, role: "started", sinceEpochMs: 0, outages } as const;
+  };
+  const record = { sinceEpochMs: 0, services: [downSince("ip", 90_000), downSince("app", 75_000)], incidents: [] };
+  const text = await formatMetrics({ ...REPORT, cib, epochMs: 100_000 }, undefined, record);
+
+  assert.deepEqual(series(text, /^systole_service_downtime.*"1d",kind="unplanned"|^systole_service_.*"shop"/), [
+    'systole_service_downtime_seconds{resource="ip",window="1d",kind="unplanned"} 10',
+    'systole_service_downtime_seconds{resource="app",window="1d",kind="unplanned"} 25',
+  ]);
+  assert.deepEqual(series(text, /^systole_group_(?!.*"30d")/), [
+    'systole_group_down{group="shop",kind="planned"} 0',
+    'systole_group_down{group="shop",kind="unplanned"} 1',
+    'systole_group_downtime_seconds{group="shop",window="1d",kind="planned"} 0',
+    'systole_group_downtime_seconds{group="shop",window="1d",kind="unplanned"} 25',
+    'systole_group_availability_ratio{group="shop",window="1d",bound="min"} 0.75',
+    'systole_group_availability_ratio{group="shop",window="1d",bound="max"} 0.75',
+  ]);
+});
+
 test("each fence since the start is counted once, also after the history has dropped it", async () => {
   const done: FenceRecord = { target: "n2", action: "reboot", state: "done", epochMs: 2_000, durationMs: 700 };
   const fencingHistory: FenceRecord[] = [
