@@ -45,6 +45,6 @@ test("a node serves its metrics over HTTP", async (t) => {
   await eventually(async () => (await value(fences)) === "1", "the fence is counted");
   const sent = () => value('systole_datagrams_sent_total{node="n2"}');
   const before = await sent();
-  await eventually(async () => (await sent()) !== before, "the metrics are made anew");
+  await eventually(async () => (await sent()) !== before, "the metrics are made again");
   assert.equal(await value('systole_fence_duration_seconds_count{result="done"}'), "1", "it is counted once");
 });

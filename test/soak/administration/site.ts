@@ -103,7 +103,7 @@ export class Site {
     return outputOf(await this.attempt(words), `systole ${words}`);
   }
 
-  /** Creates the resource anew, unless it is controlled that way already. */
+  /** Creates the resource again, unless it is controlled that way already. */
   async control(service: Service, control: Control): Promise<void> {
     if (this.#controls.get(service) === control) return;
     const { name, unit, instance } = service;

@@ -53,7 +53,7 @@ function stop(cluster: Cluster, id: NodeId, withinMs = 4000): void {
 }
 
 for (const fencing of [true, false]) {
-  test(`each node's software starts anew in maintenance ${fencing ? "with" : "without"} fencing, and the services run on`, () => {
+  test(`each node's software starts again in maintenance ${fencing ? "with" : "without"} fencing, and the services run on`, () => {
     const cluster = started(fencing);
     property(cluster, "maintenance-mode", "true");
     const sinceMs = cluster.nowMs;

@@ -16,7 +16,7 @@ export function needsUnfencing({ primitive }: Instance): boolean {
   return primitive.isFenceDevice || primitive.settings.requires === "unfencing";
 }
 
-/** A node that registers again keeps its access, so its services run on. Only the devices are checked anew. */
+/** A node that registers again keeps its access, so its services run on. Only the devices are checked again. */
 export function restartsFor(unfencing: NodeStep, instance: Instance): boolean {
   return isFirstUse(unfencing) ? needsUnfencing(instance) : instance.primitive.isFenceDevice;
 }

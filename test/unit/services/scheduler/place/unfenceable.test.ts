@@ -67,8 +67,8 @@ test("a new service does not push a running one to the node", () => {
   const sizes = ["n1", "n2"].map((node) => `node ${node} utilization cpu=1`);
   const lines = ["property placement-strategy=utilization", ...sizes, "node n3 standby"];
   const services = ["primitive old utilization cpu=1", "primitive new priority=10 utilization cpu=1"];
-  const wishes = ["location new on n1 10", "location old on n2 10", runs("old", "n2")];
-  assert.equal(placed("old new", ...lines, ...services, ...wishes, lost("n1")), "n2 n1");
+  const preferences = ["location new on n1 10", "location old on n2 10", runs("old", "n2")];
+  assert.equal(placed("old new", ...lines, ...services, ...preferences, lost("n1")), "n2 n1");
 });
 
 test("a clone uses the node only for an instance that has no other", () => {
