@@ -44,7 +44,6 @@ const EXCEPTIONS = {
   "plugin-host/calls/obstacles.ts": 1,
   // Whether one text quotes another, whatever their words.
   "advice/status/status-filter.ts": 1,
-  "cli/render/status.ts": 1,
   "plugin-host/capabilities/daemons.ts": 1,
   "plugin-host/sandbox/guest/error-log.ts": 1,
 };

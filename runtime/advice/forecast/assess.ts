@@ -33,7 +33,7 @@ import { predict, type Snapshot } from "./predict.ts";
 import { connectedRemotes } from "./remote-nodes.ts";
 import { UNCHECKED } from "./starts.ts";
 import { membersOf } from "./survivors.ts";
-import { isFailure, type NodeLoss, overallVerdict } from "./types.ts";
+import { isFailure, type NodeLoss, overallVerdict, type WhatIfReport } from "./types.ts";
 import { reportSummary, someNames } from "./wording.ts";
 
 /** By the code of a reason for an outage. */
@@ -55,8 +55,23 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     return { node: name, verdict: loss?.verdict ?? "unknown", text };
   });
 
-  // While services start or stop, a lack of capacity or of replicas may be gone in a moment.
-  const isBusy = predicted.notes.some(({ code }) => code === "busy");
+  const faults = yield* faultsOf(snapshot, predicted);
+  const down = isBusy(predicted) ? [] : predicted.alreadyDown;
+  const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
+  const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
+  const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
+  const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
+  return {
+    verdict: overallVerdict(losses),
+    text: [reportSummary(losses, predicted.pinned ?? []), ...uncovered, ...alreadyDown, ...caveat].join(" "),
+    isCurrent: true,
+    losses: losses.slice(0, MAX_LOSSES),
+    faults: faults.slice(0, MAX_FAULTS),
+    ...given({ evidence: predicted.evidence }),
+  };
+}
+
+export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fault[]> {
   const ofQuorum = quorumFaults(snapshot);
   const faults = [
     ...ofQuorum,
@@ -65,7 +80,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
     ...(predicted.restartFaults ?? []),
-    ...(isBusy ? [] : predicted.losses.flatMap(outageFaults)),
+    ...(isBusy(predicted) ? [] : predicted.losses.flatMap(outageFaults)),
     ...(snapshot.observations ?? []).flatMap((one) =>
       clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
     ),
@@ -74,20 +89,12 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     ...failedDrills(snapshot.report.cib, momentAt(predicted.epochMs, localZone)).map(({ fault }) => fault),
     ...predicted.losses.filter((loss) => loss.cause === "defect" && !isExplained(loss, ofQuorum)).map(failoverFault),
   ];
-  const down = isBusy ? [] : predicted.alreadyDown;
-  const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
-  const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
-  const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
-  const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
-  const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
-  return {
-    verdict: overallVerdict(losses),
-    text: [reportSummary(losses, predicted.pinned ?? []), ...uncovered, ...alreadyDown, ...caveat].join(" "),
-    isCurrent: true,
-    losses: losses.slice(0, MAX_LOSSES),
-    faults: distinct.slice(0, MAX_FAULTS),
-    ...given({ evidence: predicted.evidence }),
-  };
+  return [...new Map(faults.map((fault) => [fault.text, fault])).values()];
+}
+
+/** While services start or stop, a lack of capacity or of replicas may be gone in a moment. */
+function isBusy({ notes }: WhatIfReport): boolean {
+  return notes.some(({ code }) => code === "busy");
 }
 
 function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {

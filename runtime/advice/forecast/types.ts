@@ -1,5 +1,6 @@
 // The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
 
+import type { Problem } from "../problem.ts";
 import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
 
 /** A reason or a note of a prediction. `text` is for people, and may be reworded. */
@@ -148,6 +149,8 @@ export interface WhatIfReport {
   readonly missingFiles?: readonly Fault[];
   /** The instances that run, but would not start again. */
   readonly restartFaults?: readonly Fault[];
+  /** All faults that endanger these failovers. Absent in the reports of earlier releases. */
+  readonly problems?: readonly Problem[];
 }
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {

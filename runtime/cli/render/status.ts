@@ -1,6 +1,7 @@
 // Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from
 // runtime/model/status/.
 
+import { FAILOVER_FAILS } from "../../model/status/readiness-schema.ts";
 import { clusterRemarks } from "../../advice/checks/cluster.ts";
 import { readinessLines } from "../../advice/forecast/readiness.ts";
 import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
@@ -92,11 +93,11 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
 function failoverLines({ readiness, epochMs }: ClusterStatus): StyledText[] {
   if (readiness === undefined) return [];
 
-  const verdict = readinessLines(readiness);
-  const unnamed = readiness.unconfirmed?.filter((fault) => !verdict.some(({ text }) => text.includes(fault.text)));
+  // A failing failover is the verdict itself.
+  const unconfirmed = readiness.unconfirmed?.filter(({ code }) => code !== FAILOVER_FAILS) ?? [];
   return [
-    ...verdict,
-    ...(unnamed ?? []).slice(0, MAX_FAILURES).map(({ text }): StyledText => ({ text, tone: "warn" })),
+    ...readinessLines(readiness),
+    ...unconfirmed.slice(0, MAX_FAILURES).map(({ text }): StyledText => ({ text, tone: "warn" })),
     ...evidenceLines(readiness.evidence, epochMs),
   ];
 }

@@ -4,6 +4,7 @@
 import { asLostNode } from "../../advice/forecast/remote-nodes.ts";
 import type { JoinedReport, LostNode } from "../../advice/forecast/survivors.ts";
 import type { WhatIfReport } from "../../advice/forecast/types.ts";
+import { faultProblem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { isConnected, remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -60,14 +61,19 @@ export async function whatIfAssuming(
   const report = { ...present, cib: assume(present.cib) };
   const only = options.node === undefined ? undefined : onlineNode(report, options.node);
   const readsDevices = options.readDevices !== false && propertiesOf(report.cib, momentNow()).fencingEnabled;
-  const [{ predict }, events, observations, board] = await Promise.all([
+  const [{ predict }, { faultsOf }, events, observations, board] = await Promise.all([
     // The scheduler is large.
     import("../../advice/forecast/predict.ts"),
+    import("../../advice/forecast/assess.ts"),
     timedEvents(connection, report.epochMs),
     observationsOf(connection),
     readsDevices ? readFencingBoard(connection) : undefined,
   ]);
-  return runInSlices(predict({ report, events, observations, board, isRenewalLate }, only));
+
+  const snapshot = { report, events, observations, board, isRenewalLate };
+  const predicted = await runInSlices(predict(snapshot, only));
+  const faults = await runInSlices(faultsOf(snapshot, predicted));
+  return { ...predicted, problems: faults.map(faultProblem) };
 }
 
 /**
