@@ -7,7 +7,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
 import { AGENT_SECTIONS, agentFingerprints } from "../model/cib/agent-fingerprints.ts";
-import type { Problem } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/problem.ts";
 import { isBlocking } from "../protocol/control/change-check.ts";
 
 /** Far more than clients can have pending. */
@@ -19,7 +19,7 @@ export interface ChangeCheckDeps {
     readonly cib: Element;
     readonly stored: { readonly recentRequests: readonly { readonly id: string }[] };
   };
-  readonly findProblems: (configuration: Element) => Promise<readonly Problem[]>;
+  readonly findProblems: (configuration: Element) => Promise<readonly Diagnostic[]>;
 }
 
 export class ChangeCheck {
@@ -52,7 +52,7 @@ export class ChangeCheck {
     return undefined;
   }
 
-  async #blockingProblems(cib: Element, edits: readonly CibEdit[]): Promise<Problem[]> {
+  async #blockingProblems(cib: Element, edits: readonly CibEdit[]): Promise<Diagnostic[]> {
     const edited = applyEdits(cib, edits);
     const before = childNamed(cib, "configuration");
     // The coordinator refuses invalid edits.
@@ -76,8 +76,8 @@ function mayAffectAgents(edit: CibEdit): boolean {
  * The problems that did not exist before. Paths are ignored, because they change when a resource joins a group or a
  * clone.
  */
-function introduced(problems: readonly Problem[], before: readonly Problem[]): Problem[] {
-  const keyOf = ({ id, text }: Problem): string => `${id} ${text}`;
+function introduced(problems: readonly Diagnostic[], before: readonly Diagnostic[]): Diagnostic[] {
+  const keyOf = ({ id, text }: Diagnostic): string => `${id} ${text}`;
   const old = new Set(before.map(keyOf));
   // If the old list was cut off, an error that is not in it may be old as well.
   const isCutOff = before.some(({ code, severity }) => code === "too-many-problems" && severity === "error");

@@ -15,7 +15,7 @@ import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { twoNodesProblems } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
-import type { Problem } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/problem.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { watchdogTimeoutProblems } from "../model/watchdog-timeout.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";
@@ -267,7 +267,7 @@ async function findProblems(
   deps: NodeApiDeps,
   configuration: Element,
   candidates: readonly string[] = [],
-): Promise<Problem[]> {
+): Promise<Diagnostic[]> {
   if (expandedSize(configuration) > API_LIMITS.checkedElements) {
     const text = `With its templates and id-refs expanded, the configuration has more than ${API_LIMITS.checkedElements} elements, so it was not checked. Check what generated it.`;
     throw new SystoleError("request-too-large", text);

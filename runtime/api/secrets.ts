@@ -2,7 +2,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { secretRecords, secretReference, secretUses, setCommand } from "../model/records/cluster-secrets.ts";
-import { type Place, type Problem, Problems } from "../model/validate/problem.ts";
+import { type Place, type Diagnostic, Diagnostics } from "../model/validate/problem.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { type OperationsDeps, SecretOperations } from "../node/secrets/operations.ts";
 import type { SecretReplica } from "../node/secrets/replica.ts";
@@ -45,9 +45,9 @@ export function secretHandlers(
 const ANYWHERE: Place = { parent: undefined, name: "", id: undefined };
 
 /** The references in a <configuration> to secrets that the cluster does not have. */
-export function unknownSecretProblems(configuration: Element, cib: Element): Problem[] {
+export function unknownSecretProblems(configuration: Element, cib: Element): Diagnostic[] {
   const records = secretRecords(cib);
-  const problems = new Problems();
+  const problems = new Diagnostics();
   for (const { name, owner } of secretUses(configuration)) {
     if (records.has(name)) continue;
     const place = { parent: ANYWHERE, name: owner.name, id: owner.attributes["id"] };

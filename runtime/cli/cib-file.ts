@@ -4,7 +4,7 @@ import { foreignFile } from "../formats/foreign.ts";
 import { readText, TextError } from "../formats/text.ts";
 import { parseXml, XmlError } from "../formats/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
-import { type Problem, problemText, validateCib } from "../model/validate.ts";
+import { type Diagnostic, problemText, validateCib } from "../model/validate.ts";
 import { readFileBounded, TooLargeError } from "../os/bounded-read.ts";
 import { errorText, invalidData, refused, systemCode } from "../os/errors.ts";
 import { withStoredDeviceType } from "../pacemaker-tools/agents/device-names.ts";
@@ -98,14 +98,14 @@ function parse(text: string, file: string): Element {
 }
 
 /** Returns the warnings. @throws SystoleError with all errors */
-export function refuseInvalid(cib: Element, file: string): readonly Problem[] {
+export function refuseInvalid(cib: Element, file: string): readonly Diagnostic[] {
   const problems = validateCib(cib);
   refuse(problems, file);
   return problems;
 }
 
 /** @throws SystoleError with all errors, if there are any */
-export function refuse(problems: readonly Problem<string>[], file: string): void {
+export function refuse(problems: readonly Diagnostic<string>[], file: string): void {
   const errors = problems.filter((problem) => problem.severity === "error");
   if (errors.length === 0) return;
   const [first] = errors;

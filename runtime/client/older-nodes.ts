@@ -3,7 +3,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { FEATURES } from "../kernel/release.ts";
-import type { Problem } from "../model/validate.ts";
+import type { Diagnostic } from "../model/validate.ts";
 import { nodeName, plural } from "../model/values/wording.ts";
 import { WATCHDOG } from "../model/watchdog.ts";
 import { SystoleError } from "../os/errors.ts";
@@ -55,7 +55,7 @@ export async function checkOlderNodes(
  * Feature level 1 cannot check a configuration, and runs only plugins: no OCF, LSB or systemd resource and no `fence_*`
  * agent.
  */
-export function problemsAtLevelOne(each: Element, node: string): Problem[] {
+export function problemsAtLevelOne(each: Element, node: string): Diagnostic[] {
   const { id = "", class: agentClass, provider, type = "" } = each.attributes;
   if (each.name !== "primitive" && each.name !== "template")
     return each.children.flatMap((child) => problemsAtLevelOne(child, node));

@@ -11,7 +11,7 @@ import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import { excessParameters } from "./validate/parameter-count.ts";
-import type { Problem } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/problem.ts";
 
 interface Size {
   readonly primitives: number;
@@ -72,7 +72,7 @@ export function aboveMeasuredSize(next: Element, previous: Element): string | un
 }
 
 /** The capacity check for a file. Only a warning: the file can be simulated, and a cluster may already run it. */
-export function capacityProblems(cib: Element): Problem[] {
+export function capacityProblems(cib: Element): Diagnostic[] {
   const empty = element("cib");
   const text = exceededCapacity(cib, empty, Math.max(2, membersIn(cib))) ?? aboveMeasuredSize(cib, empty);
   const path = "/cib/configuration/resources";

@@ -6,7 +6,7 @@ import { effectiveQuorum, holdsQuorumAlone } from "../kernel/quorum/effective.ts
 import type { QuorumConfig } from "../kernel/quorum/types.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
 import { unfencedModeIn } from "./cib/unfenced-mode.ts";
-import type { Problem } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/problem.ts";
 
 const NO_FAILOVER =
   "Nothing fails over between these two nodes: one alone has no quorum, and starts nothing even with no-quorum-policy=ignore.";
@@ -37,7 +37,7 @@ export function noFailoverText(hasTieBreaker: boolean, remedy = FILE_REMEDY): st
   return `${ONLY_LOWEST} ${remedy} Remove the tie breaker then.`;
 }
 
-function warning(text: string): Problem {
+function warning(text: string): Diagnostic {
   return { severity: "warning", code: "two-nodes", element: "nodes", path: "/cib/configuration/nodes", text };
 }
 
@@ -51,7 +51,7 @@ export function twoNodesProblems(
     readonly isFencingDisabled?: boolean;
   },
   view?: View,
-): (Problem & { readonly command?: string })[] {
+): (Diagnostic & { readonly command?: string })[] {
   const rules = effectiveQuorum({ ...config.quorum, fencing: true }, view);
   const { nodes, deviceVotes, tieBreaker } = rules;
   if (nodes.length !== 2 || rules.mode === "arbiter" || deviceVotes !== undefined) return [];
@@ -72,7 +72,7 @@ export function twoNodesProblems(
  * For a file. It has no quorum settings, so it cannot show whether two nodes fail over: only that it relies on
  * no-quorum-policy=ignore.
  */
-export function quorumProblemsOfFile(configuration: Element): Problem[] {
+export function quorumProblemsOfFile(configuration: Element): Diagnostic[] {
   const policy = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", "no-quorum-policy");
   if (policy?.toLowerCase() !== "ignore" || unfencedModeIn(configuration) !== "off") return [];
 

@@ -12,18 +12,18 @@ import { isKnownSchema, NEWEST_GENERATION } from "./upgrade.ts";
 import { CIB_COUNTERS } from "./validate/grammar.ts";
 import { IncrementalValidator } from "./validate/incremental.ts";
 import { checkOptions } from "./validate/options.ts";
-import { type Place, type Problem, Problems } from "./validate/problem.ts";
+import { type Place, type Diagnostic, Diagnostics } from "./validate/problem.ts";
 import { checkReferences } from "./validate/references.ts";
 import { checkRules } from "./validate/rules.ts";
 import { foundNamed, invalidValueText, type Survey, surveyConfiguration } from "./validate/structure.ts";
 
-export type { Problem } from "./validate/problem.ts";
+export type { Diagnostic } from "./validate/problem.ts";
 
 /** Sections that Pacemaker's schemas require even when they are empty. */
 const EXPECTED_SECTIONS = ["crm_config", "nodes", "resources", "constraints"];
 
-export function validateCib(cib: Element): Problem[] {
-  const problems = new Problems();
+export function validateCib(cib: Element): Diagnostic[] {
+  const problems = new Diagnostics();
   const place: Place = { parent: undefined, name: cib.name.slice(0, 80), id: undefined };
   if (cib.name !== "cib") {
     const text = `The document is a <${cib.name.slice(0, 80)}>, but a <cib> is expected. Give a whole CIB, as "systole cib query" prints it.`;
@@ -64,7 +64,7 @@ export function validateCib(cib: Element): Problem[] {
 }
 
 /** Errors that `previous` already had become warnings, so that a cluster imported with errors can still be changed. */
-export function validateConfiguration(next: Element, previous?: Element): Problem[] {
+export function validateConfiguration(next: Element, previous?: Element): Diagnostic[] {
   const found = runChecks(next).problems;
   if (previous === undefined || !found.some((problem) => problem.severity === "error")) return found;
   const before = new Set(runChecks(previous).problems.map(problemKey));
@@ -79,7 +79,7 @@ export function validateConfiguration(next: Element, previous?: Element): Proble
  * A validator for a running cluster: returns only new errors, and while there are none, checks only the change
  * (validate/incremental.ts).
  */
-export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Problem[] {
+export function createConfigurationCheck(): (next: Element, previous: Element | undefined) => Diagnostic[] {
   const incremental = new IncrementalValidator();
   return (next, previous) => {
     if (previous !== undefined && incremental.advanceTo(previous) && incremental.advanceTo(next)) return [];
@@ -91,16 +91,16 @@ export function createConfigurationCheck(): (next: Element, previous: Element | 
   };
 }
 
-function isError({ severity }: Problem): boolean {
+function isError({ severity }: Diagnostic): boolean {
   return severity === "error";
 }
 
-export function problemKey(problem: Problem): string {
+export function problemKey(problem: Diagnostic): string {
   return `${problem.code} ${problem.path} ${problem.text}`;
 }
 
-function runChecks(configuration: Element): { readonly problems: Problem[]; readonly survey: Survey | undefined } {
-  const problems = new Problems();
+function runChecks(configuration: Element): { readonly problems: Diagnostic[]; readonly survey: Survey | undefined } {
+  const problems = new Diagnostics();
   if (configuration.name !== "configuration") {
     const place = { parent: undefined, name: configuration.name.slice(0, 80), id: undefined };
     problems.add("error", "unknown-element", place, `<${place.name}> is not a <configuration>.`);
@@ -110,7 +110,7 @@ function runChecks(configuration: Element): { readonly problems: Problem[]; read
   return { problems: problems.list(), survey };
 }
 
-function check(configuration: Element, above: Place, problems: Problems): Survey {
+function check(configuration: Element, above: Place, problems: Diagnostics): Survey {
   const survey = surveyConfiguration(configuration, above, problems);
   if (survey.tooLarge) return survey;
   for (const name of EXPECTED_SECTIONS) {
@@ -128,7 +128,7 @@ function check(configuration: Element, above: Place, problems: Problems): Survey
 /** Enough for every message, unless it quotes a very long value. */
 const MAX_PROBLEM_CHARACTERS = 4_096;
 
-export function problemText(problem: Problem<string>): string {
+export function problemText(problem: Diagnostic<string>): string {
   const id = problem.id === undefined ? "" : ` id="${problem.id}"`;
   return oneLine(`<${problem.element}${id}> (${problem.path}): ${problem.text}`, MAX_PROBLEM_CHARACTERS);
 }

@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { leastTotalMs } from "../kernel/watchdog/types.ts";
 import type { Moment } from "./cib/moment.ts";
-import type { Problem } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/problem.ts";
 import { watchdogUse } from "./watchdog.ts";
 
 export const SHORT_TIMEOUT = "watchdog-timeout";
@@ -32,7 +32,7 @@ export function shortfallOf(totalMs: number, { detectionTimeoutMs, watchdog }: W
 }
 
 /** With a negative value, each node chooses a time that is long enough. */
-export function watchdogTimeoutProblems(cib: Element, moment: Moment, timing: WatchdogTiming): Problem[] {
+export function watchdogTimeoutProblems(cib: Element, moment: Moment, timing: WatchdogTiming): Diagnostic[] {
   const use = watchdogUse(cib, moment);
   const shortfall = use === undefined || use.isDerived ? undefined : shortfallOf(use.totalMs, timing);
   if (shortfall === undefined) return [];

@@ -20,7 +20,7 @@ import type { PreflightFinding } from "../model/records/preflight/suppliers.ts";
 import type { FilesRequest, Survey } from "../model/records/preflight/survey.ts";
 import type { SurveyCall } from "../model/records/preflight/targets.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
-import type { Problem } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/problem.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import type { StartRecord } from "../services/start-records/records.ts";
@@ -269,7 +269,7 @@ export interface PluginHost {
    * Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. `candidates` stand
    * in for the plugins of their names.
    */
-  check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Problem[]>;
+  check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Diagnostic[]>;
   /** Names of the secret parameters in a <configuration>. */
   secretNames(configuration: Element): Promise<ReadonlySet<string>>;
   /** Replaces the arbiter that calls go to. */

@@ -4,7 +4,7 @@
 import { didYouMean } from "../../model/nearest.ts";
 import type { CorosyncFile, Entry } from "./corosync-file.ts";
 import { type CorosyncSettings, isOn, ringOf, wholeNumber } from "./corosync-settings.ts";
-import { changed, type Finding, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type ImportNote, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { PORT } from "./members.ts";
 import { asName, LOG_FILE, STATE_DIRECTORY } from "./node-file.ts";
 
@@ -210,9 +210,9 @@ export function corosyncFindings(
   file: CorosyncFile,
   settings: CorosyncSettings,
   override: (path: string) => Judgement | undefined = () => undefined,
-): readonly Finding[] {
+): readonly ImportNote[] {
   const closed = new Set<number>();
-  const findings: Finding[] = [];
+  const findings: ImportNote[] = [];
   for (const { line, path, section, parent } of file.openings) {
     if (closed.has(parent)) closed.add(section);
     else if (!KNOWN_SECTIONS.includes(path)) {

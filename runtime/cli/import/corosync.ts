@@ -7,7 +7,7 @@ import { parseCorosyncFile } from "./corosync-file.ts";
 import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
 import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-settings.ts";
 import { keepCorosync } from "./corosync-transport.ts";
-import { type Finding, type Imported, taken } from "./findings.ts";
+import { type ImportNote, type Imported, taken } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName, LOG_FILE } from "./node-file.ts";
@@ -36,7 +36,7 @@ function logOf(settings: CorosyncSettings): ConfigFile["log"] {
 }
 
 /** Findings for defaults that apply without a line in the file. */
-function defaults(settings: CorosyncSettings): readonly Finding[] {
+function defaults(settings: CorosyncSettings): readonly ImportNote[] {
   if (settings.value("totem.token") !== undefined) return [];
   const explanation = `"detectionTimeoutMs" is ${settings.detectionMs}, as Corosync ${settings.generation} has it for this cluster.`;
   return [{ text: "token", ...taken(explanation) }];

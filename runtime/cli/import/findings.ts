@@ -4,7 +4,7 @@ import { invalidData, type SystoleError } from "../../os/errors.ts";
 
 export type Verdict = "taken" | "changed" | "stays" | "unneeded" | "unsupported";
 
-export interface Finding {
+export interface ImportNote {
   /** Absent for the imported file itself. */
   readonly file?: string;
   /** Counted from 1. Absent for a default that the file does not mention. */
@@ -16,7 +16,7 @@ export interface Finding {
   readonly says: string;
 }
 
-export type Judgement = Pick<Finding, "verdict" | "says">;
+export type Judgement = Pick<ImportNote, "verdict" | "says">;
 
 export const taken = (says: string): Judgement => ({ verdict: "taken", says });
 export const changed = (says: string): Judgement => ({ verdict: "changed", says });
@@ -26,7 +26,7 @@ export const unneeded = (says: string): Judgement => ({ verdict: "unneeded", say
 export const unsupported = (says: string): Judgement => ({ verdict: "unsupported", says });
 
 export interface Imported {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ImportNote[];
   /** Required information that is missing. If there is any, nothing is written. */
   readonly gaps: readonly string[];
   /** The text of the output file. */
@@ -55,7 +55,7 @@ const VERDICT_WIDTH = Math.max(...Object.values(VERDICT_LABELS).map((word) => wo
 const MAX_TEXT = 60;
 
 /** The report, with a heading wherever the lines of another file begin. */
-export function reportLines(findings: readonly Finding[]): string[] {
+export function reportLines(findings: readonly ImportNote[]): string[] {
   return findings.flatMap((finding, at) => {
     const { file } = finding;
     const isNewFile = file !== undefined && file !== findings[at - 1]?.file;
@@ -63,7 +63,7 @@ export function reportLines(findings: readonly Finding[]): string[] {
   });
 }
 
-export function findingText({ line, text, verdict, says }: Finding): string {
+export function findingText({ line, text, verdict, says }: ImportNote): string {
   const place = line === undefined ? "default " : `line ${`${line}`.padEnd(3)}`;
   const shown = text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT - 3)}...` : text;
   return `${place} ${VERDICT_LABELS[verdict].padEnd(VERDICT_WIDTH)}  ${shown}  ->  ${says}`;

@@ -3,7 +3,7 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { SYSTEM_PATHS } from "../../plugin-host/describing.ts";
 import { configurationXml, Ids, metaAttributes, primitive } from "./cib-elements.ts";
-import { changed, type Finding, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type ImportNote, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import type { LocalHost } from "./local-host.ts";
@@ -41,7 +41,7 @@ function judgeService(id: string, service: Service, local: LocalHost): Judgement
 }
 
 interface Group {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ImportNote[];
   readonly element?: Element;
   readonly preference?: Element;
 }
@@ -54,7 +54,7 @@ function groupOf({ line, words }: WordLine, ids: Ids, local: LocalHost): Group {
     return { findings: [{ line, text: written, ...unneeded("There is no resource on this line.") }] };
 
   const group = ids.take(`${node}-services`);
-  const findings: Finding[] = [];
+  const findings: ImportNote[] = [];
   const members: Element[] = [];
   for (const word of resources) {
     const service = serviceOf(word);

@@ -2,7 +2,7 @@
 // Source: ha.cf(5).
 
 import { didYouMean } from "../../model/nearest.ts";
-import { changed, type Finding, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type ImportNote, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import type { WordLine } from "./heartbeat-file.ts";
 import { PORT } from "./members.ts";
 
@@ -120,7 +120,7 @@ export function heartbeatFindings(
   lines: readonly WordLine[],
   settings: HeartbeatSettings,
   kept: Readonly<Record<string, Rule>> = {},
-): readonly Finding[] {
+): readonly ImportNote[] {
   const rules = { ...RULES, ...kept };
   return lines.map(({ line, words }) => {
     const [directive = "", ...values] = words;

@@ -1,7 +1,7 @@
 // Converts an ha.cf to a node configuration.
 
 import { given } from "../../kernel/objects.ts";
-import { type Finding, type Imported, taken } from "./findings.ts";
+import { type ImportNote, type Imported, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { type HeartbeatSettings, heartbeatFindings, isOff } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";
@@ -33,7 +33,7 @@ const NO_NODES =
   'The file has no "node" line, so it does not say which nodes there are. Give each node\'s name and address: --address n1=IP --address n2=IP';
 
 /** Findings for defaults that apply without a line in the file. */
-function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatSettings): readonly Finding[] {
+function defaults(lines: readonly WordLine[], { detectionMs, nodes }: HeartbeatSettings): readonly ImportNote[] {
   const two =
     '"twoNode" is on: one of two nodes continues alone, after it has fenced the other. This needs a fence device for each.';
   return [

@@ -4,13 +4,13 @@
 import { dirname, join } from "node:path";
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
-import type { Finding, Imported } from "./findings.ts";
+import type { ImportNote, Imported } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { type ImportRequest, type Member, ownName } from "./members.ts";
 import { KEY_FILE, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";
 
 export interface FoundCluster {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ImportNote[];
   readonly gaps: readonly string[];
   readonly members: readonly Member[];
   readonly cluster: string;

@@ -69,7 +69,7 @@ export interface Choices {
   readonly addresses?: GivenAddresses;
 }
 
-export interface Finding {
+export interface MigrationNote {
   /**
    * `blocking`: the migration must not begin. `difference`: the cluster will behave differently. `note`: what is
    * carried over, and how.
@@ -100,7 +100,7 @@ export interface Conversion extends CarriedState {
   readonly mode: FailoverMode;
   /** The surveyed cluster had `maintenance-mode=true`. */
   readonly wasInMaintenance: boolean;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly MigrationNote[];
 }
 
 export interface BackConversion extends CarriedState {
@@ -111,13 +111,13 @@ export interface BackConversion extends CarriedState {
   /** The `ocf:systole` agents that each node has to export, with their state. */
   readonly agents: readonly string[];
   readonly wasInMaintenance: boolean;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly MigrationNote[];
 }
 
-export const blocking = (code: string, text: string): Finding => ({ severity: "blocking", code, text });
-export const difference = (code: string, text: string): Finding => ({ severity: "difference", code, text });
-export const note = (code: string, text: string): Finding => ({ severity: "note", code, text });
+export const blocking = (code: string, text: string): MigrationNote => ({ severity: "blocking", code, text });
+export const difference = (code: string, text: string): MigrationNote => ({ severity: "difference", code, text });
+export const note = (code: string, text: string): MigrationNote => ({ severity: "note", code, text });
 
-export function isBlocking({ severity }: Finding): boolean {
+export function isBlocking({ severity }: MigrationNote): boolean {
   return severity === "blocking";
 }

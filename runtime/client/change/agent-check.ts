@@ -8,7 +8,7 @@ import type { CibChange } from "../../kernel/messages.ts";
 import { KEPT_SECRET } from "../../model/as-code/kept-secrets.ts";
 import { idOf, subtree } from "../../model/cib/elements.ts";
 import { BLOT } from "../../model/secrets.ts";
-import { type Problem as Diagnostic, problemText } from "../../model/validate.ts";
+import { type Diagnostic, problemText } from "../../model/validate.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { SHORT_TIMEOUT } from "../../model/watchdog-timeout.ts";
 import { invalidData, SystoleError } from "../../os/errors.ts";

@@ -1,9 +1,9 @@
 // Selects the findings that a change warns of: those that it adds, and all those of a whole file.
 
 import {
-  configurationFindings,
+  configurationDiagnostics,
   type Depth,
-  type Finding,
+  type ConfigurationDiagnostic,
   type Format,
   placedText,
 } from "../../advice/checks/configuration/list.ts";
@@ -17,20 +17,20 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { CibPair } from "./types.ts";
 
 /** Paths are ignored, because they change when a resource joins a group or a clone. */
-async function added({ before, after }: CibPair, find: (cib: Element) => Promise<Finding[]>): Promise<Finding[]> {
-  const keyOf = ({ id, text }: Finding): string => `${id} ${text}`;
+async function added({ before, after }: CibPair, find: (cib: Element) => Promise<ConfigurationDiagnostic[]>): Promise<ConfigurationDiagnostic[]> {
+  const keyOf = ({ id, text }: ConfigurationDiagnostic): string => `${id} ${text}`;
   const findings = before === after ? [] : await find(after);
   const known = new Set(findings.length === 0 ? [] : (await find(before)).map(keyOf));
   return findings.filter((finding) => !known.has(keyOf(finding)));
 }
 
 /** An error refuses the change, and the plan shows what a constraint enforces. */
-function isWarning({ severity, code }: Finding): boolean {
+function isWarning({ severity, code }: ConfigurationDiagnostic): boolean {
   return severity === "warning" && code !== "constraint-enforced";
 }
 
 /** The check is slow to load, and many configurations need none. */
-async function missingServices(cib: Element): Promise<Finding[]> {
+async function missingServices(cib: Element): Promise<ConfigurationDiagnostic[]> {
   const isService = ({ attributes }: Element) => ["lsb", "systemd", "service"].includes(attributes["class"] ?? "");
   if (!subtree(configSection(cib, "resources")).some(isService)) return [];
   return (await import("../cib/programs.ts")).missingServices(cib);
@@ -38,7 +38,7 @@ async function missingServices(cib: Element): Promise<Finding[]> {
 
 export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "all">): Promise<Problem[]> {
   const findings = await added(change, async (cib) => [
-    ...(await configurationFindings(cib, momentNow(), depth)),
+    ...(await configurationDiagnostics(cib, momentNow(), depth)),
     ...(depth === "options" ? [] : await missingServices(cib)),
   ]);
 
@@ -49,7 +49,7 @@ export async function commandWarnings(change: CibPair, depth: Exclude<Depth, "al
 }
 
 export async function fileWarnings(change: CibPair, format: Format): Promise<Problem[]> {
-  const find = (cib: Element) => configurationFindings(cib, momentNow());
+  const find = (cib: Element) => configurationDiagnostics(cib, momentNow());
   // What ACLs hide would count as missing.
   const findings = isPartialView(change.before) ? await added(change, find) : await find(change.after);
 

@@ -4,7 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
 import { statesIn } from "../../model/records/ticket-record.ts";
-import type { Problem } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/problem.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { votersText } from "../../services/controller/voters.ts";
 
@@ -52,7 +52,7 @@ function grantedTickets({ tickets }: CarriedState): string[] {
 }
 
 /** Warnings for a file that Pacemaker has saved with its status. What the `running` CIB has already is left out. */
-export function uncarriedProblems(file: Element, running?: Element): Problem[] {
+export function uncarriedProblems(file: Element, running?: Element): Diagnostic[] {
   if (votersText(file) !== undefined) return [];
   const saved = carriedState(file);
   const present = running === undefined ? { tickets: [], attributes: [] } : carriedState(running);
@@ -68,7 +68,7 @@ export function uncarriedProblems(file: Element, running?: Element): Problem[] {
   ];
 }
 
-function warning(what: string, names: readonly string[], command: string): Problem[] {
+function warning(what: string, names: readonly string[], command: string): Diagnostic[] {
   if (names.length === 0) return [];
   const text = `"cib apply" does not carry over the ${what} in the file's status: ${names.join(", ")}. Services that depend on them would stop. Use "systole migrate", or run "${command}" for each before maintenance ends.`;
   return [{ severity: "warning", code: "state-not-carried", element: "status", path: "/cib/status", text }];

@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
-import { type Problem, Problems } from "../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../model/validate/problem.ts";
 import { foundNamed, surveyCib } from "../../model/validate/structure.ts";
 import { ALERT_DIRECTORIES, isInAlertDirectory } from "../../node/config/config.ts";
 import { FENCE_DIRECTORIES } from "../../os/paths.ts";
@@ -66,21 +66,21 @@ function unusableAlert(alert: Element, exists: Exists): string | undefined {
 }
 
 /** All are warnings: the nodes may have what this machine lacks. */
-export function missingPrograms(cib: Element, exists: Exists = existsSync): Problem[] {
+export function missingPrograms(cib: Element, exists: Exists = existsSync): Diagnostic[] {
   return missingIn(cib, (element) =>
     element.name === "alert" ? unusableAlert(element, exists) : missingProgram(element.attributes, exists),
   );
 }
 
 /** Only units and init scripts. A running node knows better where its other programs are. */
-export function missingServices(cib: Element): Problem[] {
+export function missingServices(cib: Element): Diagnostic[] {
   return missingIn(cib, ({ attributes }) =>
     attributes["class"] === "stonith" ? undefined : missingProgram(attributes, existsSync),
   );
 }
 
-function missingIn(cib: Element, check: (element: Element) => string | undefined): Problem[] {
-  const problems = new Problems();
+function missingIn(cib: Element, check: (element: Element) => string | undefined): Diagnostic[] {
+  const problems = new Diagnostics();
   for (const { element, place } of foundNamed(surveyCib(cib), "primitive", "template", "alert")) {
     const text = check(element);
     if (text !== undefined) problems.add("warning", "program-missing", place, text);

@@ -1,11 +1,11 @@
 // Verifies a CIB without a cluster: its findings, and with the means of this machine what a node would check.
 
-import { configurationFindings, type Finding } from "../../advice/checks/configuration/list.ts";
+import { configurationDiagnostics, type ConfigurationDiagnostic } from "../../advice/checks/configuration/list.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
-import type { Problem } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/problem.ts";
 import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
@@ -14,18 +14,18 @@ import { type Exists, missingPrograms } from "./programs.ts";
 import { localTimeoutProblems } from "./watchdog-timeout.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
-export function environmentProblems(cib: Element, exists?: Exists): Problem[] {
+export function environmentProblems(cib: Element, exists?: Exists): Diagnostic[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined) return [];
   return [...quorumProblemsOfFile(configuration), ...missingPrograms(cib, exists)];
 }
 
-export async function verifyCib(cib: Element): Promise<Finding[]> {
+export async function verifyCib(cib: Element): Promise<ConfigurationDiagnostic[]> {
   const tooLarge = sizeProblem(cib);
   if (tooLarge !== undefined) return [tooLarge];
 
   return [
-    ...(await configurationFindings(cib, lastWritten(cib), "all", Date.now())),
+    ...(await configurationDiagnostics(cib, lastWritten(cib), "all", Date.now())),
     ...capacityProblems(cib),
     ...(await unusable(cib)),
     ...environmentProblems(cib),
@@ -35,7 +35,7 @@ export async function verifyCib(cib: Element): Promise<Finding[]> {
 }
 
 /** Problems with the bundled plugins and with the agents of this machine. */
-async function unusable(cib: Element): Promise<readonly Problem[]> {
+async function unusable(cib: Element): Promise<readonly Diagnostic[]> {
   const configuration = childNamed(cib, "configuration");
   const installed = new OcfAgents(AGENT_DIRECTORIES, {});
   const fenceAgents = new InstalledFenceAgents(FENCE_DIRECTORIES);

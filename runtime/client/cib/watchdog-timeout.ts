@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
-import type { Problem } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/problem.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { watchdogTimeoutProblems } from "../../model/watchdog-timeout.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
@@ -13,7 +13,7 @@ import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
 export async function localTimeoutProblems(
   cib: Element,
   nodeFile = join(DEFAULT_DIRECTORY, "node.json"),
-): Promise<Problem[]> {
+): Promise<Diagnostic[]> {
   if (watchdogUse(cib) === undefined) return [];
 
   const { DEFAULT_DETECTION_MS, loadConfig } = await import("../../node/config/config.ts");

@@ -13,7 +13,7 @@ import { clusterProperties } from "../../model/edits/cluster.ts";
 import { plan } from "../../model/edits/plan.ts";
 import { keepDrbdFences } from "../../model/records/drbd/kept-fences.ts";
 import { keepSafetyState } from "../../model/records/safety-state.ts";
-import { type Problem, problemText } from "../../model/validate.ts";
+import { type Diagnostic, problemText } from "../../model/validate.ts";
 import { invalidData, type SystoleError } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { refuseRedacted, refuseUnusable } from "../change/agent-check.ts";
@@ -75,7 +75,7 @@ async function specOf(
   const { configuration, notes } = wantedOf(read, cib, agents, file);
 
   const places = placesOf(read);
-  const format = (problem: Problem<string>): string => {
+  const format = (problem: Diagnostic<string>): string => {
     const id = /.*\/(?:primitive|group|clone|bundle|alert)\[@id='([^']+)'\]/.exec(problem.path)?.[1] ?? "";
     return `${places.get(id) ?? file}: ${id === "" ? problemText(problem) : `${id}: ${problem.text}`}`;
   };

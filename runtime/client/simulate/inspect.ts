@@ -5,9 +5,9 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { upgradeCib } from "../../model/upgrade.ts";
-import { type Problem as Fault, problemText, validateCib } from "../../model/validate.ts";
+import { type Diagnostic, problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
-import type { Problem } from "../../services/scheduler/mod.ts";
+import type { PlanRemark } from "../../services/scheduler/mod.ts";
 
 /** Faults of single values. The element is used with the default value. */
 const TOLERATED_VALUES = new Set([
@@ -27,7 +27,7 @@ const NEVER_TOLERATED = new Set(["too-large", "too-long", "not-a-cib"]);
 /** ACLs do not affect a plan, and schemas 1.x spell them differently. */
 const PERMISSIONS = "/cib/configuration/acls/";
 
-function tolerated(cib: Element, { severity, code, element, path }: Fault): boolean {
+function tolerated(cib: Element, { severity, code, element, path }: Diagnostic): boolean {
   // crm_simulate aborts on a primitive whose template is missing.
   if (code === "misdirected-reference" && element === "primitive") return cib.attributes["validate-with"] === "none";
   if (severity === "warning" || TOLERATED_VALUES.has(code) || TOLERATED_SHAPES.has(code)) return true;
@@ -38,7 +38,7 @@ function tolerated(cib: Element, { severity, code, element, path }: Fault): bool
 }
 
 /** The faults under the newest schema, except those that the upgrade introduced. */
-function faultsOf(cib: Element): Fault[] {
+function faultsOf(cib: Element): Diagnostic[] {
   const faults = validateCib(upgradeCib(cib));
   if (!faults.some(({ code }) => FAULTS_OF_UPGRADES.has(code))) return faults;
   const written = new Set(validateCib(cib).map(({ code }) => code));
@@ -46,7 +46,7 @@ function faultsOf(cib: Element): Fault[] {
 }
 
 /** A problem that the scheduler or the validation has found. */
-export interface SimulationProblem extends Omit<Problem, "code"> {
+export interface SimulationProblem extends Omit<PlanRemark, "code"> {
   readonly code: string;
 }
 
@@ -71,7 +71,7 @@ export function inspectCib(cib: Element, called: string): SimulationProblem[] {
   }));
 }
 
-function consequence({ severity, code }: Fault): string {
+function consequence({ severity, code }: Diagnostic): string {
   if (severity === "warning") return "";
   const counts = TOLERATED_SHAPES.has(code) || FAULTS_OF_UPGRADES.has(code);
   return counts ? " The plan is computed anyway." : " The plan is computed without it.";

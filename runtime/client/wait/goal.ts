@@ -36,7 +36,7 @@ export type Goal = (
 };
 
 /** A difference between the requested state and the real one. */
-export interface Problem {
+export interface Shortfall {
   /** The primitive. */
   readonly resource: string;
   readonly text: string;
@@ -53,7 +53,7 @@ export function namedBy(goal: Goal, now: Snapshot): string[] {
 }
 
 /** Empty when the goal is reached. */
-export function unmet(goal: Goal, now: Snapshot): Problem[] {
+export function unmet(goal: Goal, now: Snapshot): Shortfall[] {
   const named = namedBy(goal, now);
   switch (goal.kind) {
     case "settled":
@@ -83,7 +83,7 @@ export function unmet(goal: Goal, now: Snapshot): Problem[] {
   }
 }
 
-export function notRunning(now: Snapshot, resource: string): Problem[] {
+export function notRunning(now: Snapshot, resource: string): Shortfall[] {
   if (now.observed(resource).length > 0) return [];
   const unknown = now.activities(resource).find((activity) => !isObserved(activity));
   if (unknown === undefined) return [{ resource, text: `${resource} does not run.` }];
@@ -100,7 +100,7 @@ export function notRunning(now: Snapshot, resource: string): Problem[] {
   return [{ resource, text, isExplained: true }];
 }
 
-export function notStopped(now: Snapshot, resource: string, isMeant: (activity: Activity) => boolean): Problem[] {
+export function notStopped(now: Snapshot, resource: string, isMeant: (activity: Activity) => boolean): Shortfall[] {
   const active = now.active(resource).filter(isMeant);
   return active.length === 0 ? [] : [{ resource, text: `${resource} has not stopped on ${nodesText(active)}.` }];
 }
@@ -110,7 +110,7 @@ function isMoveDeferred(goal: MoveGoal, now: Snapshot): boolean {
   return namedBy(goal, now).every((id) => now.primitives.get(id)?.disabled && now.activities(id).length === 0);
 }
 
-function notMoved(goal: MoveGoal, now: Snapshot): Problem[] {
+function notMoved(goal: MoveGoal, now: Snapshot): Shortfall[] {
   if (isMoveDeferred(goal, now)) return [];
   const { resource, node, place, promoted } = goal;
   const missing = namedBy(goal, now).find((id) => {

@@ -5,7 +5,7 @@ import { isPromotable } from "../../model/status/resources.ts";
 import type { InstanceExplanation, Reason } from "../../services/scheduler/mod.ts";
 import { isOnlyProbed } from "../resources/state.ts";
 import { type Failure, failuresIn } from "./failures.ts";
-import { notRunning, notStopped, type Problem } from "./goal.ts";
+import { notRunning, notStopped, type Shortfall } from "./goal.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** One primitive in the scope of a wait. */
@@ -30,7 +30,7 @@ export interface Timeline {
 const INTENDED: ReadonlySet<string> = new Set(["target-role", "ticket", "stop-all"]);
 const STARTING: ReadonlySet<string> = new Set(["start", "migrate_from"]);
 
-export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
+export function shortfallsOf(subject: Subject, timeline: Timeline): Shortfall[] {
   const { id: resource, failures } = subject;
   const { after, now } = timeline;
   const stops = after.planned(resource).actions.filter(({ operation }) => operation === "stop");
@@ -45,7 +45,7 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
     ...missingInstances(subject, timeline),
     ...missingPromotion(subject, timeline),
     ...reloads.map(
-      ({ node }): Problem => ({
+      ({ node }): Shortfall => ({
         resource,
         text: `${resource} keeps running on ${node} with its previous configuration.`,
         isExplained: true,
@@ -54,7 +54,7 @@ export function shortfallsOf(subject: Subject, timeline: Timeline): Problem[] {
   ];
 }
 
-function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: Timeline): Problem[] {
+function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: Timeline): Shortfall[] {
   const { placements, actions } = after.planned(id);
   const running = now.observed(id);
   const planned = placements.filter(({ node, role }) => node !== undefined && role !== "Stopped").length;
@@ -73,7 +73,7 @@ function missingInstances({ id, isEnabled, failures }: Subject, { after, now }: 
   return (isShort || isDue) && !now.explained(id).some(isIntended) ? notRunning(now, id) : [];
 }
 
-function missingPromotion({ id, isRequested, failures }: Subject, { before, after, now }: Timeline): Problem[] {
+function missingPromotion({ id, isRequested, failures }: Subject, { before, after, now }: Timeline): Shortfall[] {
   if (!wantsPrimary(now.configured(id)) || now.running(id).length === 0) return [];
   const { placements, actions } = after.planned(id);
   const isPlanned = [...actions, ...failures].some(({ operation }) => operation === "promote");

@@ -20,7 +20,7 @@ import {
   namedBy,
   newPrimaries,
   otherwiseText,
-  type Problem,
+  type Shortfall,
   reachedText,
   UNFINISHED,
   unmet,
@@ -194,7 +194,7 @@ export class Verdict {
   }
 
   /** A problem that the cluster does not recover from by itself, although it stays busy. */
-  #finalProblem(now: Snapshot): Problem | undefined {
+  #finalProblem(now: Snapshot): Shortfall | undefined {
     const { repeated, all } = this.#failures;
     if (repeated !== undefined) {
       const { resource, node } = repeated;
@@ -224,7 +224,7 @@ export class Verdict {
     return stuck && { resource: stuck.resource, text: `${stuck.resource} has not stopped on ${stuck.node}.` };
   }
 
-  #problems(now: Snapshot): Problem[] {
+  #problems(now: Snapshot): Shortfall[] {
     const goal = this.#goal;
     const { judged, enabled } = this.#scope;
     const requested = goal.kind === "running" || goal.kind === "restarted" ? namedBy(goal, now) : [];
@@ -234,17 +234,17 @@ export class Verdict {
       return shortfallsOf({ ...subject, failures: this.#failures.of(id) }, timeline);
     });
     const deferred = deferredRestarts(this.#before.cib, this.#after.cib).map(
-      ({ resource, text }): Problem => ({ resource, text, isExplained: true }),
+      ({ resource, text }): Shortfall => ({ resource, text, isExplained: true }),
     );
     // A stop is observed directly, and must succeed so that a resource on the cycle can be deleted.
     const own = unmet(goal, now);
     const cycle = goal.kind === "stopped" && own.length === 0 ? undefined : now.blockingCycle();
-    const blocked: Problem[] = cycle === undefined ? [] : [{ resource: "", text: cycle, isExplained: true }];
+    const blocked: Shortfall[] = cycle === undefined ? [] : [{ resource: "", text: cycle, isExplained: true }];
     return [...own, ...shortfalls, ...deferred, ...blocked, ...this.#rollouts(now, "halted")];
   }
 
   /** A rollout that the change has nothing to do with does not count. */
-  #rollouts(now: Snapshot, wanted: "running" | "halted"): Problem[] {
+  #rollouts(now: Snapshot, wanted: "running" | "halted"): Shortfall[] {
     const isAwaited = (id: string) =>
       hasNewContainers(this.#before.cib, this.#after.cib, id) ||
       causedRollouts(this.#before, this.#after).some(({ bundle }) => bundle === id);
@@ -265,7 +265,7 @@ export class Verdict {
   }
 
   /** Leads with the operation that has failed, then the state, its reasons, and what holds now. */
-  #failed(problems: readonly Problem[]): Result {
+  #failed(problems: readonly Shortfall[]): Result {
     const { cib, status } = this.#last;
     const isOfProblem = ({ resource }: Failure): boolean => problems.some((one) => one.resource === resource);
     const { all } = this.#failures;

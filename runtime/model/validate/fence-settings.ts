@@ -2,7 +2,7 @@
 
 import { didYouMean } from "../nearest.ts";
 import { readHostMap } from "../values/host-map.ts";
-import { type Problems, shownValue } from "./problem.ts";
+import { type Diagnostics, shownValue } from "./problem.ts";
 import { knownNodeNames } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";
@@ -20,7 +20,7 @@ export const FENCE_SETTINGS: readonly string[] = [
   ),
 ];
 
-export function checkFenceSettings(survey: Survey, problems: Problems): void {
+export function checkFenceSettings(survey: Survey, problems: Diagnostics): void {
   const nodes = foundNamed(survey, "node").flatMap(({ element }) => element.attributes["uname"] ?? []);
   const known = problems.wantsWarnings ? knownNodeNames(survey) : new Set<string>();
   for (const found of foundNamed(survey, "nvpair")) {
@@ -37,14 +37,14 @@ export function checkFenceSettings(survey: Survey, problems: Problems): void {
   }
 }
 
-function checkDuration({ element, place }: Found, name: string, problems: Problems): void {
+function checkDuration({ element, place }: Found, name: string, problems: Diagnostics): void {
   const value = element.attributes["value"] ?? "";
   if (DURATION.accepts(value)) return;
   const text = `${shownValue(name, value)} is not a duration. Write for example 5s, or 0.`;
   problems.add("error", "invalid-value", place, text);
 }
 
-function checkHostMap(found: Found, nodes: readonly string[], known: ReadonlySet<string>, problems: Problems): void {
+function checkHostMap(found: Found, nodes: readonly string[], known: ReadonlySet<string>, problems: Diagnostics): void {
   const value = found.element.attributes["value"] ?? "";
   const { plugs, faults } = readHostMap(value);
   for (const fault of faults) {

@@ -8,7 +8,7 @@ import { changedRange } from "../../kernel/cib/diff.ts";
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { checkOptions } from "./options.ts";
-import { type Place, Problems } from "./problem.ts";
+import { type Place, Diagnostics } from "./problem.ts";
 import { checkRules } from "./rules.ts";
 import { COUNTED } from "./size.ts";
 import { type Survey, surveyConfiguration } from "./structure.ts";
@@ -226,7 +226,7 @@ function hasNonLocalEffect(element: Element): boolean {
 
 /** Validates these section children in isolation; undefined if one has an error. */
 function surveyOf(units: readonly Unit[]): Survey | undefined {
-  const problems = new Problems("errors");
+  const problems = new Diagnostics("errors");
   const sections = [...SECTIONS].map((name) => ({
     name,
     attributes: {},

@@ -6,10 +6,10 @@ import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
 import { formatInterval, parseIntervalMs } from "../values/duration.ts";
 import { readPattern, readResourcePattern } from "../values/pattern.ts";
 import { checkFenceSettings } from "./fence-settings.ts";
-import { type Problems, shownValue } from "./problem.ts";
+import { type Diagnostics, shownValue } from "./problem.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
-export function checkIneffective(survey: Survey, problems: Problems): void {
+export function checkIneffective(survey: Survey, problems: Diagnostics): void {
   for (const found of foundNamed(survey, "primitive", "template")) checkOperations(found, survey, problems);
   for (const found of foundNamed(survey, "rsc_location")) checkPattern(found, "rsc-pattern", problems);
   for (const found of foundNamed(survey, "fencing-level")) checkPattern(found, "target-pattern", problems);
@@ -21,7 +21,7 @@ export function checkIneffective(survey: Survey, problems: Problems): void {
 }
 
 /** Utilization is ignored under the default placement strategy. */
-function checkCapacities(survey: Survey, problems: Problems): void {
+function checkCapacities(survey: Survey, problems: Diagnostics): void {
   const [first] = foundNamed(survey, "utilization").filter(({ element }) => element.children.length > 0);
   if (first === undefined) return;
   const strategies = foundNamed(survey, "nvpair").filter(
@@ -35,7 +35,7 @@ function checkCapacities(survey: Survey, problems: Problems): void {
 }
 
 /** Group members are colocated, but a connection runs on a cluster node and its users on the remote node. */
-function checkRemoteMembers(group: Found, problems: Problems): void {
+function checkRemoteMembers(group: Found, problems: Diagnostics): void {
   for (const member of group.element.children) {
     const { id = "", class: kind, provider, type } = member.attributes;
     if (kind !== "ocf" || provider !== "pacemaker" || type !== "remote") continue;
@@ -49,7 +49,7 @@ function checkRemoteMembers(group: Found, problems: Problems): void {
  * Of two recurring operations with the same name and interval, neither runs; of two non-recurring ones, the first is
  * used.
  */
-function checkOperations(resource: Found, survey: Survey, problems: Problems): void {
+function checkOperations(resource: Found, survey: Survey, problems: Diagnostics): void {
   const own = writtenOperations(resource.element);
   const template = survey.byId.get(resource.element.attributes["template"] ?? "")?.element;
   const inherited = own.length === 0 ? [] : inheritedOperations(own, writtenOperations(template));
@@ -81,7 +81,7 @@ function checkOperations(resource: Found, survey: Survey, problems: Problems): v
 /** POSIX equivalents of common Perl-style escapes. */
 const INSTEAD: Readonly<Record<string, string>> = { "\\d": "[0-9]", "\\D": "[^0-9]", "\\t": "[[:blank:]]" };
 
-function checkPattern(found: Found, attribute: "rsc-pattern" | "target-pattern", problems: Problems): void {
+function checkPattern(found: Found, attribute: "rsc-pattern" | "target-pattern", problems: Diagnostics): void {
   const text = found.element.attributes[attribute];
   if (text === undefined) return;
   const read = attribute === "rsc-pattern" ? readResourcePattern(text) : readPattern(text);

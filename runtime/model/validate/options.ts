@@ -8,7 +8,7 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";
 import { safetyKindOf } from "../records/safety-state.ts";
 import { isNegative } from "../values/duration.ts";
-import type { Problems } from "./problem.ts";
+import type { Diagnostics } from "./problem.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";
 
@@ -198,7 +198,7 @@ export function optionsOf(set: Found): Readonly<Record<string, ValueKind>> | und
   return owner === "alert" || owner === "recipient" ? undefined : RESOURCE_META;
 }
 
-export function checkOptions(survey: Survey, problems: Problems): void {
+export function checkOptions(survey: Survey, problems: Diagnostics): void {
   const sets = foundNamed(survey, "cluster_property_set", "meta_attributes", "instance_attributes", "utilization");
   for (const set of sets) {
     const known = optionsOf(set);

@@ -5,7 +5,7 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { given } from "../../kernel/objects.ts";
 
 /** An `error` rejects the whole document; a `warning` is only reported. */
-export interface Problem<Code extends string = ProblemCode> {
+export interface Diagnostic<Code extends string = ProblemCode> {
   readonly severity: "error" | "warning";
   /** Such as duplicate-id. In a node's response it is any string, because the node may be newer. */
   readonly code: Code;
@@ -40,24 +40,24 @@ function pathText(place: Place): string {
   return `/${steps.reverse().join("/")}`;
 }
 
-export function locationOf(place: Place): Pick<Problem, "element" | "id" | "path"> {
+export function locationOf(place: Place): Pick<Diagnostic, "element" | "id" | "path"> {
   return { element: place.name, ...given({ id: place.id }), path: pathText(place) };
 }
 
 /**
  * Collects problems. Errors and warnings have separate bounds, so that warnings neither hide an error nor become one.
  */
-export class Problems {
+export class Diagnostics {
   /** Lets callers skip the checks that can only produce warnings. */
   readonly wantsWarnings: boolean;
-  readonly #found: Record<Problem["severity"], Problem[]> = { error: [], warning: [] };
+  readonly #found: Record<Diagnostic["severity"], Diagnostic[]> = { error: [], warning: [] };
   readonly #more = { error: 0, warning: 0 };
 
   constructor(wanted: "all" | "errors" = "all") {
     this.wantsWarnings = wanted === "all";
   }
 
-  add(severity: Problem["severity"], code: ProblemCode, place: Place, text: string): void {
+  add(severity: Diagnostic["severity"], code: ProblemCode, place: Place, text: string): void {
     if (severity === "warning" && !this.wantsWarnings) return;
     const found = this.#found[severity];
     if (found.length >= (severity === "error" ? MAX_PROBLEMS : MAX_WARNINGS)) {
@@ -73,10 +73,10 @@ export class Problems {
   }
 
   /** Errors first, otherwise in document order. */
-  list(): Problem[] {
-    const rest = (severity: Problem["severity"], advice: string): Problem[] => {
+  list(): Diagnostic[] {
+    const rest = (severity: Diagnostic["severity"], advice: string): Diagnostic[] => {
       const text = `${this.#more[severity]} further ${severity}s are not listed.${advice}`;
-      const summary: Problem = { severity, code: "too-many-problems", element: "cib", path: "/cib", text };
+      const summary: Diagnostic = { severity, code: "too-many-problems", element: "cib", path: "/cib", text };
       return this.#more[severity] === 0 ? [] : [summary];
     };
     const { error, warning } = this.#found;

@@ -3,11 +3,11 @@
 import { memoize } from "../../kernel/objects.ts";
 import { didYouMean } from "../nearest.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
-import type { Problems } from "./problem.ts";
+import type { Diagnostics } from "./problem.ts";
 import { type Found, type FoundReference, foundNamed, type Survey } from "./structure.ts";
 
 /** Checks the references that the survey collected, and the lists and names that the grammar does not cover. */
-export function checkReferences(survey: Survey, problems: Problems): void {
+export function checkReferences(survey: Survey, problems: Diagnostics): void {
   const candidates = memoize((targets: readonly string[]) => idsNamed(survey, targets));
   const hint = ({ value, targets }: FoundReference) => (problems.full ? "" : didYouMean(value, candidates(targets)));
 
@@ -33,7 +33,7 @@ export function checkReferences(survey: Survey, problems: Problems): void {
 }
 
 /** Only a warning: Pacemaker accepts such a constraint, and earlier releases have written it. */
-function checkCloneMember({ place, value }: FoundReference, target: Found, problems: Problems): void {
+function checkCloneMember({ place, value }: FoundReference, target: Found, problems: Diagnostics): void {
   if (!RESOURCE_ELEMENTS.some((name) => name === target.place.name)) return;
   for (let above = target.parent?.place; above !== undefined; above = above.parent) {
     if (above.name !== "clone" && above.name !== "master") continue;
@@ -65,7 +65,7 @@ export function classOf(primitive: Found, survey: Survey): string | undefined {
   return survey.byId.get(template)?.element.attributes["class"];
 }
 
-function checkFencingLevels(survey: Survey, problems: Problems): void {
+function checkFencingLevels(survey: Survey, problems: Diagnostics): void {
   const seen = new Set<string>();
   const devices = (): string[] =>
     foundNamed(survey, "primitive")
@@ -98,7 +98,7 @@ function checkFencingLevels(survey: Survey, problems: Problems): void {
   }
 }
 
-function checkNodeNames(survey: Survey, problems: Problems): void {
+function checkNodeNames(survey: Survey, problems: Diagnostics): void {
   const names = knownNodeNames(survey);
   if (names.size === 0) return;
   const places: readonly (readonly [string, string])[] = [
@@ -129,7 +129,7 @@ export function knownNodeNames(survey: Survey): Set<string> {
   return new Set(names.map((name = "") => name.toLowerCase()));
 }
 
-function checkTags(survey: Survey, problems: Problems): void {
+function checkTags(survey: Survey, problems: Diagnostics): void {
   const nodes = new Set(idsNamed(survey, ["node"]));
   for (const found of foundNamed(survey, "obj_ref")) {
     const id = found.element.attributes["id"];

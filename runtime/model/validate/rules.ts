@@ -9,11 +9,11 @@ import { parseRange } from "../values/rule-dates.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import { parseSelector } from "../xpath/parse.ts";
 import { checkIneffective } from "./ineffective.ts";
-import { type Problems, shownValue } from "./problem.ts";
+import { type Diagnostics, shownValue } from "./problem.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
-export function checkRules(survey: Survey, problems: Problems): void {
+export function checkRules(survey: Survey, problems: Diagnostics): void {
   for (const found of foundNamed(survey, "primitive", "template")) checkPrimitive(found, problems);
   for (const found of foundNamed(survey, "clone", "master")) checkClone(found, problems);
   for (const found of foundNamed(survey, "rsc_location")) checkLocation(found, problems);
@@ -35,14 +35,14 @@ function has(found: Found, ...names: readonly string[]): boolean {
   return found.element.children.some((child) => names.includes(child.name));
 }
 
-function checkPermission({ element, place }: Found, problems: Problems): void {
+function checkPermission({ element, place }: Found, problems: Diagnostics): void {
   const { xpath } = element.attributes;
   if (xpath === undefined || parseSelector(xpath) !== undefined) return;
   const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. docs/acls.md describes it.`;
   problems.add("error", "invalid-value", place, text);
 }
 
-function checkPrimitive(found: Found, problems: Problems): void {
+function checkPrimitive(found: Found, problems: Diagnostics): void {
   const { class: agentClass, provider, template } = found.element.attributes;
   if (template !== undefined) {
     if (agentClass !== undefined) {
@@ -66,14 +66,14 @@ function checkPrimitive(found: Found, problems: Problems): void {
   }
 }
 
-function checkClone(found: Found, problems: Problems): void {
+function checkClone(found: Found, problems: Diagnostics): void {
   if (has(found, "primitive") && has(found, "group")) {
     const text = "A clone holds one primitive or one group, but this one has both. Use two clones.";
     problems.add("error", "repeated-element", found.place, text);
   }
 }
 
-function checkLocation(found: Found, problems: Problems): void {
+function checkLocation(found: Found, problems: Diagnostics): void {
   const { rsc, node, score } = found.element.attributes;
   const pattern = found.element.attributes["rsc-pattern"];
   const subjects = [rsc !== undefined, pattern !== undefined, has(found, "resource_set")].filter(Boolean).length;
@@ -94,7 +94,7 @@ function checkLocation(found: Found, problems: Problems): void {
 }
 
 /** Colocation, order and ticket: either the two names or sets. */
-function checkPair(found: Found, one: string, other: string, problems: Problems): void {
+function checkPair(found: Found, one: string, other: string, problems: Diagnostics): void {
   const first = found.element.attributes[one];
   const second = found.element.attributes[other];
   const sets = has(found, "resource_set");
@@ -111,7 +111,7 @@ function checkPair(found: Found, one: string, other: string, problems: Problems)
 }
 
 /** Only a warning, so that a stored configuration stays valid. */
-function checkOrderCycles(survey: Survey, problems: Problems): void {
+function checkOrderCycles(survey: Survey, problems: Diagnostics): void {
   const [configuration] = foundNamed(survey, "configuration");
   if (configuration === undefined) return;
   const parent = { parent: configuration.place, name: "constraints", id: undefined };
@@ -121,7 +121,7 @@ function checkOrderCycles(survey: Survey, problems: Problems): void {
   }
 }
 
-function checkSet(found: Found, problems: Problems): void {
+function checkSet(found: Found, problems: Diagnostics): void {
   if (found.element.attributes["id-ref"] === undefined && !has(found, "resource_ref")) {
     const text = "This set names no resource: it needs a <resource_ref>. Add one, or delete it.";
     problems.add("error", "empty", found.place, text);
@@ -133,7 +133,7 @@ function checkSet(found: Found, problems: Problems): void {
 
 const EXPRESSIONS = ["rule", "expression", "date_expression", "rsc_expression", "op_expression"];
 
-function checkRule(found: Found, problems: Problems): void {
+function checkRule(found: Found, problems: Diagnostics): void {
   const attributes = found.element.attributes;
   if (attributes["id-ref"] === undefined && !has(found, ...EXPRESSIONS)) {
     problems.add("error", "empty", found.place, "This rule has no expression. Add one, or delete the rule.");
@@ -143,7 +143,7 @@ function checkRule(found: Found, problems: Problems): void {
   }
 }
 
-function checkExpression(found: Found, problems: Problems): void {
+function checkExpression(found: Found, problems: Diagnostics): void {
   const { operation, value, start, end } = found.element.attributes;
   const missing = (what: string, code: ErrorCode = "missing-attribute"): void =>
     problems.add("error", code, found.place, `The operation "${operation}" needs ${what}. Give it.`);
@@ -159,7 +159,7 @@ function checkExpression(found: Found, problems: Problems): void {
 }
 
 /** Warns of a reversed range, such as "22-6" for a night. */
-function checkCalendar(found: Found, problems: Problems): void {
+function checkCalendar(found: Found, problems: Diagnostics): void {
   for (const [name, value] of Object.entries(found.element.attributes)) {
     const range = name === "id" ? undefined : parseRange(value);
     if (range === undefined || range.from <= range.to) continue;
@@ -168,7 +168,7 @@ function checkCalendar(found: Found, problems: Problems): void {
   }
 }
 
-function checkNodes(survey: Survey, problems: Problems): void {
+function checkNodes(survey: Survey, problems: Diagnostics): void {
   const ids = new Set<string>();
   const names = new Map<string, string>();
   for (const found of foundNamed(survey, "node")) {
@@ -185,7 +185,7 @@ function checkNodes(survey: Survey, problems: Problems): void {
   }
 }
 
-function checkFencing(survey: Survey, problems: Problems): void {
+function checkFencing(survey: Survey, problems: Diagnostics): void {
   const resources = foundNamed(survey, "primitive");
   const [first] = resources;
   if (first === undefined || resources.some((found) => classOf(found, survey) === "stonith")) return;

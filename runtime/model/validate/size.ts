@@ -4,7 +4,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { isComment } from "../cib/elements.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
-import { locationOf, type Place, type Problem } from "./problem.ts";
+import { locationOf, type Place, type Diagnostic } from "./problem.ts";
 
 /** The elements that count towards each limit, by section. */
 export const COUNTED = {
@@ -59,7 +59,7 @@ function excessCount(counts: ReadonlyMap<string, number>): Excess | undefined {
 }
 
 /** For callers that would otherwise work on a <cib> before they validate it. */
-export function sizeProblem(cib: Element): Problem | undefined {
+export function sizeProblem(cib: Element): Diagnostic | undefined {
   const configuration = childNamed(cib, "configuration");
   const excess = configuration && excessOf(configuration);
   return excess && { severity: "error", code: "too-large", ...locationOf(excess.place), text: excess.text };

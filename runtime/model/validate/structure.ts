@@ -8,7 +8,7 @@ import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import { type Place, Problems, shownValue } from "./problem.ts";
+import { type Place, Diagnostics, shownValue } from "./problem.ts";
 import { excessOf } from "./size.ts";
 import { ID, type ValueKind } from "./values.ts";
 
@@ -43,7 +43,7 @@ export function foundNamed(survey: Survey, ...names: readonly string[]): readonl
 }
 
 /** `above` is the place of the configuration's parent. */
-export function surveyConfiguration(configuration: Element, above: Place | undefined, problems: Problems): Survey {
+export function surveyConfiguration(configuration: Element, above: Place | undefined, problems: Diagnostics): Survey {
   const survey: Survey = { byId: new Map(), byName: new Map(), references: [], elements: 0, tooLarge: false };
   const excess = excessOf(configuration);
   if (excess !== undefined) {
@@ -78,7 +78,7 @@ export function surveyConfiguration(configuration: Element, above: Place | undef
   return survey;
 }
 
-function hasShortValues(element: Element, place: Place, problems: Problems): boolean {
+function hasShortValues(element: Element, place: Place, problems: Diagnostics): boolean {
   for (const name in element.attributes) {
     const length = element.attributes[name]?.length ?? 0;
     const limit = name === "id" || name === "name" ? CIB_LIMITS.idCharacters : CIB_LIMITS.attributeCharacters;
@@ -96,7 +96,7 @@ function hasShortValues(element: Element, place: Place, problems: Problems): boo
  * Every operation carries these names to another node. The pass goes on, because a stored configuration may have a
  * longer one.
  */
-function checkOperationNames({ element, place }: Found, problems: Problems): void {
+function checkOperationNames({ element, place }: Found, problems: Diagnostics): void {
   const check = (name: string, size: number, limit: number, unit: string): void => {
     if (size <= limit) return;
     const text = `"${name}" has ${size} ${unit}, more than the limit of ${limit}. Shorten it.`;
@@ -120,7 +120,7 @@ function utf8Bytes(text: string): number {
   return bytes;
 }
 
-function checkAttributes(found: Found, rule: ElementRule, survey: Survey, problems: Problems): void {
+function checkAttributes(found: Found, rule: ElementRule, survey: Survey, problems: Diagnostics): void {
   const { element, place } = found;
   for (const name in rule.required) {
     if (element.attributes[name] === undefined) {
@@ -157,7 +157,7 @@ function kindOf(rule: ElementRule, name: string): ValueKind | undefined {
   return Object.hasOwn(rule.optional, name) ? rule.optional[name] : undefined;
 }
 
-function unknownAttribute(name: string, rule: ElementRule, place: Place, problems: Problems): void {
+function unknownAttribute(name: string, rule: ElementRule, place: Place, problems: Diagnostics): void {
   // Attributes of a namespace (xml:base, xmlns) belong to XML, not to the CIB.
   if (name.includes(":") || name === "xmlns") return;
   const known = [...Object.keys(rule.required), ...Object.keys(rule.optional)];
@@ -166,7 +166,7 @@ function unknownAttribute(name: string, rule: ElementRule, place: Place, problem
   problems.add("error", "unknown-attribute", place, `<${place.name}> has no attribute "${name}".${hint || ` ${may}`}`);
 }
 
-function defineId(found: Found, id: string, survey: Survey, problems: Problems): void {
+function defineId(found: Found, id: string, survey: Survey, problems: Diagnostics): void {
   const first = survey.byId.get(id);
   if (first === undefined) survey.byId.set(id, found);
   else {
@@ -198,7 +198,7 @@ const MISPLACED: Readonly<Record<string, string>> = {
   "clone bundle": "A clone cannot hold a bundle: a bundle has replicas of its own.",
 };
 
-function unknownChild(child: Element, parent: Element, rule: ElementRule, above: Place, problems: Problems): void {
+function unknownChild(child: Element, parent: Element, rule: ElementRule, above: Place, problems: Diagnostics): void {
   const place: Place = { parent: above, name: child.name, id: child.attributes["id"] };
   const why = MISPLACED[`${parent.name} ${child.name}`];
   const known = Object.keys(rule.children);
@@ -208,7 +208,7 @@ function unknownChild(child: Element, parent: Element, rule: ElementRule, above:
   problems.add("error", why === undefined ? "unknown-element" : "misplaced-element", place, text);
 }
 
-function checkChildren(found: Found, rule: ElementRule, counts: Record<string, number>, problems: Problems): void {
+function checkChildren(found: Found, rule: ElementRule, counts: Record<string, number>, problems: Diagnostics): void {
   const { element, place } = found;
   const wanted = rule.oneChildOf;
   const isMisplaced = (child: Element) => MISPLACED[`${element.name} ${child.name}`] !== undefined;
@@ -227,5 +227,5 @@ function checkChildren(found: Found, rule: ElementRule, counts: Record<string, n
 /** For checks that leave the grammar to the validation. */
 export function surveyCib(cib: Element): Survey {
   const configuration = cib.children.find(({ name }) => name === "configuration") ?? cib;
-  return surveyConfiguration(configuration, { parent: undefined, name: "cib", id: undefined }, new Problems("errors"));
+  return surveyConfiguration(configuration, { parent: undefined, name: "cib", id: undefined }, new Diagnostics("errors"));
 }

@@ -30,7 +30,7 @@ export interface NodeSettingsDeps {
 }
 
 /** The reason for a failure, phrased to follow the node's name; undefined on success. */
-type Problem = string | undefined;
+type FailureReason = string | undefined;
 
 export class NodeSettings {
   readonly #deps: NodeSettingsDeps;
@@ -90,7 +90,7 @@ export class NodeSettings {
   }
 
   /** Never rejects. */
-  async runStep(step: SettingsStep): Promise<Problem> {
+  async runStep(step: SettingsStep): Promise<FailureReason> {
     if (step.what === "key") return this.#learnKey(step);
     if (step.what === "quorum") return this.#runQuorumStep(step);
 
@@ -98,7 +98,7 @@ export class NodeSettings {
     return step.what === "addresses" ? this.#checkAddresses(nodes) : this.#enqueue(() => this.#checkNodes(nodes));
   }
 
-  async #runQuorumStep({ step, rules, arbiter }: Extract<SettingsStep, { what: "quorum" }>): Promise<Problem> {
+  async #runQuorumStep({ step, rules, arbiter }: Extract<SettingsStep, { what: "quorum" }>): Promise<FailureReason> {
     const { config, plugins } = this.#deps;
     if (step === "write") {
       const problem = await this.#enqueue(() => this.#writeQuorum(rules, arbiter));
@@ -119,7 +119,7 @@ export class NodeSettings {
     });
   }
 
-  #writeQuorum(rules: QuorumRules, arbiter = this.#deps.config.arbiter): Problem {
+  #writeQuorum(rules: QuorumRules, arbiter = this.#deps.config.arbiter): FailureReason {
     const { config, plugins } = this.#deps;
     const { file } = config;
     const text = withQuorum(readConfigText(file), rules, arbiter);
@@ -135,7 +135,7 @@ export class NodeSettings {
     return undefined;
   }
 
-  async #checkAddresses(nodes: NodeList): Promise<Problem> {
+  async #checkAddresses(nodes: NodeList): Promise<FailureReason> {
     const { self, file } = this.#deps.config;
     for (const { address } of entryOf(nodes, self.id)?.links ?? []) {
       if (self.links.some((link) => link.address === address) || (await hasAddress(address))) continue;
@@ -150,17 +150,17 @@ export class NodeSettings {
     });
   }
 
-  #runAndReport({ order }: RosterOrder, work: () => Problem | Promise<Problem>): void {
+  #runAndReport({ order }: RosterOrder, work: () => FailureReason | Promise<FailureReason>): void {
     void this.#enqueue(work).then((problem) => this.#reportFiles(order, problem));
   }
 
-  #enqueue(work: () => Problem | Promise<Problem>): Promise<Problem> {
+  #enqueue(work: () => FailureReason | Promise<FailureReason>): Promise<FailureReason> {
     const done = this.#queue.then(work).catch(errorText);
     this.#queue = done;
     return done;
   }
 
-  #reportFiles(order?: RosterOrder["order"], problem?: Problem): void {
+  #reportFiles(order?: RosterOrder["order"], problem?: FailureReason): void {
     const { key, otherKey } = this.#keys;
     const fingerprints = { key: keyFingerprint(key), ...given({ otherKey: otherKey && keyFingerprint(otherKey) }) };
     const files = { nodes: listOf(this.#file), quorum: rulesOf(this.#deps.config.quorum), ...fingerprints };
@@ -180,7 +180,7 @@ export class NodeSettings {
   }
 
   /** Preserves the other entries on disk, which may have been edited since the start. */
-  #writeEntries(entries: readonly NodeId[], nodes: NodeList): Problem {
+  #writeEntries(entries: readonly NodeId[], nodes: NodeList): FailureReason {
     const changed = nodes.filter(({ id }) => entries.includes(id));
     const rewrite = (list: NodeConfig["nodes"]) =>
       mergeLists(
@@ -203,7 +203,7 @@ export class NodeSettings {
     return undefined;
   }
 
-  #checkNodes(nodes: NodeList): Problem {
+  #checkNodes(nodes: NodeList): FailureReason {
     const { config, network } = this.#deps;
     if (!network.takesPeers) {
       return `it uses the transport ${config.transport.name}, which has its own list of nodes. Add or remove the node there, then change "nodes" in the configuration files and restart the nodes one after the other`;
@@ -219,7 +219,7 @@ export class NodeSettings {
     return undefined;
   }
 
-  async #learnKey({ fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<Problem> {
+  async #learnKey({ fingerprint, key }: Extract<SettingsStep, { what: "key" }>): Promise<FailureReason> {
     const { keys } = this.#deps;
     const bytes = key === undefined ? undefined : Buffer.from(key, "hex");
     const problem = await this.#enqueue(() => keys.learn(fingerprint, bytes) ?? this.#configureNetwork(keys.read()));
@@ -227,7 +227,7 @@ export class NodeSettings {
     return problem;
   }
 
-  async #configureNetwork(keys: ClusterKeys): Promise<Problem> {
+  async #configureNetwork(keys: ClusterKeys): Promise<FailureReason> {
     const { config, network } = this.#deps;
     // A backend with its own node list is opened once, for the nodes in the file. The other nodes of the roster can
     // still be fenced.

@@ -6,7 +6,7 @@ import { parseXml, XmlError } from "../../formats/xml.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Timers } from "../../kernel/driver.ts";
 import { eachInSteps, runToCompletion, type Steps } from "../../model/steps.ts";
-import type { Problem } from "../../model/validate.ts";
+import type { Diagnostic } from "../../model/validate.ts";
 import { runInSlices } from "../../os/concurrency.ts";
 import { SystoleError, systemCode } from "../../os/errors.ts";
 import { allPids, procText } from "../../os/processes/proc.ts";
@@ -142,7 +142,7 @@ export function watchForeignManagers(
 }
 
 /** The check for a configuration that is about to be applied. */
-export function foreignManagerProblems(cib: Element, probe?: MachineProbe): readonly Problem[] {
+export function foreignManagerProblems(cib: Element, probe?: MachineProbe): readonly Diagnostic[] {
   const manager = runToCompletion(searchForeignManager(cib, probe));
   if (manager === undefined) return [];
   const severity = manager.shared.length === 0 ? ("warning" as const) : ("error" as const);

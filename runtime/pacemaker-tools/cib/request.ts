@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, formatVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
-import type { Problem } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/problem.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";
 import { callFailed } from "./failures.ts";
@@ -38,7 +38,7 @@ export function transformed(before: Element, { transform }: CibRequest): Element
 
 /** @throws ToolError */
 export function requireNoNewErrors(before: Element, after: Element): void {
-  const keyOf = ({ code, id, text }: Problem): string => `${code} ${id} ${text}`;
+  const keyOf = ({ code, id, text }: Diagnostic): string => `${code} ${id} ${text}`;
   const errors = schemaErrors(after);
   const old = new Set(errors.length === 0 ? [] : schemaErrors(before).map(keyOf));
   const added = errors.filter((problem) => !old.has(keyOf(problem)));
@@ -46,7 +46,7 @@ export function requireNoNewErrors(before: Element, after: Element): void {
 }
 
 /** Pacemaker's schemas require the sections, and its tools should be able to read the result. */
-function schemaErrors(cib: Element): Problem[] {
+function schemaErrors(cib: Element): Diagnostic[] {
   return validateCib(withStoredDeviceType(cib)).filter(
     ({ severity, code }) => severity === "error" || code === "missing-section",
   );

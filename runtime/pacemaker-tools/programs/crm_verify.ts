@@ -14,7 +14,7 @@ import { defineTool } from "../tool.ts";
 /** The number of -V from which each kind is printed. */
 const VERBOSITY = { error: 1, warning: 2, notice: 3 } as const;
 
-interface Finding {
+interface Message {
   readonly level: keyof typeof VERBOSITY;
   readonly text: string;
   readonly fails: boolean;
@@ -54,9 +54,9 @@ export const tool = defineTool({
   },
 });
 
-function findingsOf(cib: Element): Finding[] {
+function findingsOf(cib: Element): Message[] {
   const problems = validateCib(cib);
-  const findings = problems.map((problem): Finding => {
+  const findings = problems.map((problem): Message => {
     const text = problemText(problem);
     if (problem.severity === "error") return { level: "error", text, fails: true };
     // Earlier releases wrote such constraints. They must not keep crmsh from committing anything else.
@@ -67,7 +67,7 @@ function findingsOf(cib: Element): Finding[] {
   return [
     ...findings,
     ...scheduled.map(
-      ({ severity, code, text }): Finding =>
+      ({ severity, code, text }): Message =>
         TOLERATED.has(code) ? { level: "warning", text, fails: false } : { level: severity, text, fails: true },
     ),
   ];

@@ -2,7 +2,7 @@
 // agents are not installed.
 
 import { childNamed } from "../../kernel/cib/element.ts";
-import type { Problems } from "../../model/validate/problem.ts";
+import type { Diagnostics } from "../../model/validate/problem.ts";
 import type { Found } from "../../model/validate/structure.ts";
 import type { OcfName } from "../classes/installed-ocf-agents.ts";
 
@@ -11,7 +11,7 @@ const OTHER_ENGINES = { docker: "Docker", rkt: "rkt" };
 export async function checkBundle(
   { element, place }: Found,
   installed: (agent: OcfName) => Promise<object | string>,
-  problems: Problems,
+  problems: Diagnostics,
 ): Promise<void> {
   for (const [name, title] of Object.entries(OTHER_ENGINES)) {
     if (childNamed(element, name) === undefined) continue;

@@ -3,13 +3,13 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
-import type { Place, Problem, Problems } from "../../model/validate/problem.ts";
+import type { Place, Diagnostic, Diagnostics } from "../../model/validate/problem.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
 /** State of one configuration check. */
 export interface CheckState {
   readonly survey: Survey;
-  readonly problems: Problems;
+  readonly problems: Diagnostics;
   /** Awaited in every loop: a read-only user may send a configuration of any size. */
   readonly pace: () => Promise<void>;
 }
@@ -17,7 +17,7 @@ export interface CheckState {
 /** The declared parameters of an agent or device. */
 export interface DeclaredParameters {
   readonly reference: string;
-  readonly severity: Problem["severity"];
+  readonly severity: Diagnostic["severity"];
   readonly names: readonly string[];
   /** The name in `names` that another spelling stands for. */
   readonly canonical?: (name: string) => string;

@@ -19,7 +19,7 @@ import {
 import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
-import { type Place, type Problem, Problems } from "../../model/validate/problem.ts";
+import { type Place, type Diagnostic, Diagnostics } from "../../model/validate/problem.ts";
 import { type Found, foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import { pacer } from "../../os/concurrency.ts";
@@ -58,10 +58,10 @@ export async function checkUse(
   installed: AgentLookup = async () => "It is not known which agents are installed here.",
   fenceAgents: FenceAgentLookup = async () => "It is not known which fence agents are installed here.",
   transport?: string,
-): Promise<Problem[]> {
-  const problems = new Problems();
+): Promise<Diagnostic[]> {
+  const problems = new Diagnostics();
   const above = { parent: undefined, name: "cib", id: undefined };
-  const survey = surveyConfiguration(configuration, above, new Problems("errors"));
+  const survey = surveyConfiguration(configuration, above, new Diagnostics("errors"));
   const cib = { name: "cib", attributes: { "validate-with": "none" }, children: [configuration] };
   const pace = pacer();
   const checking = { survey, problems, pace };
@@ -189,7 +189,7 @@ async function checkPromotion(
   if (text !== undefined) problems.add("warning", "not-promotable", place, text);
 }
 
-function checkWatchdog({ element, place }: Found, cib: Element, problems: Problems): void {
+function checkWatchdog({ element, place }: Found, cib: Element, problems: Diagnostics): void {
   const objection = watchdogUse(cib, momentNow())?.objection;
   if (objection) problems.add("warning", "watchdog-unusable", place, `${objection.cause} ${objection.fix}`);
   for (const set of childrenNamed(element, "instance_attributes")) {
@@ -209,7 +209,7 @@ function checkWatchdog({ element, place }: Found, cib: Element, problems: Proble
 /**
  * Missing meta attributes are a warning, because configurations from before the agent declared them must still apply.
  */
-function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Problems): void {
+function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Diagnostics): void {
   const { cloneMeta, exclusive } = manifest;
   if (cloneMeta === undefined && exclusive === undefined) return;
 

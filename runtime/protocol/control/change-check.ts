@@ -1,7 +1,7 @@
 // Rules for refusing a change that adds or alters a resource, fence device or alert so that it cannot run. The node
 // enforces them (api/change-check.ts); clients apply the same rules for previews and for older nodes.
 
-import type { Problem } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/problem.ts";
 import type { ApiParams, Hello } from "./schema.ts";
 
 const NO_AGENT: ReadonlySet<string> = new Set(["plugin-missing", "agent-unsupported"]);
@@ -25,7 +25,7 @@ export interface CheckScope {
  * A whole configuration may have worked with them elsewhere, and the plugin of a new resource may be installed later.
  */
 export function isBlocking(
-  { severity, code, id = "" }: Problem<string>,
+  { severity, code, id = "" }: Diagnostic<string>,
   { isTargeted, existingIds }: CheckScope,
 ): boolean {
   if (severity === "error" || code === "not-promotable") return true;

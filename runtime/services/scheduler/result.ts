@@ -94,7 +94,7 @@ export interface PlannedAction {
 /** An action in a released type, which a program may construct with only the members of the first release. */
 export type ReleasedAction = Pick<PlannedAction, "verb" | "subject" | "detail"> & Partial<PlannedAction>;
 
-export interface Problem {
+export interface PlanRemark {
   readonly severity: "error" | "warning";
   readonly code: EventCode;
   /** Id of the element concerned, where it has one. */
@@ -213,7 +213,7 @@ export interface Schedule {
   readonly summary: readonly PlannedAction[];
   /** Scores and capacities; empty unless requested. */
   readonly assignment: readonly AssignmentLine[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
   /** Absent if there is none. */
   readonly rollouts?: readonly Rollout[];
   /** Whether this partition has quorum, according to the CIB. */

@@ -25,7 +25,7 @@ import { didYouMean } from "../../../runtime/model/nearest.ts";
 import type { AvailabilityRecord } from "../../../runtime/model/records/availability/record.ts";
 import { webTokens } from "../../../runtime/model/records/web-tokens.ts";
 import { leftBehind } from "../../../runtime/model/status/left-behind.ts";
-import { type Problem, problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
+import { type Diagnostic, problemText, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
@@ -207,7 +207,7 @@ export class FakeNode {
   editStatus: (report: StatusReport) => StatusReport = (report) => report;
   editOverview: (status: ApiResult<"overview">) => ApiResult<"overview"> = (status) => status;
   /** What `cib-check` reports about the quorum settings. */
-  quorumProblems: readonly Problem[] = [];
+  quorumProblems: readonly Diagnostic[] = [];
   machines: ApiResult<"checkup">["nodes"] = HEALTH_CHECKS;
   /** Default: that of `POWER_VIEWS`. */
   board: ApiResult<"fencing"> | undefined;

@@ -5,7 +5,7 @@ import { describe, test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
-import { MAX_PROBLEMS, MAX_WARNINGS, Problems } from "../../../runtime/model/validate/problem.ts";
+import { MAX_PROBLEMS, MAX_WARNINGS, Diagnostics } from "../../../runtime/model/validate/problem.ts";
 import { problemText, validateCib, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 
@@ -69,7 +69,7 @@ describe("sizes", () => {
 
   test("warnings neither add up to an error nor hide one", () => {
     const place = { parent: undefined, name: "cib", id: undefined };
-    const problems = new Problems();
+    const problems = new Diagnostics();
     const errors = (): string[] =>
       problems.list().flatMap(({ severity, code }) => (severity === "error" ? [code] : []));
     for (let count = 0; count < MAX_WARNINGS + 5; count += 1) problems.add("warning", "unknown-option", place, "");

@@ -5,15 +5,15 @@ import { childrenNamed, type Element, element, withChildren } from "../../../ker
 import { filterChildren } from "../../../model/cib/sections.ts";
 import { ITEMS_PER_STEP, type Steps } from "../../../model/steps.ts";
 import { checkIneffective } from "../../../model/validate/ineffective.ts";
-import { type Problem, Problems } from "../../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../../model/validate/problem.ts";
 import { surveyConfiguration } from "../../../model/validate/structure.ts";
 
 /** Cached, because every status needs it. */
-const known = new WeakMap<Element, readonly Problem[]>();
+const known = new WeakMap<Element, readonly Diagnostic[]>();
 /** Section children known to be free of such problems, regardless of their siblings. */
 const sound = new WeakSet<Element>();
 
-export function* ineffectiveSettings(configuration: Element): Steps<readonly Problem[]> {
+export function* ineffectiveSettings(configuration: Element): Steps<readonly Diagnostic[]> {
   const remembered = known.get(configuration);
   if (remembered !== undefined) return remembered;
   const sections: Element[] = [];
@@ -40,11 +40,11 @@ function sharesOperations(one: Element): boolean {
   return one.attributes["template"] !== undefined && childrenNamed(one, "operations").length > 0;
 }
 
-function diagnose(sections: readonly Element[]): Problem[] {
-  const problems = new Problems("errors");
+function diagnose(sections: readonly Element[]): Diagnostic[] {
+  const problems = new Diagnostics("errors");
   const above = { parent: undefined, name: "cib", id: undefined };
   checkIneffective(
-    surveyConfiguration(element("configuration", {}, sections), above, new Problems("errors")),
+    surveyConfiguration(element("configuration", {}, sections), above, new Diagnostics("errors")),
     problems,
   );
   return problems.list();

@@ -7,11 +7,11 @@ import type { EventCode } from "../../../kernel/event-codes.ts";
 import { isPartialView } from "../../../model/acl/partial.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
-import type { Problem } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/problem.ts";
 import { missingGrants } from "./missing-grants.ts";
 import { ignoredOptions } from "./unused.ts";
 
-export type Finding = Problem<ProblemCode | EventCode>;
+export type ConfigurationDiagnostic = Diagnostic<ProblemCode | EventCode>;
 
 /**
  * Each depth includes the one before, and costs more. `options`: for every command. `definitions`: for one that
@@ -23,26 +23,26 @@ export type Depth = "options" | "definitions" | "all";
 export const UNPLACED = { element: "configuration", path: "/cib/configuration" };
 
 /** Words a diagnostic with its place in a file. */
-export type Format = (diagnostic: Problem<string>) => string;
+export type Format = (diagnostic: Diagnostic<string>) => string;
 
-export function placedText(diagnostic: Problem<string>, format: Format): string {
+export function placedText(diagnostic: Diagnostic<string>, format: Format): string {
   return diagnostic.path === UNPLACED.path ? diagnostic.text : format(diagnostic);
 }
 
 /** One of `ignoredOptions`. A running cluster has these as the problem `setting-unused`. */
-export function isIgnoredOption({ code, path }: Problem<string>): boolean {
+export function isIgnoredOption({ code, path }: Diagnostic<string>): boolean {
   return code === "unknown-option" && path === UNPLACED.path;
 }
 
 /** `planEpochMs`: when the next plan would be made. */
-export async function configurationFindings(
+export async function configurationDiagnostics(
   cib: Element,
   moment: Moment,
   depth: Depth = "all",
   planEpochMs = moment.nowEpochSeconds * 1_000,
-): Promise<Finding[]> {
+): Promise<ConfigurationDiagnostic[]> {
   const options = ignoredOptions(configurationAt(cib, moment)).map(
-    (text): Finding => ({ severity: "warning", code: "unknown-option", ...UNPLACED, text }),
+    (text): ConfigurationDiagnostic => ({ severity: "warning", code: "unknown-option", ...UNPLACED, text }),
   );
   if (depth === "options") return [...(await missingGrants(cib)), ...options];
 

@@ -5,9 +5,9 @@ import { grantCommand } from "../../../model/cib/remote-grants.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { primitiveIds } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import type { Problem } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/problem.ts";
 
-export async function missingGrants(cib: Element): Promise<Problem[]> {
+export async function missingGrants(cib: Element): Promise<Diagnostic[]> {
   const nodes = [...remoteNodes(cib).keys()];
   const resources = configSection(cib, "resources");
   if (nodes.length === 0 || resources === undefined) return [];

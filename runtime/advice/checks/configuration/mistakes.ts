@@ -14,7 +14,7 @@ import { canBePromoted } from "../../../model/order-graph.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
 import { topOf } from "../../../model/status/resources.ts";
 import { optionsOf } from "../../../model/validate/options.ts";
-import { type Problem, Problems } from "../../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../../model/validate/problem.ts";
 import { type Found, foundNamed, surveyCib } from "../../../model/validate/structure.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { levelGap } from "../../../services/fence-coverage.ts";
@@ -30,9 +30,9 @@ const RULES: readonly (readonly [element: string, ProblemCode, Rule])[] = [
   ["configuration", "address-shared", (_, cib, moment) => sharedAddresses(configurationAt(cib, moment))],
 ];
 
-export function mistakesIn(cib: Element, moment: Moment): Problem[] {
+export function mistakesIn(cib: Element, moment: Moment): Diagnostic[] {
   const survey = surveyCib(cib);
-  const problems = new Problems();
+  const problems = new Diagnostics();
   for (const [element, code, rule] of RULES) {
     for (const found of foundNamed(survey, element))
       for (const text of [rule(found, cib, moment) ?? []].flat()) problems.add("warning", code, found.place, text);
@@ -68,8 +68,8 @@ function unusableLevel({ element }: Found, cib: Element, moment: Moment): string
 }
 
 /** The validation reports only names that resemble a known one, because agents and sites have options of their own. */
-export function unknownOptions(cib: Element): Problem[] {
-  const problems = new Problems();
+export function unknownOptions(cib: Element): Diagnostic[] {
+  const problems = new Diagnostics();
   for (const { element, place, parent } of foundNamed(surveyCib(cib), "nvpair")) {
     const { name } = element.attributes;
     const known = parent && optionsOf(parent);

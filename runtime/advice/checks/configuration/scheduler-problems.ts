@@ -2,12 +2,12 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { EventCode } from "../../../kernel/event-codes.ts";
-import { locationOf, type Problem } from "../../../model/validate/problem.ts";
+import { locationOf, type Diagnostic } from "../../../model/validate/problem.ts";
 import { surveyCib } from "../../../model/validate/structure.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import {
   type Cluster,
-  type Problem as PlanProblem,
+  type PlanRemark,
   schedule,
   scheduleCluster,
 } from "../../../services/scheduler/mod.ts";
@@ -25,7 +25,7 @@ export const OF_STATE: ReadonlySet<EventCode> = new Set([
 const CHECKED_ELSEWHERE: ReadonlySet<EventCode> = new Set(["no-fence-device", "agent-not-promotable"]);
 
 /** All are warnings, because a cluster accepts such a configuration. `validated`: the result of `validateCib`. */
-export function schedulerProblems(cib: Element, validated: readonly Problem[], epochMs: number): Problem<EventCode>[] {
+export function schedulerProblems(cib: Element, validated: readonly Diagnostic[], epochMs: number): Diagnostic<EventCode>[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined || validated.some(({ severity }) => severity === "error")) return [];
 
@@ -43,8 +43,8 @@ export function schedulerProblems(cib: Element, validated: readonly Problem[], e
   });
 }
 
-function ticketFences({ distrusted }: Cluster): PlanProblem[] {
-  return [...distrusted].flatMap(([{ name }, cause]): PlanProblem[] => {
+function ticketFences({ distrusted }: Cluster): PlanRemark[] {
+  return [...distrusted].flatMap(([{ name }, cause]): PlanRemark[] => {
     if (cause.kind !== "ticket-lost") return [];
 
     const text = `The next plan fences ${name}, because "${cause.instance.id}" runs there without the ticket "${cause.ticket}". Change the loss-policy if that is not wanted.`;
@@ -56,14 +56,14 @@ function ticketFences({ distrusted }: Cluster): PlanProblem[] {
 const COMPELLING: ReadonlySet<string> = new Set(["ticket", "location-ban", "colocation", "anti-colocation"]);
 
 /** What the status shows as running against a constraint, which an earlier release or Pacemaker may have allowed. */
-function enforcements(cluster: Cluster): PlanProblem[] {
+function enforcements(cluster: Cluster): PlanRemark[] {
   const { cib, options } = cluster.definitions;
   const goesDown = ({ operation }: { operation: string }) => operation === "stop" || operation === "demote";
   if (cluster.instances.every(({ active }) => active.length === 0)) return [];
   if (!scheduleCluster(cluster).graph.synapses.some(({ action }) => goesDown(action))) return [];
 
   const instances = schedule(cib, { ...options, explain: true }).explanation?.instances ?? [];
-  return instances.flatMap(({ resource, node, actions }): PlanProblem[] => {
+  return instances.flatMap(({ resource, node, actions }): PlanRemark[] => {
     const action = actions.findLast((step) => goesDown(step) && step.state === "planned");
     const reasons = action?.because.flatMap(
       (reason) => (reason.code === "promotion-forbidden" && reason.because) || reason,
@@ -79,6 +79,6 @@ function enforcements(cluster: Cluster): PlanProblem[] {
 }
 
 /** True if the validation has reported that the constraint names a member of a clone. */
-export function namesCloneMember(constraint: string | undefined, validated: readonly Problem[]): boolean {
+export function namesCloneMember(constraint: string | undefined, validated: readonly Diagnostic[]): boolean {
   return validated.some(({ code, path }) => code === "clone-member" && path.includes(`[@id='${constraint}']`));
 }

@@ -1,7 +1,7 @@
 // The warnings of `cib verify`, as a person reads them.
 
 import { oneLine } from "../../../model/one-line.ts";
-import type { Problem } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/problem.ts";
 import { problemText } from "../../../model/validate.ts";
 import { abridged } from "../../../model/values/wording.ts";
 
@@ -11,8 +11,8 @@ const MAX_NAMED_USERS = 20;
 const MAX_LINE_CHARACTERS = 4_096;
 
 /** One line for each warning. Those about one agent share a line, which names its users. */
-export function warningLines(problems: readonly Problem<string>[]): string[] {
-  const groups = new Map<unknown, { first: Problem<string>; users: string[] }>();
+export function warningLines(problems: readonly Diagnostic<string>[]): string[] {
+  const groups = new Map<unknown, { first: Diagnostic<string>; users: string[] }>();
   for (const problem of problems.filter(({ severity }) => severity === "warning")) {
     const key = OF_AGENTS.has(problem.code) ? problem.text : problem;
     const group = groups.get(key) ?? { first: problem, users: [] };

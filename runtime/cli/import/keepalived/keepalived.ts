@@ -3,7 +3,7 @@
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { counted } from "../../../model/values/wording.ts";
-import { changed, type Finding, type Imported } from "../findings.ts";
+import { changed, type ImportNote, type Imported } from "../findings.ts";
 import { type LocalHost, shortName } from "../local-host.ts";
 import { isSticky, type Member, routersXml } from "./configuration.ts";
 import type { KeepalivedMachine } from "./machine.ts";
@@ -23,7 +23,7 @@ export interface KeepalivedRequest {
 interface NodeFile {
   readonly node: string;
   readonly routers: readonly Router[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ImportNote[];
 }
 
 /** Conditional lines let one file serve several nodes. */
@@ -56,7 +56,7 @@ async function readNodes(request: KeepalivedRequest, local: LocalHost & Keepaliv
 }
 
 /** Each line once, in the order of its file. The name of the first file is left out. */
-function mergedFindings(nodes: readonly NodeFile[], path: string): Finding[] {
+function mergedFindings(nodes: readonly NodeFile[], path: string): ImportNote[] {
   const distinct = new Map(
     nodes.flatMap(({ findings }) => findings).map((finding) => [JSON.stringify(finding), finding]),
   );
@@ -82,13 +82,13 @@ function assumedPeer(router: Router): Member {
   return { ...router, node: undefined, priority };
 }
 
-function assumption(node: string, router: Router): Finding {
+function assumption(node: string, router: Router): ImportNote {
   const says = `Only the file of ${node} was read, so the other nodes get priority ${assumedPeer(router).priority}. For the real ones, add --peer NODE=FILE.`;
   return { text: router.name, ...changed(says) };
 }
 
 /** A weight only lowers a priority, and a backup with nopreempt takes nothing from a master with a lower one. */
-function cancelledWeights(members: readonly [Member, ...Member[]]): Finding[] {
+function cancelledWeights(members: readonly [Member, ...Member[]]): ImportNote[] {
   const weighted = members.flatMap(({ tracks }) => tracks.filter(({ weight }) => weight !== 0));
   if (weighted.length === 0 || members.every(({ preempts }) => preempts)) return [];
 

@@ -1,7 +1,7 @@
 // The verdict for each statement of a keepalived.conf. A statement that no conversion has claimed is judged by its
 // keyword, and never counts as converted.
 
-import { changed, type Finding, type Judgement, unneeded, unsupported } from "../findings.ts";
+import { changed, type ImportNote, type Judgement, unneeded, unsupported } from "../findings.ts";
 import type { Statement } from "./statements.ts";
 
 const PROTOCOL = unneeded("It belongs to VRRP, which the nodes no longer use.");
@@ -84,7 +84,7 @@ export class Report {
     for (const statement of statements) this.#entered.add(statement);
   }
 
-  findings(statements: readonly Statement[], inherited?: Judgement): Finding[] {
+  findings(statements: readonly Statement[], inherited?: Judgement): ImportNote[] {
     return statements.flatMap((statement) => {
       const { file, line, words, block } = statement;
       const place = { file, line, text: textOf(statement) };

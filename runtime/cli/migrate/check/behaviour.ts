@@ -13,7 +13,7 @@ import { WATCHDOG } from "../../../model/watchdog.ts";
 import { wholeNumber } from "../../import/corosync-settings.ts";
 import { CONSENSUS_PER_TOKEN } from "../../import/corosync-transport.ts";
 import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
-import { difference, type Finding } from "../types.ts";
+import { difference, type MigrationNote } from "../types.ts";
 import type { FailoverInput } from "./failover.ts";
 
 const hasMeta = (name: string) => (resource: ConfiguredResource) => isTrue(resource.meta.get(name));
@@ -44,7 +44,7 @@ const OF_RESOURCES: readonly (readonly [code: string, applies: (one: ConfiguredR
     ],
   ];
 
-function detection({ nodeFile, corosync }: FailoverInput): Finding[] {
+function detection({ nodeFile, corosync }: FailoverInput): MigrationNote[] {
   const { detectionTimeoutMs, transport } = nodeFile;
   if (transport?.name === "corosync" || detectionTimeoutMs === undefined) return [];
   const consensusMs = wholeNumber(corosync.value("totem.consensus")) ?? corosync.detectionMs * CONSENSUS_PER_TOKEN;
@@ -56,7 +56,7 @@ function detection({ nodeFile, corosync }: FailoverInput): Finding[] {
   ];
 }
 
-function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInput): Finding[] {
+function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInput): MigrationNote[] {
   const { fencingEnabled, noQuorumPolicy, fenceReaction } = propertiesOf(cib, moment);
   const isTwoNode = nodeFile.quorum?.twoNode === true;
 
@@ -96,7 +96,7 @@ function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInpu
   return rows.filter(([, applies]) => applies).map(([code, , text]) => difference(code, text));
 }
 
-export function behaviourDifferences(input: FailoverInput): Finding[] {
+export function behaviourDifferences(input: FailoverInput): MigrationNote[] {
   const { cib } = input.conversion;
   const primitives = configuredPrimitives(cib);
   const ofResources = OF_RESOURCES.flatMap(([code, applies, text]) => {

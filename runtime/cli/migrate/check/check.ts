@@ -22,7 +22,7 @@ import {
   type Conversion,
   difference,
   type FailoverMode,
-  type Finding,
+  type MigrationNote,
   isBlocking,
   type Survey,
 } from "../types.ts";
@@ -56,7 +56,7 @@ export interface CheckReport {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly mode: FailoverMode;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly MigrationNote[];
   /** Without maintenance, and without a loss. */
   readonly now: PlanComparison;
   readonly losses: readonly LossReport[];
@@ -64,7 +64,7 @@ export interface CheckReport {
 
 interface Trial extends PlanComparison {
   readonly simulation: Simulation;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly MigrationNote[];
 }
 
 function withoutMaintenance(cib: Element, epochMs: number): Element {
@@ -74,7 +74,7 @@ function withoutMaintenance(cib: Element, epochMs: number): Element {
 }
 
 /** Failed operations are not carried over, so what only they hold back would happen. */
-function heldFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): Finding[] {
+function heldFindings({ instances }: Cluster, { wasInMaintenance }: Conversion): MigrationNote[] {
   const held = instances.filter(({ facts }) => facts.some(({ failed }) => failed?.recovery === "block"));
   if (held.length === 0) return [];
   const text = `Has failed and is blocked: ${someNames(held.map(({ id }) => id))}. Systole would recover it. Repair it, and run "crm_resource --cleanup".`;
@@ -129,7 +129,7 @@ function serviceActions(first: Simulation, services: Services, epochMs: number):
 }
 
 /** The migration ends maintenance only if nothing then happens to a service. */
-function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversion): Finding[] {
+function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversion): MigrationNote[] {
   if (actions.length === 0) return [];
 
   const plan = `Out of maintenance, Systole would ${listed(actions)}.`;
@@ -138,7 +138,7 @@ function idleFindings(actions: readonly string[], { wasInMaintenance }: Conversi
 }
 
 /** The conversion has reported the problems that the survey has too. */
-function planFindings({ schedule }: Simulation, survey: Survey): Finding[] {
+function planFindings({ schedule }: Simulation, survey: Survey): MigrationNote[] {
   const surveyed = new Set(survey.problems.map(({ text }) => text));
   return (schedule?.problems ?? [])
     .filter(({ text }) => !surveyed.has(text))

@@ -2,7 +2,7 @@
 
 import { someNames } from "../../../advice/forecast/wording.ts";
 import { type RenderOptions, type Tone, wrap } from "../../render/text.ts";
-import type { FailoverMode, Finding } from "../types.ts";
+import type { FailoverMode, MigrationNote } from "../types.ts";
 import type { CheckReport, LossReport, PlanComparison } from "./check.ts";
 
 const PLAIN: RenderOptions = { width: 120, colour: false, unicode: false };
@@ -46,7 +46,7 @@ export function formatCheck(report: CheckReport, screen: RenderOptions = PLAIN):
     );
     return items.length === 0 ? [] : [...wrap(heading, "", screen, tone), ...bullets, ""];
   };
-  const texts = (wanted: Finding["severity"]): string[] =>
+  const texts = (wanted: MigrationNote["severity"]): string[] =>
     report.findings.filter(({ severity }) => severity === wanted).map(({ text }) => text);
 
   const others = report.nodes.filter((node) => node !== report.node);

@@ -9,7 +9,7 @@ import { STATELESS } from "../../../model/unfenced.ts";
 import type { ConfigFile } from "../../../protocol/config-schema.ts";
 import { type LocalHost, localHost } from "../../import/local-host.ts";
 import { surveyedCib } from "../source/survey.ts";
-import type { Choices, Conversion, Finding, Survey } from "../types.ts";
+import type { Choices, Conversion, MigrationNote, Survey } from "../types.ts";
 import { Draft } from "./draft.ts";
 import { convertNodeFile, surveyedCorosync } from "./node-file.ts";
 import { problemFindings } from "./problems.ts";
@@ -20,7 +20,7 @@ import { membershipFindings, stateFindings } from "./state.ts";
 import { checkDevices, convertWatchdog } from "./watchdog.ts";
 
 /** A finding about a parameter may quote its value. */
-export function withoutPasswords(findings: readonly Finding[], cib: Element): Finding[] {
+export function withoutPasswords(findings: readonly MigrationNote[], cib: Element): MigrationNote[] {
   const passwords = createCibRedactor(childNamed(cib, "configuration") ?? cib, new Set()).secrets.filter(isDistinctive);
   return findings.map((finding) => ({
     ...finding,

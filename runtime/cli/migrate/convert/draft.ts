@@ -8,13 +8,13 @@ import { filterChildren } from "../../../model/cib/sections.ts";
 import { propertyEdits } from "../../../model/edits/cluster.ts";
 import type { EditResult } from "../../../model/edits/plan.ts";
 import { localZone } from "../../../os/time-zone.ts";
-import { blocking, type Finding } from "../types.ts";
+import { blocking, type MigrationNote } from "../types.ts";
 
 export class Draft {
   /** Without a status. */
   cib: Element;
   readonly moment: Moment;
-  readonly findings: Finding[] = [];
+  readonly findings: MigrationNote[] = [];
 
   constructor(cib: Element, epochMs: number) {
     this.cib = filterChildren(cib, ({ name }) => name === "configuration");
@@ -25,7 +25,7 @@ export class Draft {
     return propertiesOf(this.cib, this.moment);
   }
 
-  report(...findings: readonly Finding[]): void {
+  report(...findings: readonly MigrationNote[]): void {
     this.findings.push(...findings);
   }
 

@@ -14,10 +14,10 @@ import { SHORT_TIMEOUT } from "../../../model/watchdog-timeout.ts";
 import { isInAlertDirectory } from "../../../node/config/config.ts";
 import { needsPacemaker } from "../../../plugin-host/describing.ts";
 import { configuredPrimitives, isFenceDevice } from "../source/primitives.ts";
-import { blocking, type Choices, difference, type Finding, note, type Survey } from "../types.ts";
+import { blocking, type Choices, difference, type MigrationNote, note, type Survey } from "../types.ts";
 import type { Draft } from "./draft.ts";
 
-type Problem = Survey["problems"][number];
+type SurveyGap = Survey["problems"][number];
 
 /** The conversion deals with these. */
 const CONVERTED: ReadonlySet<string> = new Set(["two-nodes", "state-not-carried", "no-fence-device", SHORT_TIMEOUT]);
@@ -38,10 +38,10 @@ function needsAlertFolder(cib: Element, id: string): boolean {
   );
 }
 
-export function problemFindings(draft: Draft, survey: Survey, surveyed: Element, choices: Choices): Finding[] {
+export function problemFindings(draft: Draft, survey: Survey, surveyed: Element, choices: Choices): MigrationNote[] {
   const primitives = new Map(configuredPrimitives(draft.cib).map((primitive) => [primitive.id, primitive]));
 
-  const judge = ({ severity, code, element, id = "", text }: Problem): Finding[] => {
+  const judge = ({ severity, code, element, id = "", text }: SurveyGap): MigrationNote[] => {
     const primitive = element === "primitive" ? primitives.get(id) : undefined;
     const agent = primitive?.config.attributes ?? {};
     const isAllowedNow = element === "alert" && code === "program-missing" && needsAlertFolder(surveyed, id);
@@ -64,11 +64,11 @@ export function problemFindings(draft: Draft, survey: Survey, surveyed: Element,
 }
 
 /** The finding for a problem that does not block. */
-export function remark(code: string, text: string): Finding {
+export function remark(code: string, text: string): MigrationNote {
   return code === "constraint-enforced" || code === "grant-missing" ? difference(code, text) : note(code, text);
 }
 
-function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {
+function packageNotes(primitives: readonly ConfiguredResource[]): MigrationNote[] {
   const agents = [...new Set(primitives.map(agentOf))].filter(
     (agent) => agent.startsWith("ocf:pacemaker:") && agent !== REMOTE_AGENT,
   );
@@ -76,7 +76,7 @@ function packageNotes(primitives: readonly ConfiguredResource[]): Finding[] {
   return agents.length === 0 ? [] : [note("pacemaker-agents", text)];
 }
 
-function aclFindings({ cib, properties }: Draft): Finding[] {
+function aclFindings({ cib, properties }: Draft): MigrationNote[] {
   if (!isTrue(properties.values.get("enable-acl"))) return [];
 
   const permissions = childrenNamed(configSection(cib, "acls"), "acl_role").flatMap((role) =>

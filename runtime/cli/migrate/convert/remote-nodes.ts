@@ -12,14 +12,14 @@ import { topOf } from "../../../model/status/resources.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { activeResources } from "../../../services/controller/status/history.ts";
 import { configuredPrimitives } from "../source/primitives.ts";
-import { blocking, difference, type Finding } from "../types.ts";
+import { blocking, difference, type MigrationNote } from "../types.ts";
 
 function machinesOf(cib: Element): RemoteNode[] {
   return [...remoteNodes(cib).values()].filter(({ kind }) => kind !== "bundle");
 }
 
 /** A replica needs no step by hand: the next start of its container brings the right daemon. */
-function bundleFindings(cib: Element, problem: string, disable: string): Finding[] {
+function bundleFindings(cib: Element, problem: string, disable: string): MigrationNote[] {
   const replicas = [...remoteNodes(cib).values()].filter(({ kind }) => kind === "bundle");
   return [...groupBy(replicas, switchOf)].flatMap(([bundle, nodes]) => {
     if (nodes.every((node) => obstacleOf(cib, node) === undefined)) return [];
@@ -45,7 +45,7 @@ function obstacleOf(cib: Element, node: RemoteNode): string | undefined {
   return sameText(role, "Stopped") ? undefined : "may connect at any time";
 }
 
-export function remoteNodeFindings(cib: Element): Finding[] {
+export function remoteNodeFindings(cib: Element): MigrationNote[] {
   const bundles = bundleFindings(cib, "Systole cannot connect to pacemaker-remoted.", "pcs resource disable");
   const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;
@@ -60,7 +60,7 @@ export function remoteNodeFindings(cib: Element): Finding[] {
   return [...machines, ...bundles];
 }
 
-export function remoteNodeBackFindings(cib: Element): Finding[] {
+export function remoteNodeBackFindings(cib: Element): MigrationNote[] {
   const problem = "Pacemaker cannot connect to its daemon, and needs pacemaker-remoted in the image.";
   const machines = machinesOf(cib).map((node) => {
     const { name, kind } = node;

@@ -9,7 +9,7 @@ import { configuredNodes } from "../../../model/cib/sections.ts";
 import { ticketPath } from "../../../model/edits/ticket.ts";
 import { isManualGrant, leaseEnd } from "../../../model/records/ticket-record.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import { blocking, difference, type Finding, note } from "../types.ts";
+import { blocking, difference, type MigrationNote, note } from "../types.ts";
 
 export interface ClusterNode {
   readonly id: string;
@@ -28,7 +28,7 @@ export function ticketStateEdits(tickets: readonly CarriedTicket[]): CibEdit[] {
 }
 
 /** A node that misses the migration would return with Pacemaker, and run services that Systole runs too. */
-export function membershipFindings(cib: Element, lost: readonly string[] = []): Finding[] {
+export function membershipFindings(cib: Element, lost: readonly string[] = []): MigrationNote[] {
   const leaving = transientAttributes(cib)
     .filter(({ name, value }) => (name === "shutdown" || name === "terminate") && !/^(0|false|)$/.test(value))
     .map(({ node }) => node);
@@ -37,7 +37,7 @@ export function membershipFindings(cib: Element, lost: readonly string[] = []): 
     .filter((name) => !lost.includes(name))
     .filter((name) => findNodeState(cib, name)?.attributes["join"] !== "member" || leaving.includes(name));
 
-  const findings: Finding[] = [];
+  const findings: MigrationNote[] = [];
   if (absent.length > 0) {
     const text = `Not online, or leaving: ${someNames(absent)}. Such a node would return with Pacemaker, and could run services a second time. Start it, or remove it from the cluster.`;
     findings.push(blocking("node-offline", text));
@@ -47,7 +47,7 @@ export function membershipFindings(cib: Element, lost: readonly string[] = []): 
   return findings;
 }
 
-function ticketFinding({ id, attributes }: CarriedTicket, epochMs: number): Finding {
+function ticketFinding({ id, attributes }: CarriedTicket, epochMs: number): MigrationNote {
   if (!isTrue(attributes["granted"])) return note("ticket", `The ticket ${id} stays revoked.`);
 
   const leaseMs = (leaseEnd(attributes) ?? Number.POSITIVE_INFINITY) * 1_000 - epochMs;
@@ -64,7 +64,7 @@ function ticketFinding({ id, attributes }: CarriedTicket, epochMs: number): Find
   return note("ticket", `The ticket ${id} stays granted${standby}. It now survives a restart of all nodes.`);
 }
 
-export function stateFindings({ tickets, attributes }: CarriedState, epochMs: number): Finding[] {
+export function stateFindings({ tickets, attributes }: CarriedState, epochMs: number): MigrationNote[] {
   const findings = tickets.map((ticket) => ticketFinding(ticket, epochMs));
 
   const names = [...new Set(attributes.map(({ name }) => name))];

@@ -2,7 +2,7 @@
 
 import { formatStateful, statefulResources, unfencedEdits, unfencedObstacle } from "../../../model/unfenced.ts";
 import { FAILOVER_CHOICES } from "../../failover-choices.ts";
-import { blocking, type Choices, difference, type Finding } from "../types.ts";
+import { blocking, type Choices, difference, type MigrationNote } from "../types.ts";
 import type { Draft } from "./draft.ts";
 
 const HOW: Readonly<Record<(typeof FAILOVER_CHOICES)[number]["name"], string>> = {
@@ -11,7 +11,7 @@ const HOW: Readonly<Record<(typeof FAILOVER_CHOICES)[number]["name"], string>> =
   "The unfenced mode": "--unfenced",
 };
 
-export function unfencedChoice(): Finding {
+export function unfencedChoice(): MigrationNote {
   const choices = FAILOVER_CHOICES.map(
     ({ name, consequence }, at) => `(${at + 1}) ${name}: ${HOW[name]}. ${consequence}`,
   );

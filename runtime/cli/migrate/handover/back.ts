@@ -22,7 +22,7 @@ import { convertBack } from "../convert/back.ts";
 import { remoteNodeBackFindings } from "../convert/remote-nodes.ts";
 import { membershipFindings } from "../convert/state.ts";
 import { surveyedCib, surveyPacemaker } from "../source/survey.ts";
-import { blocking, type CarriedSecret, type Finding } from "../types.ts";
+import { blocking, type CarriedSecret, type MigrationNote } from "../types.ts";
 import { agentsById, copyAgentState } from "./agent-state.ts";
 import {
   isInMaintenance,
@@ -61,7 +61,7 @@ export async function checkBack(
   local: LocalNode,
   earlier: Journal | undefined,
   lost: readonly string[],
-): Promise<{ readonly journal: Journal; readonly findings: readonly Finding[] }> {
+): Promise<{ readonly journal: Journal; readonly findings: readonly MigrationNote[] }> {
   if (earlier === undefined && local.config !== undefined) {
     const text = `Nothing was changed: this node has not come from Pacemaker with "systole migrate". Move the cluster by hand: see "migrate" in the manual.`;
     throw refused("migration-blocked", text);
@@ -110,7 +110,7 @@ async function findingsOf(
   cib: Element,
   { survey }: Journal,
   lost: readonly string[],
-): Promise<Finding[]> {
+): Promise<MigrationNote[]> {
   const { findings, agents, secrets } = convertBack(cib, survey);
   const missing = agents.filter(
     (agent) => !existsSync(join(EXPORT_DIRECTORY, agent)) && !bundledFiles("resource-agent").has(agent),
@@ -136,8 +136,8 @@ async function findingsOf(
 export async function secretFindings(
   secrets: readonly CarriedSecret[],
   read: (name: string) => Promise<string>,
-): Promise<Finding[]> {
-  const findings: Finding[] = [];
+): Promise<MigrationNote[]> {
+  const findings: MigrationNote[] = [];
   for (const name of new Set(secrets.map((secret) => secret.name))) {
     const fault = pacemakerSecretFault(await read(name));
     const text = `Pacemaker's files cannot hold the secret ${name}: ${fault}. Change it, or write its value in the parameter.`;

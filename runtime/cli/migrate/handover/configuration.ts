@@ -10,7 +10,7 @@ import { containerBootId } from "../../../os/boot-id.ts";
 import { refused } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
 import { clusterNodes } from "../convert/state.ts";
-import { type CarriedSecret, type Finding, isBlocking } from "../types.ts";
+import { type CarriedSecret, type MigrationNote, isBlocking } from "../types.ts";
 import type { Snapshot } from "./journal.ts";
 import type { Manager } from "./managers.ts";
 import { sightingsIn } from "./sightings.ts";
@@ -69,7 +69,7 @@ export function snapshotFor(node: string, cib: Element, converted: Converted): S
 }
 
 /** @throws SystoleError `migration-blocked` */
-export function refuseBlocking(findings: readonly Finding[], text: string): void {
+export function refuseBlocking(findings: readonly MigrationNote[], text: string): void {
   const details = findings.filter(isBlocking).map((finding) => finding.text);
   if (details.length > 0) throw refused("migration-blocked", text, details);
 }

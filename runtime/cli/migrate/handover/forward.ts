@@ -28,7 +28,7 @@ import { type CheckReport, checkMigration } from "../check/check.ts";
 import { convertSurvey } from "../convert/convert.ts";
 import { ticketStateEdits } from "../convert/state.ts";
 import { refreshSurvey, surveyedCib, surveyPacemaker } from "../source/survey.ts";
-import { blocking, type CarriedSecret, type Choices, type Conversion, type Finding } from "../types.ts";
+import { blocking, type CarriedSecret, type Choices, type Conversion, type MigrationNote } from "../types.ts";
 import { copyAgentState } from "./agent-state.ts";
 import { clusterKey, KEY_FILE } from "./cluster-key.ts";
 import {
@@ -119,7 +119,7 @@ function nodeFileOf({ nodeFile, findings }: Conversion): ConfigFile {
   return nodeFile;
 }
 
-function ownFindings(nodeFile: ConfigFile, cib: Element): Finding[] {
+function ownFindings(nodeFile: ConfigFile, cib: Element): MigrationNote[] {
   const { stateDirectory } = parseConfig(formatNodeFile(nodeFile), NODE_FILE);
   const leftover = `An earlier Systole cluster has left its state in ${stateDirectory}. Move that away.`;
   const empty = `The cluster has no resource. Set up a new one with "systole cluster init".`;

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { errorText } from "../../../os/errors.ts";
 import { processFacts } from "../../../os/processes/proc.ts";
-import { blocking, type Finding } from "../types.ts";
+import { blocking, type MigrationNote } from "../types.ts";
 import {
   commandError,
   enabledAmong,
@@ -36,14 +36,14 @@ export const isPacemakerRunning = (): boolean => processesNamed(PACEMAKER).lengt
 const isRunning = (name: RegExp): boolean => processesNamed(name).length > 0;
 
 /** What would keep the stack from stopping without its services. */
-export async function stopFindings(): Promise<Finding[]> {
+export async function stopFindings(): Promise<MigrationNote[]> {
   const mode = await unitProperty("pacemaker", "KillMode");
   if (mode === undefined || mode === "process" || mode === "none") return [];
   const text = `pacemaker.service has KillMode=${mode}, so its stop would kill the services. Set KillMode=process with "systemctl edit pacemaker".`;
   return [blocking("kill-mode", text)];
 }
 
-export function startFindings(needsSbd: boolean): Finding[] {
+export function startFindings(needsSbd: boolean): MigrationNote[] {
   const missing = ["corosync", "pacemakerd", ...(needsSbd ? ["sbd"] : [])].filter(
     (name) => !existsSync(`${DAEMON_DIRECTORY}/${name}`),
   );

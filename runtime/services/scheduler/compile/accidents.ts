@@ -6,7 +6,7 @@ import { INFINITY } from "../../../model/values/score.ts";
 import type { Group } from "../define/definitions.ts";
 import { warningIn } from "../define/problems.ts";
 import type { Row, Service } from "../observe/state.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import type { Cluster, Colocation, Location, Origin, Subject, TicketDependency } from "./cluster.ts";
 
 type Relations = Pick<Cluster, "services" | "locations" | "colocations" | "ticketDependencies">;
@@ -37,7 +37,7 @@ function warnings<Relation extends { readonly origin: Origin }>(
   relations: readonly Relation[],
   textOf: (relation: Relation) => string | undefined,
   ending = "",
-): Problem[] {
+): PlanRemark[] {
   const affected = relations.filter((relation) => textOf(relation) !== undefined);
   if (affected.length === 0) return [];
 
@@ -48,7 +48,7 @@ function warnings<Relation extends { readonly origin: Origin }>(
 const ENFORCED =
   ". Pacemaker and Systole 0.2 do not always do that. Before a migration or an upgrade, remove it if that is not wanted.";
 
-export function accidentsIn({ services, locations, colocations, ticketDependencies }: Relations): Problem[] {
+export function accidentsIn({ services, locations, colocations, ticketDependencies }: Relations): PlanRemark[] {
   return [
     ...warnings("bundle-primitive-named", locations, ({ subject }) => namedContent(subject)),
     ...warnings("bundle-primitive-named", colocations, ({ dependent }) => namedContent(dependent)),
@@ -93,7 +93,7 @@ function colocationEffect({ dependent, dependentRole, primary, primaryRole, scor
   return demotes ? `demotes "${dependent.id}" on a node without "${primary.id}"` : undefined;
 }
 
-function negativeStickiness(services: readonly Service[]): Problem[] {
+function negativeStickiness(services: readonly Service[]): PlanRemark[] {
   return services
     .filter(({ rows }) => rows[0]?.instances.some(({ primitive }) => primitive.settings.stickiness < 0))
     .map(({ id }) => {

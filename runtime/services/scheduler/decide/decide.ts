@@ -13,13 +13,13 @@ import { order } from "../order/order.ts";
 import type { Plan } from "../order/plan.ts";
 import { holdOn } from "../place/holds.ts";
 import { readCluster } from "../read.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import { atRest } from "./rest.ts";
 import { decideFeasible, withHolds } from "./rounds.ts";
 
 interface Ordered extends Decisions {
   readonly plan: Plan;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
 }
 
 export function decide(cluster: Cluster): Ordered {
@@ -50,7 +50,7 @@ function decisionsFor(cluster: Cluster): Ordered {
 
 /** Steps that wait for each other in a cycle show only when they are ordered. They are held like other blocked ones. */
 function ordered(unordered: Decisions): Ordered {
-  const problems: Problem[] = [];
+  const problems: PlanRemark[] = [];
   let holds: Decisions["holds"] = new Map();
   let decisions = unordered;
 

@@ -13,7 +13,7 @@ import {
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { countOf } from "../../../model/values/score.ts";
 import { isTrue } from "../../../model/values/text.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import { type Blueprint, containerParameters, DEFAULT_CONTROL_PORT, resizedOptions } from "./container.ts";
 import type { Bundle, Environment, Pool, Primitive, Replica } from "./definitions.ts";
 import { CONNECTION_MONITOR } from "./guests.ts";
@@ -25,7 +25,7 @@ import { clonePoolOf, settingsOf } from "./settings.ts";
 const ADDRESS_AGENT = { class: "ocf", provider: "heartbeat", type: "IPaddr2" };
 const MONITOR = { name: "monitor", interval: "60s" };
 
-export function bundleOf(environment: Environment, resource: ConfiguredResource): Bundle | Problem {
+export function bundleOf(environment: Environment, resource: ConfiguredResource): Bundle | PlanRemark {
   const { id, config, meta } = resource;
   const engine = engineOf(config);
   if (engine?.attributes["image"] === undefined) {

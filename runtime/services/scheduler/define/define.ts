@@ -8,7 +8,7 @@ import { readProperties } from "../../../model/cib/properties.ts";
 import { engineOf } from "../../../model/cib/replicas.ts";
 import { type ConfiguredResource, isResource, primitivesOf, readResource } from "../../../model/cib/resources.ts";
 import { isTrue, parseBoolean, sameText } from "../../../model/values/text.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import { bundleOf } from "./bundle.ts";
 import type { Clone, Definition, Definitions, Environment, Group, Primitive, Replica, Shared } from "./definitions.ts";
 import { guestConnectionOf } from "./guests.ts";
@@ -32,7 +32,7 @@ const PARAMETERIZED = new Set(["ocf", "stonith"]);
 interface Reading {
   readonly environment: Environment;
   readonly templateIds: readonly (string | undefined)[];
-  readonly problems: Problem[];
+  readonly problems: PlanRemark[];
 }
 
 /** What the configuration alone decides. */
@@ -76,7 +76,7 @@ function readConfiguration(setting: Omit<Environment, keyof Configured>): Config
 
   const isUniform = childNamed(configuration, "op_defaults")?.children.every((set) => variableParts(set).length === 0);
   const shared: Shared = { operations: isUniform === false ? undefined : new Map(), digests: [] };
-  const problems: Problem[] = [];
+  const problems: PlanRemark[] = [];
   const reading: Reading = {
     environment: { properties, usesUnfencing, shared, ...setting, ruleInput: watched.input },
     templateIds: childrenNamed(section, "template").map(({ attributes }) => attributes["id"]),
@@ -141,7 +141,7 @@ function definitionOf(reading: Reading, resource: ConfiguredResource): Definitio
   }
 }
 
-function ignore({ problems }: Reading, problem: Problem): undefined {
+function ignore({ problems }: Reading, problem: PlanRemark): undefined {
   problems.push(problem);
   return undefined;
 }

@@ -4,7 +4,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import type { RuleInput } from "../../../model/values/rule.ts";
-import type { PlacedRole, Problem, ScheduleOptions } from "../result.ts";
+import type { PlacedRole, PlanRemark, ScheduleOptions } from "../result.ts";
 
 export type Role = PlacedRole;
 export type Values = ReadonlyMap<string, string>;
@@ -195,7 +195,7 @@ export interface Definitions extends Environment {
   readonly resources: readonly Definition[];
   /** The primitives within them. */
   readonly primitives: readonly Primitive[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
 }
 
 /** What rules need to know of a node. Observed nodes satisfy it. */

@@ -6,29 +6,29 @@ import { flatMap } from "../../../kernel/objects.ts";
 import type { ConfiguredResource } from "../../../model/cib/resources.ts";
 import { promotionProblem } from "../../../model/clone-requirements.ts";
 import { leadingInteger, MAX_COUNT } from "../../../model/values/score.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import type { Bundle, Primitive } from "./definitions.ts";
 import { parseRole } from "./roles.ts";
 
-export function errorIn(element: string, code: EventCode, text: string): Problem {
+export function errorIn(element: string, code: EventCode, text: string): PlanRemark {
   return { severity: "error", code, element, text };
 }
 
-export function warningIn(element: string, code: EventCode, text: string): Problem {
+export function warningIn(element: string, code: EventCode, text: string): PlanRemark {
   return { severity: "warning", code, element, text };
 }
 
-export function unknownKind({ name, attributes: { id = name } }: Element): Problem {
+export function unknownKind({ name, attributes: { id = name } }: Element): PlanRemark {
   return errorIn(id, "resource-kind-unknown", `"${id}" is a <${name}>, which is not a resource type; it is ignored.`);
 }
 
-export function primitiveProblems(primitives: readonly Primitive[]): Problem[] {
+export function primitiveProblems(primitives: readonly Primitive[]): PlanRemark[] {
   const ids = new Set(primitives.some(({ hostedBy }) => hostedBy !== undefined) ? primitives.map(({ id }) => id) : []);
   return flatMap(primitives, (primitive) => problemsIn(primitive, ids));
 }
 
-function problemsIn({ id, meta, hostedBy, operations }: Primitive, ids: ReadonlySet<string>): Problem[] {
-  const problems: Problem[] = [];
+function problemsIn({ id, meta, hostedBy, operations }: Primitive, ids: ReadonlySet<string>): PlanRemark[] {
+  const problems: PlanRemark[] = [];
 
   const role = meta.get("target-role");
   if (role !== undefined && role.toLowerCase() !== "default" && parseRole(role) === undefined) {
@@ -50,14 +50,14 @@ function problemsIn({ id, meta, hostedBy, operations }: Primitive, ids: Readonly
   return problems;
 }
 
-export function addressProblems({ id, replicas }: Bundle): Problem[] {
+export function addressProblems({ id, replicas }: Bundle): PlanRemark[] {
   if (replicas[0]?.ip === undefined || replicas.every(({ ip }) => ip !== undefined)) return [];
 
   const text = `Bundle "${id}" has more replicas than its ip-range-start gives addresses, so its containers get invalid host entries. Begin the range at a lower IPv4 address.`;
   return [warningIn(id, "bundle-range-short", text)];
 }
 
-export function foreignSetProblems({ id, foreignReferences, children }: ConfiguredResource): Problem[] {
+export function foreignSetProblems({ id, foreignReferences, children }: ConfiguredResource): PlanRemark[] {
   const problems = foreignReferences.map((reference) => {
     const text = `"${id}" refers to "${reference}" by id-ref, which is not in "${id}" itself; Pacemaker 3 ignores such a set, and so it is ignored here. Write the set out in "${id}".`;
     return warningIn(id, "reference-elsewhere", text);
@@ -65,7 +65,7 @@ export function foreignSetProblems({ id, foreignReferences, children }: Configur
   return children.length === 0 ? problems : [...problems, ...flatMap(children, foreignSetProblems)];
 }
 
-export function promotionProblems(primitives: readonly Primitive[]): Problem[] {
+export function promotionProblems(primitives: readonly Primitive[]): PlanRemark[] {
   return flatMap(primitives, ({ id, agent }) => {
     const text = promotionProblem(id, agent.class);
     return text === undefined ? [] : [warningIn(id, "agent-not-promotable", text)];
@@ -73,7 +73,7 @@ export function promotionProblems(primitives: readonly Primitive[]): Problem[] {
 }
 
 /** `option` sets the size of a clone or bundle. */
-export function sizeProblems(id: string, option: string, value = ""): Problem[] {
+export function sizeProblems(id: string, option: string, value = ""): PlanRemark[] {
   if ((leadingInteger(value) ?? 0) <= MAX_COUNT) return [];
 
   const text = `"${id}" has ${option}=${value}, but only ${MAX_COUNT} instances are planned. Lower ${option}.`;
@@ -82,7 +82,7 @@ export function sizeProblems(id: string, option: string, value = ""): Problem[] 
 
 const NODE_TYPES: readonly string[] = ["member", "normal", "ping", "remote"];
 
-export function nodeProblems(configuration: Element | undefined): Problem[] {
+export function nodeProblems(configuration: Element | undefined): PlanRemark[] {
   return flatMap(childrenNamed(childNamed(configuration, "nodes"), "node"), ({ attributes }) => {
     const { id, uname = "node", type = "member" } = attributes;
     if (id === undefined)

@@ -6,7 +6,7 @@ import type { Cluster, Event, Ordering } from "../compile/cluster.ts";
 import { keyOf } from "../graph/names.ts";
 import type { Instance } from "../observe/state.ts";
 import type { Task } from "../order/plan.ts";
-import type { Problem, Reason } from "../result.ts";
+import type { PlanRemark, Reason } from "../result.ts";
 import type { BlockedStep } from "../steps/step.ts";
 
 const MAX_NAMED = 4;
@@ -14,7 +14,7 @@ const MAX_NAMED = 4;
 export function reportCycle(
   { orderings }: Cluster,
   cyclic: readonly Task[],
-): { problem: Problem; steps: BlockedStep[] } | undefined {
+): { problem: PlanRemark; steps: BlockedStep[] } | undefined {
   const steps = cyclic.filter((task) => task.kind === "role");
   if (steps.length === 0) return undefined;
 

@@ -2,7 +2,7 @@
 
 import { given } from "../../../kernel/objects.ts";
 import type { Task } from "../order/plan.ts";
-import type { Problem, Reason } from "../result.ts";
+import type { PlanRemark, Reason } from "../result.ts";
 import type { Verdict, Violation } from "../verify/verify.ts";
 
 /** Further violations are only counted. */
@@ -10,7 +10,7 @@ const MAX_PROBLEMS = 10;
 
 /** The tasks that could run, but are not in the graph, and what the operator is told of them. */
 interface Omissions {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
   readonly dropped: ReadonlyMap<Task, Reason>;
 }
 
@@ -33,7 +33,7 @@ function nameOf({ action: { operation, primitive, operationKey, node } }: Violat
   return `the ${operation} of ${primitive?.id ?? operationKey}${node === undefined ? "" : ` on ${node}`}`;
 }
 
-function problemOf(violation: Violation): Problem {
+function problemOf(violation: Violation): PlanRemark {
   const text =
     `Critical: ${nameOf(violation)} was dropped from the plan, with all that depends on it, because ${violation.text}. ` +
     `This is a bug in the scheduler (check ${violation.check}). Run "systole report", and send the result with a bug report.`;

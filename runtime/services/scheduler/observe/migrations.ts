@@ -59,7 +59,7 @@ interface Progress {
   readonly targetRuns: boolean;
 }
 
-interface Finding {
+interface MigrationState {
   readonly source?: "stopped" | "failed";
   /** It may be active on the target, unless that is settled. */
   readonly target?: "active" | "failed";
@@ -69,7 +69,7 @@ interface Finding {
 const isTargetOpen = (progress: Progress): boolean => progress.targetOnline && !progress.targetSettled;
 
 /** The first rule that applies decides. */
-const RULES: readonly (readonly [applies: (progress: Progress) => boolean, finding: Finding])[] = [
+const RULES: readonly (readonly [applies: (progress: Progress) => boolean, finding: MigrationState])[] = [
   // migrate_to is in flight. If the source is lost, nobody will learn how it ended.
   [(at) => at.left === "pending" && at.sourceLost && isTargetOpen(at), { unfinished: "target-not-stopped" }],
   [(at) => at.left === "pending", {}],

@@ -3,15 +3,15 @@
 import { flatMap } from "../../../kernel/objects.ts";
 import { neverRun } from "../../../model/records/never-run.ts";
 import { errorIn, warningIn } from "../define/problems.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import { hasStandbyAttribute, isFenceable, isHalted } from "./queries.ts";
 import type { Fact, Instance, Observation } from "./state.ts";
 
-export function problemsOf(observation: Observation): Problem[] {
+export function problemsOf(observation: Observation): PlanRemark[] {
   return flatMap([missingDevice, multiplyActive, unfenceable, idleStandby], (find) => find(observation));
 }
 
-function missingDevice(observation: Observation): Problem[] {
+function missingDevice(observation: Observation): PlanRemark[] {
   if (!isHalted(observation) || observation.instances.length === 0) return [];
 
   const text =
@@ -29,7 +29,7 @@ function isSeen({ failed }: Fact): boolean {
   return failed === undefined;
 }
 
-function multiplyActive({ instances, definitions, links }: Observation): Problem[] {
+function multiplyActive({ instances, definitions, links }: Observation): PlanRemark[] {
   return instances
     .filter((instance) => instance.multiplyActive && !instance.removed && !hasSingleOwner(instance, links))
     .filter(({ primitive, active }) => !neverRun(definitions.cib).has(primitive.id) || active.filter(isSeen).length > 1)
@@ -44,7 +44,7 @@ function multiplyActive({ instances, definitions, links }: Observation): Problem
     });
 }
 
-function unfenceable(observation: Observation): Problem[] {
+function unfenceable(observation: Observation): PlanRemark[] {
   const { canFence, definitions } = observation;
   const obstacle = definitions.properties.fencingEnabled ? "There is no fence device" : "Fencing is disabled";
   return [...observation.distrusted.keys()]
@@ -58,7 +58,7 @@ function unfenceable(observation: Observation): Problem[] {
     });
 }
 
-function idleStandby({ nodes }: Observation): Problem[] {
+function idleStandby({ nodes }: Observation): PlanRemark[] {
   return nodes
     .filter((node) => node.standby === undefined && hasStandbyAttribute(node))
     .map(({ id, name }) => {

@@ -5,7 +5,7 @@ import type { GuestHold } from "../../../model/cib/guest-holds.ts";
 import type { Recovery } from "../../../model/history/replay.ts";
 import type { Progress } from "../../../model/history/stop-rules.ts";
 import type { Definition, Definitions, Pool, Primitive, Role, Values } from "../define/definitions.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 
 export interface Node {
   /** Position in `Observation.nodes`. */
@@ -257,5 +257,5 @@ export interface Observation {
   readonly tickets: ReadonlyMap<string, Ticket>;
   /** When a failure or a lock expires, or a pending node times out. */
   readonly recheckAtEpochSeconds?: number | undefined;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
 }

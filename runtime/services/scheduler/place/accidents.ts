@@ -2,7 +2,7 @@
 // that was taken over in such a state is not disturbed.
 
 import type { Instance, Node } from "../observe/state.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import type { Board } from "./board.ts";
 import { concernsContent } from "./bond-roles.ts";
 import type { Bond } from "./bonds.ts";
@@ -23,7 +23,7 @@ export function contentBans(board: Board, content: Instance, host: Node): Term[]
   });
 }
 
-export function unheardLocations(board: Board): Problem[] {
+export function unheardLocations(board: Board): PlanRemark[] {
   const { cluster, bonds, standing } = board;
   const isLocated = ({ dependent }: Bond) => standing.terms.get(dependent)?.some(({ why }) => why.kind === "location");
 

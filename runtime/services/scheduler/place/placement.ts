@@ -5,7 +5,7 @@ import type { FencingLoss } from "../../../model/records/unfenceable.ts";
 import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 
 /** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
 interface Replica {
@@ -135,5 +135,5 @@ export interface Placement {
   readonly sequence: readonly Instance[];
   /** The primaries that are demoted because the link to their clients is down. */
   readonly cutOff: readonly Instance[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly PlanRemark[];
 }

@@ -6,10 +6,10 @@ import type { Instance, Node } from "../observe/state.ts";
 import { take } from "../place/nodes.ts";
 import type { Placement } from "../place/placement.ts";
 import { isContent } from "../place/rows.ts";
-import type { Finding, Path } from "./step.ts";
+import type { Ground, Path } from "./step.ts";
 
 /** The starts that do not fit beside what stays on their node. Those that were placed first have precedence. */
-export function overbookings({ definitions }: Cluster, { sequence }: Placement, paths: readonly Path[]): Finding[] {
+export function overbookings({ definitions }: Cluster, { sequence }: Placement, paths: readonly Path[]): Ground[] {
   if (definitions.properties.placement === "default") return [];
 
   const residents = new Map<Node, Instance[]>();
@@ -20,7 +20,7 @@ export function overbookings({ definitions }: Cluster, { sequence }: Placement, 
     append(instance.active.some((fact) => fact.node === node) ? residents : newcomers, node, instance);
   }
 
-  const findings: Finding[] = [];
+  const findings: Ground[] = [];
   for (const [node, arriving] of newcomers) {
     const free = new Map(node.capacity);
     for (const resident of residents.get(node) ?? []) take(free, resident);

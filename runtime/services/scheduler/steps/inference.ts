@@ -6,7 +6,7 @@ import type { Instance } from "../observe/state.ts";
 import type { Dependency } from "./dependency.ts";
 import type { Goals } from "./goal.ts";
 import { admits, claimOf, DEPENDENCY_RULES, type DependencyRule, INSTANCE_RULES, received } from "./rules.ts";
-import { type Claim, type Finding, linkCounter, type Premise } from "./step.ts";
+import { type Claim, type Ground, linkCounter, type Premise } from "./step.ts";
 
 /** Why the claim holds for the instance, if it does. */
 export type Claims = (instance: Instance, claim: Claim) => Premise | undefined;
@@ -34,7 +34,7 @@ const RULES_BY_CLAIM = groupBy(
   ({ claim }) => claim,
 );
 
-export function infer(seeds: readonly Finding[], dependencies: readonly Dependency[], goals: Goals): Claims {
+export function infer(seeds: readonly Ground[], dependencies: readonly Dependency[], goals: Goals): Claims {
   const inference = new Inference(goals);
   for (const { instance, claim, premise } of seeds) inference.add(instance, claim, premise);
   for (const dependency of dependencies) inference.watch(dependency);
@@ -47,7 +47,7 @@ class Inference {
   readonly #known = new Map<Claim, Map<Instance, Premise>>();
   readonly #watches = new Map<Instance, Watch[]>();
   /** First in, first out, so that each claim keeps its shortest derivation. */
-  readonly #worklist: Finding[] = [];
+  readonly #worklist: Ground[] = [];
   readonly #losses = linkCounter(
     (link) => link.kind === "placement" && this.#goals(link.instance).imperative.length > 0,
   );
@@ -89,7 +89,7 @@ class Inference {
     }
   }
 
-  #applyWithin({ instance, claim: added }: Finding): void {
+  #applyWithin({ instance, claim: added }: Ground): void {
     for (const { rule } of RULES_BY_CLAIM.get(added) ?? NONE) {
       const claim = rule.when[0] ?? added;
       const premise = this.claims(instance, claim);
@@ -100,7 +100,7 @@ class Inference {
     }
   }
 
-  #applyAcross({ instance, claim, premise }: Finding): void {
+  #applyAcross({ instance, claim, premise }: Ground): void {
     for (const watch of this.#watches.get(instance) ?? NONE) {
       const { trigger } = watch;
       if (trigger.claim !== claim || watch.counted) continue;

@@ -10,7 +10,7 @@ import { isPromoted } from "../place/rows.ts";
 import { unreachable } from "./fencing.ts";
 import { type Goal, isActive, isHeld, isStuck, survives } from "./goal.ts";
 import { outlivesFences, type Situation } from "./situation.ts";
-import type { Claim, Finding, Premise } from "./step.ts";
+import type { Claim, Ground, Premise } from "./step.ts";
 import { restartsFor } from "./unfencing.ts";
 import { possiblyOn, unprobedOn } from "./unprobed.ts";
 
@@ -19,7 +19,7 @@ type Note = (claim: Claim, premise: Premise) => void;
 /** A claim keeps its first premise, so the sources are listed by how well they explain a step. */
 const SOURCES = [failures, lostNodes, multipleActive, strandedMigrations, holds, placement, changes, frozen, quorum];
 
-export function seedsOf(situation: Situation): Finding[] {
+export function seedsOf(situation: Situation): Ground[] {
   const { cluster, goals } = situation;
   const findings = failedHosts(situation);
   for (const instance of cluster.instances) {
@@ -149,8 +149,8 @@ function quorum(goal: Goal, note: Note, { cluster }: Situation): void {
 }
 
 /** A guest node is fenced by stopping its host, and on-fail=restart-container asks for the same. */
-function failedHosts({ cluster, fences }: Situation): Finding[] {
-  const findings: Finding[] = [];
+function failedHosts({ cluster, fences }: Situation): Ground[] {
+  const findings: Ground[] = [];
   for (const [node, { why, blocked }] of fences) {
     const host = cluster.links.get(node)?.host;
     const isHealthy = host?.active.every((fact) => fact.failed === undefined && !fences.has(fact.node));
@@ -166,7 +166,7 @@ function failedHosts({ cluster, fences }: Situation): Finding[] {
 }
 
 /** A copy beyond clone-max that must not be stopped leaves no room for a new one. */
-function heldSurplus({ cluster, goals }: Situation): Finding[] {
+function heldSurplus({ cluster, goals }: Situation): Ground[] {
   const held = cluster.instances.filter((instance) => instance.row.surplus && goals(instance).node !== undefined);
 
   return flatMap(held, (surplus) => {
@@ -175,12 +175,12 @@ function heldSurplus({ cluster, goals }: Situation): Finding[] {
     const excess = placed.length - (surplus.service.pool?.size ?? 0);
     const premise: Premise = goals(surplus).held[0]?.blocked ?? { kind: "frozen", instance: surplus };
     const waiting = ranked(newcomers, ({ active }) => [-active.length]).slice(0, Math.max(0, excess));
-    return waiting.map((instance): Finding => ({ instance, claim: "no new start", premise }));
+    return waiting.map((instance): Ground => ({ instance, claim: "no new start", premise }));
   });
 }
 
 /** An orphan that cannot be stopped now runs on, so its successor would be a second copy. */
-function stuckOrphans({ cluster, fences }: Situation): Finding[] {
+function stuckOrphans({ cluster, fences }: Situation): Ground[] {
   const isOutOfReach = ({ node }: Fact) => node.presence === "offline" && !fences.has(node);
   const stuck = cluster.instances.filter(
     ({ service, frozen, active }) =>
@@ -190,7 +190,7 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
   return flatMap(stuck, (orphan) => {
     const premise: Premise = { kind: "stuck-orphan", instance: orphan };
 
-    return flatMap(successorsOf(cluster, orphan), (instance): Finding[] => {
+    return flatMap(successorsOf(cluster, orphan), (instance): Ground[] => {
       if (mayReplace(instance)) return [{ instance, claim: "no start", premise }];
       // Probes may have found its other copies under the new id.
       return isPromoted(orphan) ? [{ instance, claim: "no promote", premise }] : [];
@@ -199,31 +199,31 @@ function stuckOrphans({ cluster, fences }: Situation): Finding[] {
 }
 
 /** A copy may be the primary if no probe could read it, or if it waits for a fence: its demotion may have failed too. */
-function unknownRoles({ cluster }: Situation): Finding[] {
+function unknownRoles({ cluster }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
     const isUnknown = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
     const fact = holder.service.pool?.promotable ? holder.facts.find(isUnknown) : undefined;
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "failure", instance: holder, fact };
-    return instancesIn(holder.service).map((instance): Finding => ({ instance, claim: "no new promote", premise }));
+    return instancesIn(holder.service).map((instance): Ground => ({ instance, claim: "no new promote", premise }));
   });
 }
 
 /** With fencing, a node that is joining holds back whatever might already run on it. */
-function awaitedProbes({ cluster, goals, fences }: Situation): Finding[] {
+function awaitedProbes({ cluster, goals, fences }: Situation): Ground[] {
   if (!cluster.definitions.properties.fencingEnabled) return [];
 
   const joining = cluster.nodes.filter((node) => node.presence === "pending" && !fences.has(node));
   return joining.flatMap((node) =>
     unprobedOn(cluster, node)
       .filter((instance) => !isActive(goals(instance)))
-      .map((instance): Finding => ({ instance, claim: "no start", premise: { kind: "unprobed", instance, node } })),
+      .map((instance): Ground => ({ instance, claim: "no start", premise: { kind: "unprobed", instance, node } })),
   );
 }
 
 /** A node whose key is missing is not fenced, so it holds back whatever might run on it. */
-function awaitedKeys({ cluster, goals }: Situation): Finding[] {
+function awaitedKeys({ cluster, goals }: Situation): Ground[] {
   return flatMap([...cluster.links], ([node, { lacksKey, host }]) => {
     if (
       !lacksKey ||
@@ -232,7 +232,7 @@ function awaitedKeys({ cluster, goals }: Situation): Finding[] {
     )
       return NONE;
 
-    return possiblyOn(cluster, node).map((instance): Finding => {
+    return possiblyOn(cluster, node).map((instance): Ground => {
       const claim = isActive(goals(instance)) ? "no new promote" : "no start";
       return { instance, claim, premise: { kind: "keyless", node } };
     });

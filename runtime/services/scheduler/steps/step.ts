@@ -72,7 +72,7 @@ export type Premise =
       readonly premise: Premise;
     };
 
-export interface Finding {
+export interface Ground {
   readonly instance: Instance;
   readonly claim: Claim;
   readonly premise: Premise;

@@ -6,7 +6,7 @@ import { unfencingDigests } from "../define/changes.ts";
 import { errorIn } from "../define/problems.ts";
 import { factOn, isActiveOn } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
-import type { Problem } from "../result.ts";
+import type { PlanRemark } from "../result.ts";
 import type { Fences } from "./fencing.ts";
 import type { Goals } from "./goal.ts";
 import type { NodeStep, Premise } from "./step.ts";
@@ -44,7 +44,7 @@ export function unfencingsOf(cluster: Cluster, goals: Goals, fences: Fences): Ma
 }
 
 /** Services that are active on a node before its first unfencing. */
-export function unfencingProblems({ instances }: Cluster, nodeSteps: readonly NodeStep[]): Problem[] {
+export function unfencingProblems({ instances }: Cluster, nodeSteps: readonly NodeStep[]): PlanRemark[] {
   const firstUses = nodeSteps.filter(isFirstUse);
   const isUser = ({ primitive, frozen }: Instance) => primitive.settings.requires === "unfencing" && !frozen;
 

@@ -6,7 +6,7 @@ import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
 import { IncrementalValidator } from "../../../../runtime/model/validate/incremental.ts";
-import { Problems } from "../../../../runtime/model/validate/problem.ts";
+import { Diagnostics } from "../../../../runtime/model/validate/problem.ts";
 import { surveyConfiguration } from "../../../../runtime/model/validate/structure.ts";
 import { createConfigurationCheck, validateConfiguration } from "../../../../runtime/model/validate.ts";
 import { seeded } from "../../kernel/cluster.ts";
@@ -138,7 +138,7 @@ function known(count: number): { readonly known: IncrementalValidator; readonly 
     children: [...at(START, [2]).children, ...resources],
   });
   const validator = new IncrementalValidator();
-  const problems = new Problems();
+  const problems = new Diagnostics();
   validator.setBaseline(configuration, surveyConfiguration(configuration, undefined, problems));
   assert.deepEqual(problems.list(), []);
   return { known: validator, configuration };
