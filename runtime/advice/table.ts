@@ -2,7 +2,7 @@
 // is the problem's code, unless it is a special case of another row. docs/problems.md is generated from it.
 
 import { given } from "../kernel/objects.ts";
-import type { Diagnostic } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/diagnostic.ts";
 import type { Problem } from "./problem.ts";
 import { CHANGES, PROCEDURES } from "./table/changes.ts";
 import { DAEMON } from "./table/daemon.ts";

@@ -7,7 +7,7 @@ import { versionOf } from "../kernel/cib/version.ts";
 import { MESSAGE_LIMITS } from "../kernel/limits.ts";
 import type { ChangeOutcome, ChangeRequest, CibEdit } from "../kernel/messages.ts";
 import { AGENT_SECTIONS, agentFingerprints } from "../model/cib/agent-fingerprints.ts";
-import type { Diagnostic } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/diagnostic.ts";
 import { isBlocking } from "../protocol/control/change-check.ts";
 
 /** Far more than clients can have pending. */

@@ -15,7 +15,7 @@ import { isUnfenced } from "../model/cib/unfenced-mode.ts";
 import { webTokens } from "../model/records/web-tokens.ts";
 import { twoNodesProblems } from "../model/two-nodes.ts";
 import { expandedSize } from "../model/validate/expansion.ts";
-import type { Diagnostic } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/diagnostic.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { watchdogTimeoutProblems } from "../model/watchdog-timeout.ts";
 import { foreignManagerProblems } from "../node/diagnostics/foreign-cluster-manager.ts";

@@ -11,7 +11,7 @@ import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
 import { excessParameters } from "./validate/parameter-count.ts";
-import type { Diagnostic } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/diagnostic.ts";
 
 interface Size {
   readonly primitives: number;

@@ -6,7 +6,7 @@ import { effectiveQuorum, holdsQuorumAlone } from "../kernel/quorum/effective.ts
 import type { QuorumConfig } from "../kernel/quorum/types.ts";
 import { literalValue } from "./cib/attribute-sets.ts";
 import { unfencedModeIn } from "./cib/unfenced-mode.ts";
-import type { Diagnostic } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/diagnostic.ts";
 
 const NO_FAILOVER =
   "Nothing fails over between these two nodes: one alone has no quorum, and starts nothing even with no-quorum-policy=ignore.";

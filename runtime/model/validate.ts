@@ -12,12 +12,12 @@ import { isKnownSchema, NEWEST_GENERATION } from "./upgrade.ts";
 import { CIB_COUNTERS } from "./validate/grammar.ts";
 import { IncrementalValidator } from "./validate/incremental.ts";
 import { checkOptions } from "./validate/options.ts";
-import { type Place, type Diagnostic, Diagnostics } from "./validate/problem.ts";
+import { type Place, type Diagnostic, Diagnostics } from "./validate/diagnostic.ts";
 import { checkReferences } from "./validate/references.ts";
 import { checkRules } from "./validate/rules.ts";
 import { foundNamed, invalidValueText, type Survey, surveyConfiguration } from "./validate/structure.ts";
 
-export type { Diagnostic } from "./validate/problem.ts";
+export type { Diagnostic } from "./validate/diagnostic.ts";
 
 /** Sections that Pacemaker's schemas require even when they are empty. */
 const EXPECTED_SECTIONS = ["crm_config", "nodes", "resources", "constraints"];

@@ -3,7 +3,7 @@
 import type { Element } from "../kernel/cib/element.ts";
 import { leastTotalMs } from "../kernel/watchdog/types.ts";
 import type { Moment } from "./cib/moment.ts";
-import type { Diagnostic } from "./validate/problem.ts";
+import type { Diagnostic } from "./validate/diagnostic.ts";
 import { watchdogUse } from "./watchdog.ts";
 
 export const SHORT_TIMEOUT = "watchdog-timeout";

@@ -20,7 +20,7 @@ import type { PreflightFinding } from "../model/records/preflight/suppliers.ts";
 import type { FilesRequest, Survey } from "../model/records/preflight/survey.ts";
 import type { SurveyCall } from "../model/records/preflight/targets.ts";
 import type { DropIn, PluginsStatus } from "../model/status/schema.ts";
-import type { Diagnostic } from "../model/validate/problem.ts";
+import type { Diagnostic } from "../model/validate/diagnostic.ts";
 import type { AgentCall, CalledKind, CallId, PluginCalls } from "../services/calls.ts";
 import type { DeviceUse } from "../services/fencer/types.ts";
 import type { StartRecord } from "../services/start-records/records.ts";

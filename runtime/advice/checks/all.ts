@@ -4,7 +4,7 @@
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import type { ClusterStatus } from "../../model/status/schema.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { NodeReadiness } from "../forecast/fencing-readiness.ts";

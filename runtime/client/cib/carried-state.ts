@@ -4,7 +4,7 @@
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
 import { statesIn } from "../../model/records/ticket-record.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { isTrue } from "../../model/values/text.ts";
 import { votersText } from "../../services/controller/voters.ts";
 

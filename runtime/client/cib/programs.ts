@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { serviceNameProblem } from "../../model/agent-names.ts";
 import { agentRefusal } from "../../model/fence-agents.ts";
 import { isFenceAgent, KINDS } from "../../model/plugin-kinds.ts";
-import { type Diagnostic, Diagnostics } from "../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../model/validate/diagnostic.ts";
 import { foundNamed, surveyCib } from "../../model/validate/structure.ts";
 import { ALERT_DIRECTORIES, isInAlertDirectory } from "../../node/config/config.ts";
 import { FENCE_DIRECTORIES } from "../../os/paths.ts";

@@ -5,7 +5,7 @@ import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
 import { quorumProblemsOfFile } from "../../model/two-nodes.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";

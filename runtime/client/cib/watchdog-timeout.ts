@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import type { Element } from "../../kernel/cib/element.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { watchdogUse } from "../../model/watchdog.ts";
 import { watchdogTimeoutProblems } from "../../model/watchdog-timeout.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";

@@ -10,7 +10,7 @@ import { problem, rulesOf } from "../../advice/table.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { checkMachine } from "../../node/diagnostics/health-check.ts";

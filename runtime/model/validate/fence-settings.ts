@@ -2,7 +2,7 @@
 
 import { didYouMean } from "../nearest.ts";
 import { readHostMap } from "../values/host-map.ts";
-import { type Diagnostics, shownValue } from "./problem.ts";
+import { type Diagnostics, shownValue } from "./diagnostic.ts";
 import { knownNodeNames } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 import { DURATION } from "./values.ts";

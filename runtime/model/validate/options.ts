@@ -8,7 +8,7 @@ import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { nearest } from "../nearest.ts";
 import { safetyKindOf } from "../records/safety-state.ts";
 import { isNegative } from "../values/duration.ts";
-import type { Diagnostics } from "./problem.ts";
+import type { Diagnostics } from "./diagnostic.ts";
 import { type Found, foundNamed, invalidValueText, type Survey } from "./structure.ts";
 import { DURATION, INTEGER, LOOSE_BOOLEAN, OPTION_SCORE, oneOf, TEXT, type ValueKind } from "./values.ts";
 

@@ -8,7 +8,7 @@ import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import { type Place, Diagnostics, shownValue } from "./problem.ts";
+import { type Place, Diagnostics, shownValue } from "./diagnostic.ts";
 import { excessOf } from "./size.ts";
 import { ID, type ValueKind } from "./values.ts";
 

@@ -6,7 +6,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { compareVersions, formatVersion } from "../../kernel/cib/version.ts";
 import type { CibVersion } from "../../kernel/messages.ts";
 import { mapChildren } from "../../model/cib/sections.ts";
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { problemText, validateCib } from "../../model/validate.ts";
 import { withStoredDeviceType } from "../agents/device-names.ts";
 import { callFailed } from "./failures.ts";

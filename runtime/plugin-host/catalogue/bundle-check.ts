@@ -2,7 +2,7 @@
 // agents are not installed.
 
 import { childNamed } from "../../kernel/cib/element.ts";
-import type { Diagnostics } from "../../model/validate/problem.ts";
+import type { Diagnostics } from "../../model/validate/diagnostic.ts";
 import type { Found } from "../../model/validate/structure.ts";
 import type { OcfName } from "../classes/installed-ocf-agents.ts";
 

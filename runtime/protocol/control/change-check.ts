@@ -1,7 +1,7 @@
 // Rules for refusing a change that adds or alters a resource, fence device or alert so that it cannot run. The node
 // enforces them (api/change-check.ts); clients apply the same rules for previews and for older nodes.
 
-import type { Diagnostic } from "../../model/validate/problem.ts";
+import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import type { ApiParams, Hello } from "./schema.ts";
 
 const NO_AGENT: ReadonlySet<string> = new Set(["plugin-missing", "agent-unsupported"]);

@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { runToCompletion } from "../../../model/steps.ts";
-import type { Diagnostic } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
 import type { Problem } from "../../problem.ts";
 import { diagnosticProblem } from "../../table.ts";
 import { ineffectiveSettings } from "./ineffective.ts";

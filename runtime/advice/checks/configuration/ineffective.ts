@@ -5,7 +5,7 @@ import { childrenNamed, type Element, element, withChildren } from "../../../ker
 import { filterChildren } from "../../../model/cib/sections.ts";
 import { ITEMS_PER_STEP, type Steps } from "../../../model/steps.ts";
 import { checkIneffective } from "../../../model/validate/ineffective.ts";
-import { type Diagnostic, Diagnostics } from "../../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../../model/validate/diagnostic.ts";
 import { surveyConfiguration } from "../../../model/validate/structure.ts";
 
 /** Cached, because every status needs it. */

@@ -7,7 +7,7 @@ import type { EventCode } from "../../../kernel/event-codes.ts";
 import { isPartialView } from "../../../model/acl/partial.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
-import type { Diagnostic } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
 import { missingGrants } from "./missing-grants.ts";
 import { ignoredOptions } from "./unused.ts";
 

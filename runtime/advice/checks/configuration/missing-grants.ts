@@ -5,7 +5,7 @@ import { grantCommand } from "../../../model/cib/remote-grants.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { primitiveIds } from "../../../model/cib/resources.ts";
 import { configSection } from "../../../model/cib/sections.ts";
-import type { Diagnostic } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
 
 export async function missingGrants(cib: Element): Promise<Diagnostic[]> {
   const nodes = [...remoteNodes(cib).keys()];

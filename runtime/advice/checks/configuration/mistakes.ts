@@ -14,7 +14,7 @@ import { canBePromoted } from "../../../model/order-graph.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
 import { topOf } from "../../../model/status/resources.ts";
 import { optionsOf } from "../../../model/validate/options.ts";
-import { type Diagnostic, Diagnostics } from "../../../model/validate/problem.ts";
+import { type Diagnostic, Diagnostics } from "../../../model/validate/diagnostic.ts";
 import { type Found, foundNamed, surveyCib } from "../../../model/validate/structure.ts";
 import { sameText } from "../../../model/values/text.ts";
 import { levelGap } from "../../../services/fence-coverage.ts";

@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { EventCode } from "../../../kernel/event-codes.ts";
-import { locationOf, type Diagnostic } from "../../../model/validate/problem.ts";
+import { locationOf, type Diagnostic } from "../../../model/validate/diagnostic.ts";
 import { surveyCib } from "../../../model/validate/structure.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import {

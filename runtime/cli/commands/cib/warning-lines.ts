@@ -1,7 +1,7 @@
 // The warnings of `cib verify`, as a person reads them.
 
 import { oneLine } from "../../../model/one-line.ts";
-import type { Diagnostic } from "../../../model/validate/problem.ts";
+import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
 import { problemText } from "../../../model/validate.ts";
 import { abridged } from "../../../model/values/wording.ts";
 

@@ -6,7 +6,7 @@ import { parseXml } from "../../../../runtime/formats/xml.ts";
 import type { Element } from "../../../../runtime/kernel/cib/element.ts";
 import { applyPatchset, makePatchset } from "../../../../runtime/kernel/cib/patchset.ts";
 import { IncrementalValidator } from "../../../../runtime/model/validate/incremental.ts";
-import { Diagnostics } from "../../../../runtime/model/validate/problem.ts";
+import { Diagnostics } from "../../../../runtime/model/validate/diagnostic.ts";
 import { surveyConfiguration } from "../../../../runtime/model/validate/structure.ts";
 import { createConfigurationCheck, validateConfiguration } from "../../../../runtime/model/validate.ts";
 import { seeded } from "../../kernel/cluster.ts";
