@@ -2,7 +2,7 @@
 
 import type { Element } from "../kernel/cib/element.ts";
 import { secretRecords, secretReference, secretUses, setCommand } from "../model/records/cluster-secrets.ts";
-import { type Place, type Diagnostic, Diagnostics } from "../model/validate/diagnostic.ts";
+import { type Diagnostic, Diagnostics, type Place } from "../model/validate/diagnostic.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import { type OperationsDeps, SecretOperations } from "../node/secrets/operations.ts";
 import type { SecretReplica } from "../node/secrets/replica.ts";

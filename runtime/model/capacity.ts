@@ -10,8 +10,8 @@ import { propertiesOf } from "./cib/properties.ts";
 import { memberEntries, remoteNodes } from "./cib/remote-nodes.ts";
 import { primitivesIn } from "./cib/resources.ts";
 import { configSection, constraintsOf } from "./cib/sections.ts";
-import { excessParameters } from "./validate/parameter-count.ts";
 import type { Diagnostic } from "./validate/diagnostic.ts";
+import { excessParameters } from "./validate/parameter-count.ts";
 
 interface Size {
   readonly primitives: number;

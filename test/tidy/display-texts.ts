@@ -104,3 +104,13 @@ test("no code matches a text that is meant for people", () => {
     [],
   );
 });
+
+test("one type describes what is wrong with a cluster", () => {
+  const declaring = sources.filter(
+    ({ path, text }) => path.startsWith("runtime/") && /^(export )?(interface|type) (Problem|Finding)\b/m.test(text),
+  );
+  assert.deepEqual(
+    declaring.map(({ path }) => path),
+    ["runtime/model/status/problem-schema.ts"],
+  );
+});

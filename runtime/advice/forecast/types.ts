@@ -1,7 +1,7 @@
 // The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
 
-import type { Problem } from "../problem.ts";
 import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
+import type { Problem } from "../problem.ts";
 
 /** A reason or a note of a prediction. `text` is for people, and may be reworded. */
 export interface Remark<Code extends string = string> {

@@ -38,7 +38,11 @@ export const DIAGNOSTICS: Readonly<Record<(typeof WARNING_CODES)[number], Rules>
   "unknown-secret": { ...row("A secret is not set."), code: "secret-missing" },
   "unknown-setting": row("A fence device has an unknown `pcmk_` setting."),
   "unknown-tagged": row("A tag names an element that does not exist."),
-  "unused-capacity": { ...row("Capacities are set without a `placement-strategy`."), code: "setting-unused", list: "unused" },
+  "unused-capacity": {
+    ...row("Capacities are set without a `placement-strategy`."),
+    code: "setting-unused",
+    list: "unused",
+  },
   "watchdog-timeout": row("`stonith-watchdog-timeout` is too short for the nodes' timing."),
   "watchdog-unusable": row("The configuration cannot fence by watchdog."),
 };

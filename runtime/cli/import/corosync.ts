@@ -7,7 +7,7 @@ import { parseCorosyncFile } from "./corosync-file.ts";
 import { corosyncFindings, wantsLogFile } from "./corosync-keys.ts";
 import { type CorosyncSettings, corosyncSettings, wholeNumber } from "./corosync-settings.ts";
 import { keepCorosync } from "./corosync-transport.ts";
-import { type ImportNote, type Imported, taken } from "./findings.ts";
+import { type Imported, type ImportNote, taken } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { findMembers, type ImportRequest } from "./members.ts";
 import { asName, LOG_FILE } from "./node-file.ts";

@@ -3,7 +3,7 @@
 import { type Element, element } from "../../kernel/cib/element.ts";
 import { SYSTEM_PATHS } from "../../plugin-host/describing.ts";
 import { configurationXml, Ids, metaAttributes, primitive } from "./cib-elements.ts";
-import { changed, type ImportNote, type Imported, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
+import { changed, type Imported, type ImportNote, type Judgement, taken, unneeded, unsupported } from "./findings.ts";
 import { type Service, serviceOf } from "./haresources-agents.ts";
 import { parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import type { LocalHost } from "./local-host.ts";

@@ -1,7 +1,7 @@
 // Converts an ha.cf to a node configuration.
 
 import { given } from "../../kernel/objects.ts";
-import { type ImportNote, type Imported, taken } from "./findings.ts";
+import { type Imported, type ImportNote, taken } from "./findings.ts";
 import { heartbeatTime, parseWordLines, type WordLine } from "./heartbeat-file.ts";
 import { type HeartbeatSettings, heartbeatFindings, isOff } from "./heartbeat-keys.ts";
 import { heartbeatNodes } from "./heartbeat-media.ts";

@@ -4,7 +4,7 @@
 import { dirname, join } from "node:path";
 import { formatNodeFile } from "../../node/config/node-file.ts";
 import type { ConfigFile } from "../../protocol/config-schema.ts";
-import type { ImportNote, Imported } from "./findings.ts";
+import type { Imported, ImportNote } from "./findings.ts";
 import type { LocalHost } from "./local-host.ts";
 import { type ImportRequest, type Member, ownName } from "./members.ts";
 import { KEY_FILE, nodeFileProblem, STATE_DIRECTORY } from "./node-file.ts";

@@ -1,7 +1,6 @@
 // Renders the cluster status for a terminal. `status`, `status --watch` and the demo share it; the wording comes from
 // runtime/model/status/.
 
-import { FAILOVER_FAILS } from "../../model/status/readiness-schema.ts";
 import { clusterRemarks } from "../../advice/checks/cluster.ts";
 import { readinessLines } from "../../advice/forecast/readiness.ts";
 import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
@@ -22,6 +21,7 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
+import { FAILOVER_FAILS } from "../../model/status/readiness-schema.ts";
 import {
   degradations,
   degradationText,

@@ -1,9 +1,9 @@
 // Selects the findings that a change warns of: those that it adds, and all those of a whole file.
 
 import {
+  type ConfigurationDiagnostic,
   configurationDiagnostics,
   type Depth,
-  type ConfigurationDiagnostic,
   type Format,
   placedText,
 } from "../../advice/checks/configuration/list.ts";
@@ -17,7 +17,10 @@ import { momentNow } from "../../os/time-zone.ts";
 import type { CibPair } from "./types.ts";
 
 /** Paths are ignored, because they change when a resource joins a group or a clone. */
-async function added({ before, after }: CibPair, find: (cib: Element) => Promise<ConfigurationDiagnostic[]>): Promise<ConfigurationDiagnostic[]> {
+async function added(
+  { before, after }: CibPair,
+  find: (cib: Element) => Promise<ConfigurationDiagnostic[]>,
+): Promise<ConfigurationDiagnostic[]> {
   const keyOf = ({ id, text }: ConfigurationDiagnostic): string => `${id} ${text}`;
   const findings = before === after ? [] : await find(after);
   const known = new Set(findings.length === 0 ? [] : (await find(before)).map(keyOf));

@@ -1,6 +1,6 @@
 // Verifies a CIB without a cluster: its findings, and with the means of this machine what a node would check.
 
-import { configurationDiagnostics, type ConfigurationDiagnostic } from "../../advice/checks/configuration/list.ts";
+import { type ConfigurationDiagnostic, configurationDiagnostics } from "../../advice/checks/configuration/list.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";

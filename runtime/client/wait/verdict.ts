@@ -20,8 +20,8 @@ import {
   namedBy,
   newPrimaries,
   otherwiseText,
-  type Shortfall,
   reachedText,
+  type Shortfall,
   UNFINISHED,
   unmet,
 } from "./goal.ts";

@@ -1,4 +1,4 @@
-// Validation problems, and their bounded collector.
+// The errors and warnings of a validation, and their bounded collector.
 
 import type { ProblemCode } from "../../kernel/error-codes.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";

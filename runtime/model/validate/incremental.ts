@@ -7,8 +7,8 @@
 import { changedRange } from "../../kernel/cib/diff.ts";
 import { type Element, sameAttributes, sameElements } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
+import { Diagnostics, type Place } from "./diagnostic.ts";
 import { checkOptions } from "./options.ts";
-import { type Place, Diagnostics } from "./diagnostic.ts";
 import { checkRules } from "./rules.ts";
 import { COUNTED } from "./size.ts";
 import { type Survey, surveyConfiguration } from "./structure.ts";

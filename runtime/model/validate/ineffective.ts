@@ -5,8 +5,8 @@ import { writtenOperations } from "../cib/resources.ts";
 import { inheritedOperations, NOT_RECURRING } from "../operations.ts";
 import { formatInterval, parseIntervalMs } from "../values/duration.ts";
 import { readPattern, readResourcePattern } from "../values/pattern.ts";
-import { checkFenceSettings } from "./fence-settings.ts";
 import { type Diagnostics, shownValue } from "./diagnostic.ts";
+import { checkFenceSettings } from "./fence-settings.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 
 export function checkIneffective(survey: Survey, problems: Diagnostics): void {

@@ -2,8 +2,8 @@
 
 import { memoize } from "../../kernel/objects.ts";
 import { didYouMean } from "../nearest.ts";
-import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import type { Diagnostics } from "./diagnostic.ts";
+import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { type Found, type FoundReference, foundNamed, type Survey } from "./structure.ts";
 
 /** Checks the references that the survey collected, and the lists and names that the grammar does not cover. */

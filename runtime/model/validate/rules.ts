@@ -8,8 +8,8 @@ import { runToCompletion } from "../steps.ts";
 import { parseRange } from "../values/rule-dates.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
 import { parseSelector } from "../xpath/parse.ts";
-import { checkIneffective } from "./ineffective.ts";
 import { type Diagnostics, shownValue } from "./diagnostic.ts";
+import { checkIneffective } from "./ineffective.ts";
 import { classOf } from "./references.ts";
 import { type Found, foundNamed, type Survey } from "./structure.ts";
 

@@ -3,8 +3,8 @@
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { isComment } from "../cib/elements.ts";
+import { type Diagnostic, locationOf, type Place } from "./diagnostic.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
-import { locationOf, type Place, type Diagnostic } from "./diagnostic.ts";
 
 /** The elements that count towards each limit, by section. */
 export const COUNTED = {

@@ -7,8 +7,8 @@ import { append } from "../../kernel/objects.ts";
 import { isComment } from "../cib/elements.ts";
 import { isResource } from "../cib/resources.ts";
 import { didYouMean } from "../nearest.ts";
+import { Diagnostics, type Place, shownValue } from "./diagnostic.ts";
 import { type ElementRule, GRAMMAR } from "./grammar.ts";
-import { type Place, Diagnostics, shownValue } from "./diagnostic.ts";
 import { excessOf } from "./size.ts";
 import { ID, type ValueKind } from "./values.ts";
 
@@ -227,5 +227,9 @@ function checkChildren(found: Found, rule: ElementRule, counts: Record<string, n
 /** For checks that leave the grammar to the validation. */
 export function surveyCib(cib: Element): Survey {
   const configuration = cib.children.find(({ name }) => name === "configuration") ?? cib;
-  return surveyConfiguration(configuration, { parent: undefined, name: "cib", id: undefined }, new Diagnostics("errors"));
+  return surveyConfiguration(
+    configuration,
+    { parent: undefined, name: "cib", id: undefined },
+    new Diagnostics("errors"),
+  );
 }

@@ -3,7 +3,7 @@
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import { didYouMean } from "../../model/nearest.ts";
 import { embedsSecretReference, isSecretReference } from "../../model/secrets.ts";
-import type { Place, Diagnostic, Diagnostics } from "../../model/validate/diagnostic.ts";
+import type { Diagnostic, Diagnostics, Place } from "../../model/validate/diagnostic.ts";
 import type { Found, Survey } from "../../model/validate/structure.ts";
 
 /** State of one configuration check. */

@@ -19,7 +19,7 @@ import {
 import { didYouMean } from "../../model/nearest.ts";
 import { isFenceAgent, KINDS, referenceOf, SANDBOXED_KINDS, type SandboxedKind } from "../../model/plugin-kinds.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
-import { type Place, type Diagnostic, Diagnostics } from "../../model/validate/diagnostic.ts";
+import { type Diagnostic, Diagnostics, type Place } from "../../model/validate/diagnostic.ts";
 import { type Found, foundNamed, surveyConfiguration } from "../../model/validate/structure.ts";
 import { WATCHDOG, watchdogUse } from "../../model/watchdog.ts";
 import { pacer } from "../../os/concurrency.ts";

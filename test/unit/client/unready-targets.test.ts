@@ -33,5 +33,5 @@ test("a move to a node that has lost its shared disk is warned of", async () => 
 
   const edited = applyEdits(before, orThrow(addConstraint(before, ["db avoids n1 INFINITY"])).edits);
   const [danger] = await unreadyTargets({ before, after: edited.cib });
- assert.deepEqual([danger.code, danger.subject], ["start-doubtful", "n2"]);
+  assert.deepEqual([danger.code, danger.subject], ["start-doubtful", "n2"]);
 });

@@ -5,7 +5,7 @@ import { describe, test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
 import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
-import { MAX_PROBLEMS, MAX_WARNINGS, Diagnostics } from "../../../runtime/model/validate/diagnostic.ts";
+import { Diagnostics, MAX_PROBLEMS, MAX_WARNINGS } from "../../../runtime/model/validate/diagnostic.ts";
 import { problemText, validateCib, validateConfiguration } from "../../../runtime/model/validate.ts";
 import { REFERENCE_CASES, skipReferenceCases } from "../../reference-cases.ts";
 

@@ -4,8 +4,8 @@
 import { childrenNamed, type Element, element, withChildren } from "../../../kernel/cib/element.ts";
 import { filterChildren } from "../../../model/cib/sections.ts";
 import { ITEMS_PER_STEP, type Steps } from "../../../model/steps.ts";
-import { checkIneffective } from "../../../model/validate/ineffective.ts";
 import { type Diagnostic, Diagnostics } from "../../../model/validate/diagnostic.ts";
+import { checkIneffective } from "../../../model/validate/ineffective.ts";
 import { surveyConfiguration } from "../../../model/validate/structure.ts";
 
 /** Cached, because every status needs it. */

@@ -2,15 +2,10 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import type { EventCode } from "../../../kernel/event-codes.ts";
-import { locationOf, type Diagnostic } from "../../../model/validate/diagnostic.ts";
+import { type Diagnostic, locationOf } from "../../../model/validate/diagnostic.ts";
 import { surveyCib } from "../../../model/validate/structure.ts";
 import { INFINITY } from "../../../model/values/score.ts";
-import {
-  type Cluster,
-  type PlanRemark,
-  schedule,
-  scheduleCluster,
-} from "../../../services/scheduler/mod.ts";
+import { type Cluster, type PlanRemark, schedule, scheduleCluster } from "../../../services/scheduler/mod.ts";
 import { readCluster } from "../../../services/scheduler/read.ts";
 import { scheduleOptionsAt } from "../../schedule-options.ts";
 
@@ -25,7 +20,11 @@ export const OF_STATE: ReadonlySet<EventCode> = new Set([
 const CHECKED_ELSEWHERE: ReadonlySet<EventCode> = new Set(["no-fence-device", "agent-not-promotable"]);
 
 /** All are warnings, because a cluster accepts such a configuration. `validated`: the result of `validateCib`. */
-export function schedulerProblems(cib: Element, validated: readonly Diagnostic[], epochMs: number): Diagnostic<EventCode>[] {
+export function schedulerProblems(
+  cib: Element,
+  validated: readonly Diagnostic[],
+  epochMs: number,
+): Diagnostic<EventCode>[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined || validated.some(({ severity }) => severity === "error")) return [];
 

@@ -3,7 +3,7 @@
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { counted } from "../../../model/values/wording.ts";
-import { changed, type ImportNote, type Imported } from "../findings.ts";
+import { changed, type Imported, type ImportNote } from "../findings.ts";
 import { type LocalHost, shortName } from "../local-host.ts";
 import { isSticky, type Member, routersXml } from "./configuration.ts";
 import type { KeepalivedMachine } from "./machine.ts";

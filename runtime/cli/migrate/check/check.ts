@@ -22,8 +22,8 @@ import {
   type Conversion,
   difference,
   type FailoverMode,
-  type MigrationNote,
   isBlocking,
+  type MigrationNote,
   type Survey,
 } from "../types.ts";
 import { behaviourDifferences } from "./behaviour.ts";

@@ -10,7 +10,7 @@ import { containerBootId } from "../../../os/boot-id.ts";
 import { refused } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
 import { clusterNodes } from "../convert/state.ts";
-import { type CarriedSecret, type MigrationNote, isBlocking } from "../types.ts";
+import { type CarriedSecret, isBlocking, type MigrationNote } from "../types.ts";
 import type { Snapshot } from "./journal.ts";
 import type { Manager } from "./managers.ts";
 import { sightingsIn } from "./sightings.ts";

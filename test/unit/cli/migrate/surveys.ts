@@ -3,7 +3,7 @@
 import type { LocalHost } from "../../../../runtime/cli/import/local-host.ts";
 import { convertSurvey } from "../../../../runtime/cli/migrate/convert/convert.ts";
 import { secretParameters } from "../../../../runtime/cli/migrate/source/secrets.ts";
-import { type Choices, type MigrationNote, isBlocking, type Survey } from "../../../../runtime/cli/migrate/types.ts";
+import { type Choices, isBlocking, type MigrationNote, type Survey } from "../../../../runtime/cli/migrate/types.ts";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
 import { digestText } from "../../../../runtime/model/history/digest-text.ts";
 import { md5Hex } from "../../../../runtime/os/md5.ts";
