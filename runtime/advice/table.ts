@@ -2,7 +2,7 @@
 // is the problem's code, unless it is a special case of another row. docs/problems.md is generated from it.
 
 import { given } from "../kernel/objects.ts";
-import type { Diagnostic } from "../model/validate/diagnostic.ts";
+import { type Diagnostic, UNPLACED } from "../model/validate/diagnostic.ts";
 import type { Problem } from "./problem.ts";
 import { CHANGES, PROCEDURES } from "./table/changes.ts";
 import { DAEMON } from "./table/daemon.ts";
@@ -70,6 +70,9 @@ export function faultProblem(fault: KnownFault): Problem {
 
 /** `text`: its wording with its place. If a status can have the same problem, the status alone names the subject. */
 export function diagnosticProblem({ code, id, path }: Diagnostic<string>, text: string): Problem {
+  // An option that is known but has no effect shares its released code with unknown ones.
+  if (code === "unknown-option" && path === UNPLACED.path) return problem("setting-harmless", text);
+
   const row = (isKeyOf(DIAGNOSTICS, code) ? DIAGNOSTICS[code] : undefined) ?? OTHER_DIAGNOSTIC;
   const subject = row.code !== undefined || isKeyOf(TABLE, code) ? undefined : (id ?? path);
   return problemOfRow(code, row, { title: "The configuration needs attention", message: text, subject });

@@ -66,9 +66,16 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   ["Upgrades and patching", PROCEDURES, "Only `upgrade check` and `patch` report these."],
 ];
 
-function rowOf(key: string, { code = key, severity, blocks = [], meaning }: Rules, isDiagnostic: boolean): string {
+function rowOf(
+  key: string,
+  { code = key, severity, blocks = [], meaning, isOfFile }: Rules,
+  isDiagnostic: boolean,
+): string {
   const alias = isDiagnostic && code !== key ? ` \`cib verify\` calls it \`${key}\`.` : "";
-  return `| \`${code}\` | ${severity} | ${blocks.join(", ")} | ${meaning}${alias} |`.replace("|  |", "| |");
+  return `| \`${code}\` | ${severity} | ${blocks.join(", ")} | ${meaning}${alias}${isOfFile ? " `doctor` leaves it out." : ""} |`.replace(
+    "|  |",
+    "| |",
+  );
 }
 
 export const ALL_ROWS = SECTIONS.flatMap(([, rows]) => Object.entries(rows));

@@ -9,7 +9,9 @@ import { assess } from "../../runtime/advice/forecast/assess.ts";
 import { formatMetrics } from "../../runtime/advice/metrics/metrics.ts";
 import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { CHANGES, PROCEDURES } from "../../runtime/advice/table/changes.ts";
-import { DIAGNOSTICS } from "../../runtime/advice/table/diagnostics.ts";
+import { diagnosticProblem, rulesOf } from "../../runtime/advice/table.ts";
+import { connectApi } from "../../runtime/client/connection.ts";
+import { checkUpgrade } from "../../runtime/client/upgrade/check.ts";
 import { formatXml } from "../../runtime/formats/xml.ts";
 import { runToCompletion } from "../../runtime/model/steps.ts";
 import { snapshotOf as consoleSnapshot } from "../../runtime/web/snapshot.ts";
@@ -82,12 +84,16 @@ function serve(node: FakeNode, { devices, constraints, events, unready, hasDevic
 
 /** By view. */
 async function reportedCodes(node: FakeNode, report): Promise<Record<string, string[]>> {
-  const codesOf = async (line: string) => {
-    const { problems } = JSON.parse((await node.run(`${line} --json`)).out);
-    return (problems ?? assert.fail(`${line} has no problems`)).map(({ code }) => code);
-  };
+  const problemsOf = async (line: string) =>
+    JSON.parse((await node.run(`${line} --json`)).out).problems ?? assert.fail(`${line} has no problems`);
+  const codesOf = async (line: string) => (await problemsOf(line)).map(({ code }) => code);
+
   const file = `${node.socket}.xml`;
   writeFileSync(file, formatXml(report.cib));
+  const verified = (await problemsOf(`cib verify ${file}`)).map((found) => diagnosticProblem(found, found.text));
+
+  const connection = await connectApi(node.socket);
+  const upgrade = await checkUpgrade(connection, { config: `${file}.missing` }).finally(() => connection.close());
 
   const metrics = await formatMetrics(report);
   const isOfPresent = (code: string) => !(code in { ...CHANGES, ...PROCEDURES }) && code !== "config-unreadable";
@@ -97,8 +103,8 @@ async function reportedCodes(node: FakeNode, report): Promise<Record<string, str
     "what-if": await codesOf("what-if"),
     compare: await codesOf("compare"),
     fencing: await codesOf("fencing"),
-    "cib verify": (await codesOf(`cib verify ${file}`)).map((code) => DIAGNOSTICS[code]?.code ?? code),
-    "upgrade check": (await codesOf(`upgrade check --config ${file}.missing`)).filter(isOfPresent),
+    "cib verify": verified.filter((found) => !rulesOf(found).isOfFile).map(({ code }) => code),
+    "upgrade check": upgrade.problems.map(({ code }) => code).filter(isOfPresent),
     metrics: [...metrics.matchAll(/^systole_problems_by_code\{code="([\w-]+)"/gm)].map(([, code]) => code),
     console: consoleSnapshot(statusOfReport(report)).problems.map(({ code, faultCode }) => faultCode ?? code),
     alerts: report.readiness.faults.map(({ code }) => code),

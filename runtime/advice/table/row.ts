@@ -29,6 +29,8 @@ export interface Rules {
   readonly isTransient?: true;
   /** A drained node or a restarted replica causes it, so during planned work its alert is marked as planned. */
   readonly followsPlannedWork?: true;
+  /** It is about a file, or about the machine that reads it, so `doctor` leaves it out. */
+  readonly isOfFile?: true;
   /** Its `releasedCode`, which it shares with other rows. */
   readonly family?: "machine" | "failover-at-risk";
   /** The member of `doctor --json` that lists it as advice. Default: `mistakes`. */

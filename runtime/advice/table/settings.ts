@@ -17,7 +17,7 @@ export const SETTINGS = {
     severity: "advice",
     code: "setting-unused",
     list: "unused",
-    meaning: "Another setting has no effect. Only `doctor` and `cib verify` say so.",
+    meaning: "Another setting has no effect. `cib verify` calls both kinds `unknown-option`.",
     describe: quoting("A setting is ignored"),
   },
   "order-cycle": {

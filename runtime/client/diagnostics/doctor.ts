@@ -1,7 +1,7 @@
 // Collects all facts about a cluster, and lists its problems.
 
 import { type Facts, problemsIn } from "../../advice/checks/all.ts";
-import { configurationDiagnostics, UNPLACED } from "../../advice/checks/configuration/list.ts";
+import { configurationDiagnostics } from "../../advice/checks/configuration/list.ts";
 import { type MachineAnswers, machineProblem } from "../../advice/checks/machines.ts";
 import { readinessOf } from "../../advice/forecast/fencing-readiness.ts";
 import { needsAction, type Problem, problemParagraph } from "../../advice/problem.ts";
@@ -9,8 +9,9 @@ import { statusOfReport } from "../../advice/status/status-of-report.ts";
 import { problem, rulesOf } from "../../advice/table.ts";
 import { childNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
+import { capacityProblems } from "../../model/capacity.ts";
 import type { Readiness } from "../../model/status/readiness-schema.ts";
-import type { Diagnostic } from "../../model/validate/diagnostic.ts";
+import { type Diagnostic, UNPLACED } from "../../model/validate/diagnostic.ts";
 import { loadConfig } from "../../node/config/config.ts";
 import { readKeyFile } from "../../node/config/key.ts";
 import { checkMachine } from "../../node/diagnostics/health-check.ts";
@@ -66,7 +67,7 @@ async function diagnosticsOf(connection: Connection, cib: Element): Promise<Diag
     const text = `The check of agents and parameters was skipped: ${error.message}`;
     return [{ severity: "warning", code: error.code, ...UNPLACED, text } as const];
   });
-  return [...(await configurationDiagnostics(cib, momentNow())), ...ofAgents];
+  return [...(await configurationDiagnostics(cib, momentNow())), ...capacityProblems(cib), ...ofAgents];
 }
 
 function checkupOf(facts: Facts): Checkup {

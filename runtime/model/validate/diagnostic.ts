@@ -25,6 +25,9 @@ export const MAX_PROBLEMS = 100;
  */
 export const MAX_WARNINGS = CIB_LIMITS.resources;
 
+/** The place of a diagnostic whose text names its subject. */
+export const UNPLACED = { element: "configuration", path: "/cib/configuration" };
+
 /** A position in the document, linked to its parent so that paths are formatted only for problems. */
 export interface Place {
   readonly parent: Place | undefined;

@@ -4,9 +4,9 @@ import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { runToCompletion } from "../../../model/steps.ts";
 import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
 import type { Problem } from "../../problem.ts";
-import { diagnosticProblem } from "../../table.ts";
+import { diagnosticProblem, rulesOf } from "../../table.ts";
 import { ineffectiveSettings } from "./ineffective.ts";
-import { isIgnoredOption, placedText } from "./list.ts";
+import { placedText } from "./list.ts";
 
 /** Of a running cluster, without those that the checks of its settings report. */
 export function diagnosticProblems(cib: Element, diagnostics: readonly Diagnostic<string>[]): Problem[] {
@@ -17,10 +17,10 @@ export function diagnosticProblems(cib: Element, diagnostics: readonly Diagnosti
     runToCompletion(ineffectiveSettings(childNamed(cib, "configuration") ?? cib)).map(placeOf),
   );
 
-  // Only a file can lack a section: the cluster adds it wherever Pacemaker's tools read the CIB.
   return diagnostics
-    .filter((found) => found.code !== "missing-section" && !isIgnoredOption(found) && !ineffective.has(placeOf(found)))
-    .map((found) => diagnosticProblem(found, lineOf(found)));
+    .filter((found) => !ineffective.has(placeOf(found)))
+    .map((found) => diagnosticProblem(found, lineOf(found)))
+    .filter((found) => found.code !== "setting-unused" && !rulesOf(found).isOfFile);
 }
 
 /** The text of a deprecation names its resource. */

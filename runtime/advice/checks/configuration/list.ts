@@ -7,7 +7,7 @@ import type { EventCode } from "../../../kernel/event-codes.ts";
 import { isPartialView } from "../../../model/acl/partial.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import type { Moment } from "../../../model/cib/moment.ts";
-import type { Diagnostic } from "../../../model/validate/diagnostic.ts";
+import { type Diagnostic, UNPLACED } from "../../../model/validate/diagnostic.ts";
 import { missingGrants } from "./missing-grants.ts";
 import { ignoredOptions } from "./unused.ts";
 
@@ -19,19 +19,11 @@ export type ConfigurationDiagnostic = Diagnostic<ProblemCode | EventCode>;
  */
 export type Depth = "options" | "definitions" | "all";
 
-/** The place of a finding whose text names its subject. */
-export const UNPLACED = { element: "configuration", path: "/cib/configuration" };
-
 /** Words a diagnostic with its place in a file. */
 export type Format = (diagnostic: Diagnostic<string>) => string;
 
 export function placedText(diagnostic: Diagnostic<string>, format: Format): string {
   return diagnostic.path === UNPLACED.path ? diagnostic.text : format(diagnostic);
-}
-
-/** One of `ignoredOptions`. A running cluster has these as the problem `setting-unused`. */
-export function isIgnoredOption({ code, path }: Diagnostic<string>): boolean {
-  return code === "unknown-option" && path === UNPLACED.path;
 }
 
 /** `planEpochMs`: when the next plan would be made. */
