@@ -8,7 +8,7 @@ import type { Diagnostic } from "../../model/validate/diagnostic.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { StatusReport } from "../../protocol/control/schema.ts";
 import type { NodeReadiness } from "../forecast/fencing-readiness.ts";
-import { merged, type Problem } from "../problem.ts";
+import { merged, needsAction, type Problem } from "../problem.ts";
 import { vetoesIn } from "../standbys/vetoes.ts";
 import { statusOfReport } from "../status/status-of-report.ts";
 import { FENCE_RISKS, FENCING } from "../table/fencing.ts";
@@ -35,21 +35,23 @@ export interface Facts {
 /** Where two checks find the same problem, the one with the more recent facts comes first, and words it. */
 export function problemsIn({ report, status, machines, devices = [], diagnostics = [] }: Facts): Problem[] {
   const moment = momentAt(report.epochMs, localZone);
+  const ofStatus = problemsOf(status);
   const harmless = harmlessSettings(configurationAt(report.cib, moment));
 
   // The status holds a fault back until it has lasted for a minute. An operator who asks need not wait.
   const vetoes = vetoesIn(report.cib).map(({ fault }) => faultProblem(fault));
   const unconfirmed = status.readiness?.unconfirmed?.map(faultProblem) ?? [];
 
+  const mayDrill = !status.maintenance && !ofStatus.some(needsAction);
   return merged(
     machines === undefined ? [] : machineProblems(report, status, machines),
     vetoes,
-    [...problemsOf(status), ...unconfirmed, ...harmless.map((text) => problem("setting-harmless", text))],
+    [...ofStatus, ...unconfirmed, ...harmless.map((text) => problem("setting-harmless", text))],
     deviceProblems(status, devices),
     diagnosticProblems(report.cib, diagnostics),
     fencingRisks(report),
     differenceProblems(status.readiness?.evidence?.differences ?? []),
-    unprovenServices(report.cib, status, moment),
+    mayDrill ? unprovenServices(report.cib, status, moment) : [],
   );
 }
 

@@ -30,6 +30,7 @@ import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
 import { outageCaveats } from "./fence-risks.ts";
 import { predict, type Snapshot } from "./predict.ts";
+import { lossText } from "./readiness.ts";
 import { connectedRemotes } from "./remote-nodes.ts";
 import { UNCHECKED } from "./starts.ts";
 import { membersOf } from "./survivors.ts";
@@ -87,7 +88,7 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
     ...(yield* dataFaults(snapshot)),
     ...(predicted.missingFiles ?? []),
     ...failedDrills(snapshot.report.cib, momentAt(predicted.epochMs, localZone)).map(({ fault }) => fault),
-    ...predicted.losses.filter((loss) => loss.cause === "defect" && !isExplained(loss, ofQuorum)).map(failoverFault),
+    ...failoverFaults(predicted.losses.filter((loss) => loss.cause === "defect" && !isExplained(loss, ofQuorum))),
   ];
   return [...new Map(faults.map((fault) => [fault.text, fault])).values()];
 }
@@ -162,8 +163,13 @@ function isExplained({ quorum, fencing, effects }: NodeLoss, ofQuorum: readonly 
   return reasons.some(({ code }) => code === "preflight" || OUTAGE_FAULTS.has(code));
 }
 
-function failoverFault({ node, summary }: NodeLoss): Fault {
-  return { code: FAILOVER_FAILS, node, text: `Without ${node}: ${summary}`, command: commandLine("what-if", node) };
+/** Losses with the same outcome share a fault, which is about the first of them. */
+function failoverFaults(losses: readonly NodeLoss[]): Fault[] {
+  return [...groupBy(losses, ({ summary }) => summary)].map(([summary, group]) => {
+    const nodes = group.map(({ node }) => node);
+    const [node = ""] = nodes;
+    return { code: FAILOVER_FAILS, node, text: lossText(nodes, summary), command: commandLine("what-if", node) };
+  });
 }
 
 function outageFaults({ node, effects, cause }: NodeLoss): Fault[] {

@@ -211,7 +211,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
 
   // A busy cluster may be about to promote.
   const withoutPrimary = baseline.isBusy ? [] : baseline.withoutPrimary;
-  const isImpaired = !report.standing.quorate || blockage !== undefined;
+  const isImpaired = !report.standing.quorate || baseline.unfenced.some((name) => name !== node.name);
   const cause = worstCause([
     ...(isImpaired || withoutPrimary.length > 0 ? ["outage" as const] : []),
     ...(isImpaired || canRecover ? [] : [baseline.causes.ofParalysis(node)]),

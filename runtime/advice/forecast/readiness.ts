@@ -32,11 +32,12 @@ export function readinessLines({ verdict, text, losses, ageMs }: Readiness): Sty
   const nodesByReason = new Map<string, string[]>();
   for (const loss of losses) if (loss.verdict === verdict) append(nodesByReason, loss.text, loss.node);
 
-  const reasons = [...nodesByReason].map(([reason, nodes]) => `Without ${anyOf(nodes)}: ${reason}`);
+  const reasons = [...nodesByReason].map(([reason, nodes]) => lossText(nodes, reason));
   const more = reasons.length > MAX_LOSSES_SHOWN ? ['"systole what-if" shows the other nodes.'] : [];
   return [text, ...reasons.slice(0, MAX_LOSSES_SHOWN), ...more].map((line) => ({ text: line, tone: TONES[verdict] }));
 }
 
-function anyOf(nodes: readonly string[]): string {
-  return nodes.length > MAX_NODES_NAMED ? `any of ${named(nodes)}` : nodes.join(" or ");
+/** The outcome of the loss of any one of the nodes. */
+export function lossText(nodes: readonly string[], outcome: string): string {
+  return `Without ${nodes.length > MAX_NODES_NAMED ? `any of ${named(nodes)}` : nodes.join(" or ")}: ${outcome}`;
 }

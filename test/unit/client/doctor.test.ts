@@ -2,11 +2,24 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { problemsIn } from "../../../runtime/advice/checks/all.ts";
 import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
+import { needsAction } from "../../../runtime/advice/problem.ts";
+import { statusOfReport } from "../../../runtime/advice/status/status-of-report.ts";
 import { healthFindings } from "../../../runtime/client/diagnostics/doctor.ts";
-import { location, service, settledCluster, snapshotOf } from "../advice/forecast/fixtures.ts";
+import {
+  clone,
+  location,
+  lose,
+  service,
+  setAttribute,
+  settledCluster,
+  snapshotOf,
+} from "../advice/forecast/fixtures.ts";
 
 const LOCAL_VERSION = "1.2.3+1a2b3c4";
+const PINNED = location("web", "n2", "-INFINITY") + location("web", "n3", "-INFINITY");
+const scoreAll = (cluster) => [1, 2, 3].map((id) => setAttribute(cluster, id, "master-db", "10"));
 const { report } = snapshotOf(settledCluster({ resources: "" }));
 
 /** The version findings of n1, if n2 has this build. Without a version, n2 does not respond. */
@@ -73,3 +86,31 @@ test("no node that is known to run is told to start", () => {
     ["n3"],
   );
 });
+
+for (const [situation, setup, proven, expected] of [
+  ["a service", { resources: service("web") }, [], ["web", "systole drill web"]],
+  ["a proven service", { resources: service("web") + service("db") }, ["web"], ["db", "systole drill db"]],
+  [
+    "a promotable clone",
+    { resources: clone("db", { promotable: true }), after: scoreAll },
+    [],
+    ["db-clone", "systole drill db-clone"],
+  ],
+  ["a clone", { resources: clone("web") }, [], []],
+  ["a pinned service", { resources: service("web"), constraints: PINNED }, [], []],
+  ["a disabled service", { resources: service("web", { "target-role": "Stopped" }) }, [], []],
+  ["a cluster with a problem", { resources: service("web"), after: (cluster) => lose(cluster, 3) }, [], []],
+]) {
+  test(`the advice of a drill, for ${situation}`, () => {
+    const proofs = proven.map((resource) => ({ resource, node: "n2", epochMs: 0 }));
+    const readiness = { ...NOT_ASSESSED, isCurrent: true, evidence: { compared: [], differences: [], proofs } };
+    const report = { ...snapshotOf(settledCluster(setup)).report, readiness };
+
+    const notes = problemsIn({ report, status: statusOfReport(report) }).filter(({ code }) => code === "unproven");
+    assert.deepEqual(
+      notes.flatMap(({ subject, command }) => [subject, command]),
+      expected,
+    );
+    assert.equal(notes.some(needsAction), false);
+  });
+}
