@@ -6,9 +6,10 @@
  * - `file`: a file, directory or device
  * - `address`: a local IP address
  * - `interface`: a network interface
+ * - `service`: a server on this node, where nothing listens now
  * - `local`: something that no resource supplies, such as a package, a user or a free port
  */
-export type PreflightCause = "file" | "address" | "interface" | "local";
+export type PreflightCause = "file" | "address" | "interface" | "service" | "local";
 
 /** A start on this node would fail. */
 export interface NotReady {
@@ -18,15 +19,45 @@ export interface NotReady {
   readonly cause?: PreflightCause;
   /** For the cause `file`: its absolute path. Without it, any file system could be the cause. */
   readonly path?: string;
+  /** For the cause `address`: those that the node lacks. Without them, any virtual IP could be the cause. */
+  readonly addresses?: readonly string[];
 }
 
-/** The result of `preflight`. `unknown` says what cannot be checked before a start. */
-export type PreflightResult = "ready" | NotReady | { readonly unknown: string };
+/** The check cannot tell whether a start would work. `cause`, `path` and `addresses` name what the node lacks. */
+export interface UnknownReadiness extends Omit<NotReady, "notReady"> {
+  /** One sentence: what cannot be checked, or what is doubtful. */
+  readonly unknown: string;
+  /** Nothing doubtful was found, and only a start can tell more. The failover verdict can then be `survives`. */
+  readonly needsStart?: boolean;
+}
 
-const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "local"];
+/** The result of `preflight`. */
+export type PreflightResult = "ready" | NotReady | UnknownReadiness;
+
+const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "service", "local"];
+const MAX_ADDRESSES = 64;
 
 export function isSentence(text: unknown): text is string {
   return typeof text === "string" && text.trim() !== "";
+}
+
+function isAddressList(list: unknown): list is string[] {
+  return Array.isArray(list) && list.length <= MAX_ADDRESSES && list.every(isSentence);
+}
+
+/** Undefined if the members are invalid. */
+function parseLack({
+  cause: written,
+  path,
+  addresses,
+}: Record<string, unknown>): Omit<NotReady, "notReady"> | undefined {
+  const cause = CAUSES.find((one) => one === written);
+  if (cause !== written) return undefined;
+
+  if (path !== undefined)
+    return cause === "file" && isSentence(path) && path.startsWith("/") ? { cause, path } : undefined;
+  if (cause === "address" && isAddressList(addresses)) return { cause, addresses };
+  return cause === undefined ? {} : { cause };
 }
 
 /** Returns undefined for an invalid result. */
@@ -34,11 +65,8 @@ export function parsePreflightResult(result: unknown): PreflightResult | undefin
   if (result === "ready") return result;
   if (typeof result !== "object" || result === null) return undefined;
 
-  const { notReady, unknown, cause: written, path }: Record<string, unknown> = { ...result };
-  if (notReady === undefined) return isSentence(unknown) ? { unknown } : undefined;
-
-  const cause = CAUSES.find((one) => one === written);
-  if (!isSentence(notReady) || cause !== written) return undefined;
-  if (path === undefined) return cause === undefined ? { notReady } : { notReady, cause };
-  return cause === "file" && isSentence(path) && path.startsWith("/") ? { notReady, cause, path } : undefined;
+  const { notReady, unknown, needsStart, ...others }: Record<string, unknown> = { ...result };
+  const lack = parseLack(others);
+  if (notReady !== undefined) return isSentence(notReady) && lack !== undefined ? { notReady, ...lack } : undefined;
+  return isSentence(unknown) ? { unknown, ...lack, ...(needsStart === true && { needsStart }) } : undefined;
 }

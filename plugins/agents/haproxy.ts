@@ -93,8 +93,11 @@ async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<Pr
 
   const routes = (await fs.readText(ROUTES).catch(() => undefined)) ?? "";
   const local = [...routes.matchAll(/(\S+)\n\s+\/32 host LOCAL/g)].map(([, address]) => address);
-  const absent = hosts.find((host) => !local.includes(host));
-  return absent === undefined ? "ready" : { unknown: `It listens on ${absent}, which the node does not have now.` };
+  const addresses = [...new Set(hosts)].filter((host) => !local.includes(host));
+  if (addresses.length === 0) return "ready";
+
+  const unknown = `It listens on ${addresses.join(", ")}, which the node does not have now.`;
+  return { unknown, cause: "address", addresses };
 }
 
 export default defineDaemon({

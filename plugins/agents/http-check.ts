@@ -4,10 +4,11 @@
 // A sleeping process marks where it is active. Like a service, it dies with the machine and survives a restart of
 // Systole.
 
-import { AgentError, Duration, defineResourceAgent, Type } from "systole/sdk";
+import { AgentError, Duration, defineResourceAgent, type Fetch, isAgentError, Type } from "systole/sdk";
 import { checkTimeMs, type ExpectedResponse, urlHealth, urlProblem } from "./shared/http.ts";
 import { Url } from "./shared/web-server.ts";
 
+const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 const RETRY_MS = 200;
 const START_REQUESTS = 3;
 /** Time reserved for reporting the last problem before a start times out. */
@@ -62,10 +63,18 @@ export default defineResourceAgent({
     }
   },
   async preflight({ fetch, params, remainingMs }) {
-    const problem = await urlProblem(fetch, params.url, expectedResponse(params, checkTimeMs(remainingMs())));
-    return problem === undefined
-      ? "ready"
-      : { notReady: `${params.url} does not respond as expected: ${problem.reason}` };
+    let isRefused = false;
+    const observedFetch: Fetch = (...request) =>
+      fetch(...request).catch((error: unknown) => {
+        isRefused = isAgentError(error) && error.systemCode === "ECONNREFUSED";
+        throw error;
+      });
+    const problem = await urlProblem(observedFetch, params.url, expectedResponse(params, checkTimeMs(remainingMs())));
+    if (problem === undefined) return "ready";
+
+    // A wrong response is not the absence of the server: another one has its port.
+    const notReady = `${params.url} does not respond as expected: ${problem.reason}`;
+    return isRefused && LOOPBACK.test(new URL(params.url).hostname) ? { notReady, cause: "service" } : { notReady };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {
     // A server that comes up during the start may never answer an earlier request, so one request does not get all the

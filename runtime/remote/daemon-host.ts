@@ -13,6 +13,7 @@ import { announceAddresses } from "../os/neighbours.ts";
 import { realTimers } from "../os/timers.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
+import { briefFinding } from "../protocol/peer/readiness.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
@@ -68,7 +69,10 @@ export class DaemonHost {
       addresses: awaitAddresses,
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
-      preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
+      preflight: async ({ isDetailed, ...call }) => {
+        const finding = await plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id));
+        return isDetailed ? finding : briefFinding(finding);
+      },
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       survey: async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));

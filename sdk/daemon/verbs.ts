@@ -61,7 +61,8 @@ function checkConfiguration(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<Pr
 
 /** The daemon may create what is missing. */
 async function checkData(ctx: DaemonContext, path: string): Promise<PreflightResult> {
-  return (await checkFile(ctx, path)) === "ready" ? "ready" : { unknown: `${path} does not exist on this node now.` };
+  if ((await checkFile(ctx, path)) === "ready") return "ready";
+  return { unknown: `${path} does not exist on this node now.`, cause: "file", path };
 }
 
 async function preflight(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {

@@ -14,7 +14,7 @@ import ping from "../../plugins/agents/ping.ts";
 import processAgent from "../../plugins/agents/process.ts";
 import scriptCheck from "../../plugins/agents/script-check.ts";
 import systemdUnit from "../../plugins/agents/systemd-unit.ts";
-import { commandTimeout } from "../../sdk/errors.ts";
+import { AgentError, commandTimeout } from "../../sdk/errors.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { fakeSystemctl, reachable } from "./agent-fakes.ts";
 import { fakeIp } from "./ip-fake.ts";
@@ -124,6 +124,21 @@ test("http-check accepts only the expected response", async () => {
   const failing = [{ status: 500 }, { status: 500 }, { status: 200 }];
   assert.notEqual(await monitorWith(failing, { tries: 2 }), "running");
   assert.equal(await monitorWith(failing, { tries: 3 }), "running");
+});
+
+test("http-check lacks a service only if nothing listens on the node itself", async () => {
+  const causeOf = async (url: string, answer: () => object) => {
+    const world = createFakeWorld({ urls: { [url]: answer }, timeoutMs: 5_000 });
+    const result = await httpCheck.spec.preflight(world.context({ url, tries: 1 }));
+    return result.cause;
+  };
+  const refuse = () => {
+    throw new AgentError("generic", "Refused.", { systemCode: "ECONNREFUSED" });
+  };
+
+  assert.equal(await causeOf(READY_URL, refuse), "service");
+  assert.equal(await causeOf(READY_URL, () => ({ status: 404 })), undefined);
+  assert.equal(await causeOf("http://192.0.2.5/", refuse), undefined);
 });
 
 test("process fails its start at once if the program has exited already", async () => {

@@ -10,7 +10,7 @@ import { momentNow } from "../../runtime/os/time-zone.ts";
 import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { type Cluster, type ClusterNode, PROGRAM } from "../lab/cluster.ts";
-import { followRecipe, recipeHosts } from "../lab/recipes.ts";
+import { assertHealthy, followRecipe, recipeHosts } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { PODMAN, PODMAN_SET_UP } from "./engines.ts";
 
@@ -104,6 +104,7 @@ test("bundles and a guest node", { skip }, async (t) => {
   const served = await Promise.all(ADDRESSES.map((address) => page(cluster, address)));
   assert.deepEqual(await online(cluster, "web-0", "web-1"), served);
   assert.deepEqual([...served].sort(), ["n1", "n2"]);
+  await assertHealthy((script) => cluster.attempt(n1, script));
   const index = served.indexOf("n2");
   const [replica, container, address = ""] = [`web-${index}`, `web-podman-${index}`, ADDRESSES[index]];
 

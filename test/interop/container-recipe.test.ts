@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
-import { followRecipe, recipeHosts } from "../lab/recipes.ts";
+import { followHealthyRecipe, recipeHosts } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { PODMAN, PODMAN_SET_UP } from "./engines.ts";
 import { EXIT, RecipeService } from "./recipe-service.ts";
@@ -22,7 +22,7 @@ const IMAGE = "image=localhost/site:1";
 test("the recipe of container", { skip }, async (t) => {
   const cluster = await recipeHosts(t, PODMAN_SET_UP);
   const site = new RecipeService(cluster, "site");
-  await followRecipe(cluster, "docs/agents/container.md");
+  await followHealthyRecipe(cluster, "docs/agents/container.md");
   await site.monitorEvery("1h");
   const client = site.client(t, () => "curl -fsS --max-time 1 http://192.0.2.10:8080/");
   const [first, second] = await site.nodes();

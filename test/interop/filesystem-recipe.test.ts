@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
-import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { FilesystemFixture } from "./filesystem-fixture.ts";
 
@@ -31,7 +31,7 @@ function defineTests(): void {
         text,
       );
 
-    await followRecipe(cluster, "docs/agents/filesystem.md");
+    await followHealthyRecipe(cluster, "docs/agents/filesystem.md");
     const first = cluster.node(await cluster.runs(cluster.node("n1"), "site"));
     await cluster.sh(first, "echo one > /srv/site/page");
     await served("one");

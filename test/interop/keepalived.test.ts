@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 import { overlayMachines } from "../lab/machines/overlay.ts";
-import { followRecipe } from "../lab/recipes.ts";
+import { assertHealthy, followRecipe } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", "overlays", { keepalived: "keepalived", ping: "iputils-ping" });
@@ -99,6 +99,7 @@ test("an imported keepalived.conf places the address as keepalived does, and fai
   // The machines of the lab share their host name.
   const adapt = (script: string) => `cd ${cluster.directory}; ${script.replace("--peer", "--node n1 --peer")}`;
   await followRecipe(cluster, "docs/keepalived.md", adapt);
+  await assertHealthy((script) => cluster.attempt(n1, script));
   await followSteps(cluster, "Systole");
 
   await cluster.sh(n1, "systole standby n1 --yes");

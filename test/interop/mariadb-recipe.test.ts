@@ -7,7 +7,7 @@ import { PROCEDURES } from "../docs/database-procedures.ts";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
 import { inNamespaces } from "../lab/namespaces.ts";
-import { followProcedure, recipeHosts } from "../lab/recipes.ts";
+import { assertHealthy, followProcedure, recipeHosts } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { FilesystemFixture } from "./filesystem-fixture.ts";
 import { EXIT, RecipeService } from "./recipe-service.ts";
@@ -130,6 +130,7 @@ function defineTests(): void {
     const cluster = await recipeHosts(t, SMALL).finally(() => t.after(() => fixture.close()));
     const db = new RecipeService(cluster, "db");
     for (const [page, name] of PROCEDURES["mariadb-recipe"]) await followProcedure(cluster, { page, name });
+    await assertHealthy((script) => cluster.attempt(cluster.node("n1"), script));
     await db.monitorEvery("1h");
 
     await testFailovers(t, db);

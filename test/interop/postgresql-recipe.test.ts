@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
-import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
@@ -31,7 +31,7 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
     );
   const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followHealthyRecipe(cluster, "docs/agents/postgresql.md");
   await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 

@@ -4,9 +4,10 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
+import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
-import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { assertHealthy, followHealthyRecipe, followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", "overlays", {
@@ -39,7 +40,7 @@ async function failOver(cluster: Cluster, resource: string): Promise<ClusterNode
 test("the recipe of ip-address", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   const ping = "ping -c 1 -W 1 192.0.2.10 && ping -c 1 -W 1 2001:db8::10";
-  await followRecipe(cluster, "docs/agents/ip-address.md");
+  await followHealthyRecipe(cluster, "docs/agents/ip-address.md");
   await clientSucceeds(cluster, ping);
   const node = await failOver(cluster, "app-ip");
   assert.equal(await cluster.runs(node, "app"), node.name);
@@ -48,7 +49,7 @@ test("the recipe of ip-address", { skip }, async (t) => {
 
 test("the recipe of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
-  await followRecipe(cluster, "docs/agents/nginx.md");
+  await followHealthyRecipe(cluster, "docs/agents/nginx.md");
   await cluster.sh("client", GET_ONCE);
   const pidOn = (node: ClusterNode) => eventually(() => cluster.sh(node, "grep . /run/nginx.pid"), "nginx runs");
   const pids = await Promise.all(cluster.nodes.map(pidOn));
@@ -84,6 +85,20 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   assert.equal(count(/^reload-agent-(done|failed)$/), 2);
 });
 
+test("the recipe of http-check, after a server that listens on its virtual IP", { skip }, async (t) => {
+  const cluster = await recipeCluster(t, 2, TWO_NODES);
+  const n1 = cluster.node("n1");
+  const configure = "echo 'server { listen 192.0.2.10:8080; }' > /etc/nginx/conf.d/site.conf";
+  for (const node of cluster.nodes) await cluster.sh(node, configure);
+  await cluster.sh(n1, "systole resource create ip ip-address --param address=192.0.2.10/24 --group reports");
+  await cluster.sh(n1, "systole resource create server nginx --group reports");
+
+  const probe = readPage("docs/agents/http-check.md").blocks.find(({ text }) => text.includes("create probe"));
+  await cluster.sh(n1, probe?.text ?? assert.fail("no recipe"));
+  await cluster.runs(n1, "probe");
+  await assertHealthy((script) => cluster.attempt(n1, script));
+});
+
 test("the recipe of haproxy", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   await cluster.sh("client", "ip address add 192.0.2.21/24 dev lan; ip address add 192.0.2.22/24 dev lan");
@@ -91,7 +106,7 @@ test("the recipe of haproxy", { skip }, async (t) => {
   const server = 'http.createServer((_, out) => out.end("backend")).listen(8080)';
   const backend = spawn(program, [...words, process.execPath, "-e", server], { stdio: "ignore" });
   t.after(() => backend.kill("SIGKILL"));
-  await followRecipe(cluster, "docs/agents/haproxy.md");
+  await followHealthyRecipe(cluster, "docs/agents/haproxy.md");
   assert.equal(await clientSucceeds(cluster, GET), "backend");
   await failOver(cluster, "balancer");
   assert.equal(await clientSucceeds(cluster, GET), "backend");

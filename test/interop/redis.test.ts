@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
 import { untilDisksRest } from "../lab/idle-disks.ts";
-import { followRecipe, recipeCluster } from "../lab/recipes.ts";
+import { followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", "overlays", {
@@ -54,7 +54,7 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
 }, async (t) => {
   const cluster = await recipeCluster(t);
   const { answers, settled, others, crash } = redisIn(cluster);
-  await followRecipe(cluster, "docs/agents/redis.md");
+  await followHealthyRecipe(cluster, "docs/agents/redis.md");
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
   await untilDisksRest(cluster);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertHealthy } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { SITE, Site } from "../lab/site.ts";
 import { startClients } from "../lab/site-clients.ts";
@@ -21,6 +22,7 @@ test("a two-node site loses no write in its drills, a power cut and the return",
   assert.deepEqual(site.fenced, ["n2", "n1"]);
 
   await page.follow("services");
+  await assertHealthy((script) => site.attempt("n1", script));
   const clients = await startClients(t, cluster);
   assert.deepEqual(await page.follow("drill"), ["Served by n1"]);
   assert.equal(await primary(), "n1");

@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { Client } from "../lab/client.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
-import { followRecipe, recipeHosts } from "../lab/recipes.ts";
+import { followHealthyRecipe, recipeHosts } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { LIBVIRT, LIBVIRT_SET_UP } from "./engines.ts";
 import { EXIT, RecipeService } from "./recipe-service.ts";
@@ -136,7 +136,7 @@ test("the recipe of virtual-machine", { skip }, async (t) => {
   const cluster = await recipeHosts(t, LIBVIRT_SET_UP);
   await prepareHosts(cluster);
   const vm = new RecipeService(cluster, "guest");
-  await followRecipe(cluster, "docs/agents/virtual-machine.md");
+  await followHealthyRecipe(cluster, "docs/agents/virtual-machine.md");
   await vm.monitorEvery("1h");
   const client = vm.client(t, ...cluster.nodes.map((node) => () => ask(node)));
   await eventually(() => client.acknowledged.length > 0, "the guest has booted");

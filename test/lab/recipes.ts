@@ -6,9 +6,18 @@
 // A further procedure of a page has its own name in place of "recipe". It may also name nodes: "on n2".
 
 import assert from "node:assert/strict";
+import type { Checkup, NodeFinding } from "../../runtime/client/diagnostics/doctor.ts";
 import { procedureOf, readPage } from "../docs/pages.ts";
+import { eventually } from "../eventually.ts";
 import type { Scope } from "../scope.ts";
-import { Cluster, type ClusterNode, type ClusterOptions, configuration, PROGRAM } from "./cluster.ts";
+import {
+  Cluster,
+  type ClusterNode,
+  type ClusterOptions,
+  type CommandResult,
+  configuration,
+  PROGRAM,
+} from "./cluster.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
 
 /** Overlay machines without a running node. */
@@ -18,7 +27,9 @@ export async function recipeMachines(
   config: ClusterOptions["config"] = {},
   machines = overlayMachines,
 ): Promise<Cluster> {
-  const cluster = await Cluster.create(scope, { nodes, networks: true, machines, config });
+  // A test machine may refuse real-time priority.
+  const settings = { warnWithoutPriority: false, ...config };
+  const cluster = await Cluster.create(scope, { nodes, networks: true, machines, config: settings });
   // The packages are installed already, and no systemd runs.
   for (const name of ["apt-get", "systemctl"]) cluster.addProgram(name, "");
   return cluster;
@@ -80,4 +91,45 @@ export async function followProcedure(cluster: Cluster, procedure: Procedure): P
 /** Follows the recipe of a page, such as docs/agents/nginx.md. */
 export async function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
   await followProcedure(cluster, { page, name: "recipe", adapt });
+}
+
+/** A node of the lab runs outside the shipped unit, or without version 2 of control groups, so it has none delegated. */
+function isOfMissingControlGroup({ topic, command }: NodeFinding): boolean {
+  return topic === "limits" && command === "systemctl status systole";
+}
+
+/**
+ * The manual's promise for a cluster whose recipe stands: the verdict is `survives`, and no command warns. It waits for
+ * that, because checks may be pending. `run` runs a script on a member.
+ */
+export async function assertHealthy(run: (script: string) => Promise<CommandResult>): Promise<void> {
+  // As the manual asks after a fence device is added. The nodes would read it only after a minute.
+  await run("systole fencing");
+
+  await eventually(
+    async () => {
+      const { findings, readiness }: Checkup = JSON.parse((await run("systole doctor --json")).out);
+      const doctor = await run("systole doctor");
+      const check = await run("systole status --check");
+
+      const seen = {
+        verdict: readiness?.verdict,
+        exitCodes: [doctor.code, check.code],
+        problems: findings.filter((finding) => !isOfMissingControlGroup(finding)),
+        warnings: doctor.out.match(/^Warning:.*/gm) ?? [],
+      };
+      const exitCodes = [findings.some(isOfMissingControlGroup) ? 1 : 0, 0];
+      assert.deepEqual(seen, { verdict: "survives", exitCodes, problems: [], warnings: [] }, doctor.out + check.out);
+      return true;
+    },
+    "a healthy cluster",
+    { timeoutMs: 15_000 },
+  );
+}
+
+/** Follows a recipe, whose commands must not warn, and asserts that the cluster is healthy then. */
+export async function followHealthyRecipe(cluster: Cluster, page: string): Promise<void> {
+  const output = await followProcedure(cluster, { page, name: "recipe", adapt: (script) => `exec 2>&1\n${script}` });
+  assert.doesNotMatch(output, /^Warning:/m);
+  await assertHealthy((script) => cluster.attempt(cluster.node("n1"), script));
 }

@@ -9,8 +9,8 @@ import { type Block, readPage } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
 import { eventually } from "../eventually.ts";
 
-/** Flags of `cluster init` for a busy test machine. */
-export const PATIENT = "--detection-timeout 5s --set persistTimeoutMs=20000";
+/** Flags of `cluster init` for a busy test machine that may refuse real-time priority. */
+export const PATIENT = "--detection-timeout 5s --set persistTimeoutMs=20000 --set warnWithoutPriority=false";
 
 /** Runs a script on a machine, asserts that it succeeds, and resolves with its output. */
 export type Shell = (machine: string, script: string) => Promise<string>;

@@ -36,7 +36,7 @@ async function checkDevice(ctx: Ctx): Promise<PreflightResult> {
 
   if (NEED_HELPER.includes(type) && !(await exists(ctx, `/sbin/mount.${type}`)))
     return { notReady: `/sbin/mount.${type} does not exist. Install the client for ${type}.`, cause: "local" };
-  return { unknown: `Only a mount shows whether ${device} is available.` };
+  return { unknown: `Only a mount shows whether ${device} is available.`, needsStart: true };
 }
 
 export function preflight(ctx: Ctx): Promise<PreflightResult> {

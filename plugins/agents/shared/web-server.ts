@@ -116,7 +116,10 @@ export function refusal(server: string, why: string, action: "start" | "reload")
 export function refusedConfiguration(error: unknown): NotReady {
   if (!isAgentError(error) || error.code !== "arguments") throw error;
   const notReady = error.message;
-  if (/Cannot assign requested address/i.test(notReady)) return { notReady, cause: "address" };
+  if (/Cannot assign requested address/i.test(notReady)) {
+    const [, address] = /bind\(\) to \[?([\da-f.:]+)\]?:\d+ failed \(\d+: Cannot assign/i.exec(notReady) ?? [];
+    return { notReady, cause: "address", ...(address !== undefined && { addresses: [address] }) };
+  }
 
   // A message names the line of the configuration besides the missing file.
   const [, path] = /["']([/][^"']+)["']|file (\/\S+) :/.exec(notReady)?.filter(Boolean) ?? [];

@@ -4,8 +4,12 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
+import type { Evidence } from "../../model/status/readiness-schema.ts";
+import { runToCompletion } from "../../model/steps.ts";
 import type { GraphAction } from "../../services/transition.ts";
+import { allProofs } from "../standbys/evidence.ts";
 import { leaseDoubt } from "./lease-doubt.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { Finding } from "./types.ts";
@@ -19,9 +23,10 @@ export interface RiskyStart {
   readonly action: GraphAction;
   readonly service: string;
   readonly node: string;
-  /** `unchecked`: no preflight exists for it, so waiting would not tell. */
+  /** `unchecked`: by design no preflight can tell, so waiting would not either. */
   readonly state: "not-ready" | "unknown" | "unchecked";
   readonly reason: string;
+  readonly isInReplica?: boolean;
   /** It fails, and all that follows from that is known. */
   readonly isContained?: boolean;
 }
@@ -32,7 +37,17 @@ export interface StartRisks {
   readonly unverified: readonly RiskyStart[];
 }
 
-/** Undefined for a start that is ready, and for any other action. */
+/** The proofs of each prediction, which has one moment. */
+const proofsAt = new WeakMap<Moment, { readonly cib: Element; readonly proofs: Evidence["proofs"] }>();
+
+function isProven(cib: Element, moment: Moment, primitive: string, node: string): boolean {
+  const known = proofsAt.get(moment);
+  const proofs = known?.cib === cib ? known.proofs : runToCompletion(allProofs(cib, moment));
+  proofsAt.set(moment, { cib, proofs });
+  return proofs.some((proof) => proof.resource === baseId(primitive) && proof.node === node);
+}
+
+/** Undefined for a start that is ready, for an unverified one that a drill has proven, and for any other action. */
 export function startRisk(
   cib: Element,
   moment: Moment,
@@ -54,8 +69,12 @@ export function startRisk(
       ? undefined
       : { action, service, node, state: "not-ready", reason: result.reason };
 
-  const isInReplica = result.state === "unknown" && remoteNodes(cib).get(node)?.kind === "bundle";
-  return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };
+  if (result.state === "not-ready") return { action, service, node, ...result };
+
+  if (isProven(cib, moment, primitive.id, node)) return undefined;
+  if (remoteNodes(cib).get(node)?.kind === "bundle")
+    return { action, service, node, state: "unchecked", reason: IN_REPLICA, isInReplica: true };
+  return { action, service, node, state: result.needsStart ? "unchecked" : "unknown", reason: result.reason };
 }
 
 export function unreadyReason({ node, reason }: RiskyStart): Finding {
@@ -82,9 +101,14 @@ function findingsOf(starts: readonly RiskyStart[]): Finding[] {
   const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);
-    return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
-      if (state === "unchecked")
+    return group.slice(0, 1).map(({ state, node, reason, isContained, isInReplica }) => {
+      if (isInReplica)
         return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
+      if (state === "unchecked")
+        return {
+          code: "preflight-limited",
+          text: `Only a drill can prove that ${names} can start on ${node}. ${reason}`,
+        };
       if (state === "unknown")
         return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
       const delay = isContained ? ", which delays the recovery" : "";

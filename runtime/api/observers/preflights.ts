@@ -12,6 +12,7 @@ import type { CheckedNode } from "../../node/remote/links.ts";
 import { collectPending } from "../../node/rpc/pending.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { briefFinding } from "../../protocol/peer/readiness.ts";
 import type { NodeMachine } from "../../services/node.ts";
 
 export interface PreflightObserverDeps extends Pick<PreflightDeps, "plugins" | "secrets"> {
@@ -62,10 +63,7 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
     (await import("../../node/rpc/surveys.ts")).surveyHere(deps.plugins, calls),
   );
 
-  scope.serve(host.rpc, "preflight", async (call) => {
-    const { result, paths } = await deps.plugins.preflight(call);
-    return { result, paths: [...paths] };
-  });
+  scope.serve(host.rpc, "preflight", async (call) => briefFinding(await deps.plugins.preflight(call)));
 
   const refreshReports = watchPrimaryReports(scope, scoped);
   return {

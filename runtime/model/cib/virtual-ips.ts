@@ -2,6 +2,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
+import type { KnownTraits } from "../plugins/schema.ts";
 import { traitsOf, traitValues } from "../plugins/traits.ts";
 import { valuesOf } from "./attribute-sets.ts";
 import { type Configuration, cachedPerConfiguration } from "./configuration.ts";
@@ -35,6 +36,11 @@ export interface Binding {
   readonly device: string | undefined;
 }
 
+/** Without their prefix lengths. */
+export function addressesIn(traits: KnownTraits, parameters: ReadonlyMap<string, string>): string[] {
+  return traitValues(traits, "addressParameter", parameters)[0]?.match(/(?<!\S)[^\s/]+/g) ?? [];
+}
+
 export function bindingOf(
   resource: ConfiguredResource,
   configuration: Configuration,
@@ -42,7 +48,7 @@ export function bindingOf(
 ): Binding {
   const traits = traitsOf(agentOf(resource), configuration);
   const parameters = readParameters(resource, { ...configuration.input, nodeAttributes });
-  const addresses = traitValues(traits, "addressParameter", parameters)[0]?.match(/(?<!\S)[^\s/]+/g) ?? [];
+  const addresses = addressesIn(traits, parameters);
 
   // IPaddr2 accepts a label after the interface's name.
   return { addresses, device: traitValues(traits, "interfaceParameter", parameters)[0]?.split(":")[0] || undefined };
@@ -60,7 +66,7 @@ export function bindingOn(
 }
 
 /** Compares IPv6 addresses whatever their case and their zeros are. */
-function canonicalAddress(address: string): string {
+export function canonicalAddress(address: string): string {
   const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter((group) => group !== ""));
   const zeros = address.includes("::") ? Array.from({ length: 8 - head.length - tail.length }, () => "0") : [];
   return [...head, ...zeros, ...tail].map((group) => group.toLowerCase().replace(/^0+(?=.)/, "")).join(":");

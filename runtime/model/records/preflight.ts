@@ -45,6 +45,8 @@ export type Preflight =
       readonly reason: string;
       /** The start would fail without further harm: its error bans no other node, and the stop after it succeeds. */
       readonly isContained?: true;
+      /** It is unknown by design: nothing doubtful was found, and only a start can tell more. */
+      readonly needsStart?: true;
     };
 
 /** A primitive as one node would start it. */
@@ -190,10 +192,10 @@ function parseResults(text: string | undefined): NodeResults | undefined {
   if (!isRecord(parsed) || !Array.isArray(parsed["results"]) || !Array.isArray(parsed["omitted"])) return undefined;
 
   const byFingerprint = new Map<string, Preflight>();
-  for (const { state, reason, isContained, resources } of parsed["results"].filter(isRecord)) {
+  for (const { state, reason, isContained, needsStart, resources } of parsed["results"].filter(isRecord)) {
     const isProblem = (state === "ready" || state === "not-ready" || state === "unknown") && typeof reason === "string";
     if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
-    const outlook = isContained === true ? ({ isContained } as const) : {};
+    const outlook = { ...(isContained === true && { isContained }), ...(needsStart === true && { needsStart }) };
     const result: Preflight = isProblem ? { state, reason: oneLine(reason), ...outlook } : { state: "ready" };
     for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
   }

@@ -71,12 +71,14 @@ function resultOfError(error: unknown, wasDenied = false): PreflightResult {
 
 function withText(result: PreflightResult, change: (text: string) => string): PreflightResult {
   if (result === "ready") return result;
-  return "unknown" in result ? { unknown: change(result.unknown) } : { ...result, notReady: change(result.notReady) };
+  return "unknown" in result
+    ? { ...result, unknown: change(result.unknown) }
+    : { ...result, notReady: change(result.notReady) };
 }
 
 async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): Promise<string[]> {
   const inParameters = Object.values(parameters).flatMap((value) => value.match(ABSOLUTE_PATH) ?? []);
-  const missing = result !== "ready" && "notReady" in result && result.path !== undefined ? [result.path] : [];
+  const missing = result !== "ready" && result.path !== undefined ? [result.path] : [];
   const written = (result === "ready" ? inParameters : missing).slice(0, MAX_PATHS);
 
   const paths = new Set(written);
@@ -199,7 +201,8 @@ export class PreflightCalls {
     };
     const instance = bindInstance(manifest, id, resolved, { ...this.#deps, onEvent }, {}, readParameters);
     const member = call.isRunning ? "restartCheck" : "preflight";
-    if (!manifest.functions.includes(member)) return { unknown: `The agent ${type} has no preflight.` };
+    if (!manifest.functions.includes(member))
+      return { unknown: `The agent ${type} has no preflight.`, needsStart: true };
     if (this.#checks.isHung(plugin))
       return { unknown: `An earlier preflight of the agent ${type} has not returned: it ignores ctx.signal.` };
 

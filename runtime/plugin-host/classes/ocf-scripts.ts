@@ -55,7 +55,7 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
 
       const metadata = await agents.metadata(found);
       if (metadata?.actions.some(({ name }) => name === VALIDATE) !== true)
-        return { unknown: `The agent ${type} has no action ${VALIDATE}.` };
+        return { unknown: `The agent ${type} has no action ${VALIDATE}.`, needsStart: true };
 
       const variables = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf({ ...call, intervalMs: 0 }) };
       const result = await run(found.path, [VALIDATE], { ...variables, ...VALIDATION_VARIABLES });
@@ -71,8 +71,8 @@ function validationResult(code: number, reason: string): PreflightResult {
 
   const text = `${VALIDATE} ended with exit code ${code}${reason === "" ? "." : `: ${reason}`}`;
   if (code === OCF_EXIT_CODES["not-installed"]) return { notReady: text, cause: "file" };
-  const isVerdict = code !== OCF_EXIT_CODES.unimplemented && Object.values(OCF_EXIT_CODES).includes(code);
-  return isVerdict ? { notReady: text } : { unknown: text };
+  if (code === OCF_EXIT_CODES.unimplemented) return { unknown: text, needsStart: true };
+  return Object.values(OCF_EXIT_CODES).includes(code) ? { notReady: text } : { unknown: text };
 }
 
 function notesOf(metadata: AgentMetadata): ParameterNotes {

@@ -2,6 +2,8 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
+import { given } from "../../kernel/objects.ts";
+import type { PreflightFinding } from "../../model/records/preflight/suppliers.ts";
 import { surveySchema } from "../../model/records/preflight/survey.ts";
 import { ReadinessSchema } from "../../model/status/readiness-schema.ts";
 import { closed } from "../../model/values/schema.ts";
@@ -64,3 +66,15 @@ export const preflightResponse = {
   ]),
   paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
 };
+
+/** Without the members that 0.3.0 refuses. What is left makes a doubt of every limit of the check. */
+export function briefFinding({ result, paths }: PreflightFinding) {
+  if (result === "ready") return { result, paths: [...paths] };
+  if ("unknown" in result) return { result: { unknown: result.unknown }, paths: [] };
+
+  const { notReady, cause, path } = result;
+  return {
+    result: { notReady, ...given({ cause: cause === "service" ? undefined : cause, path }) },
+    paths: [...paths],
+  };
+}

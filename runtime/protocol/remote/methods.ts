@@ -21,6 +21,17 @@ export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
 
+const lack = {
+  cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "local"])),
+  path: Type.Optional(value),
+  addresses: Type.Optional(Type.Array(value, { maxItems: 64 })),
+};
+const detailedPreflightSchema = Type.Union([
+  Type.Literal("ready"),
+  closed({ unknown: value, needsStart: Type.Optional(Type.Boolean()), ...lack }),
+  closed({ notReady: value, ...lack }),
+]);
+
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
 const optionalValue = { value: Type.Optional(value) };
 const write = { name: id, value: attributeValue };
@@ -103,8 +114,13 @@ const METHODS = {
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
   preflight: {
     // A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service.
-    params: { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) },
-    result: preflightResponse,
+    // One of 0.3.0 refuses `isDetailed`. Without it, the result has only the members that 0.3.0 accepts.
+    params: {
+      ...preflightRequest,
+      isRunning: Type.Optional(Type.Boolean()),
+      isDetailed: Type.Optional(Type.Boolean()),
+    },
+    result: { ...preflightResponse, result: detailedPreflightSchema },
   },
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
   survey: {

@@ -439,7 +439,7 @@ export class Preflights {
 
     const isCertain = finding.result === "ready" && finding.paths.length === 0;
     const { id } = implyingBundle(target.resource) ?? target.resource;
-    const result = qualified(finding, isCertain ? [] : this.#absentPrerequisites(id, before));
+    const result = qualified(finding, isCertain ? [] : [...this.#absentPrerequisites(id, before)]);
     if (result.state === "ready") return READY;
     if (result.state === "not-ready" && hasStartParameters(target.resource)) return HAS_START_PARAMETERS;
 

@@ -4,6 +4,7 @@
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import type { PreflightFinding } from "../../../model/records/preflight/suppliers.ts";
+import { UnansweredError } from "../../../node/remote/link.ts";
 import type { CheckedNode } from "../../../node/remote/links.ts";
 import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
 import { errorText } from "../../../os/errors.ts";
@@ -33,7 +34,14 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   const preflight: PreflightDeps["plugins"]["preflight"] = async (call) => {
     // The parameters may hold passwords.
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
-    return await link.request("preflight", call, CHECK_TIMEOUT_MS).catch((error: unknown) => unknown(errorText(error)));
+
+    // A daemon of 0.3.0 refuses the first request.
+    return await link
+      .request("preflight", { ...call, isDetailed: true }, CHECK_TIMEOUT_MS)
+      .catch((error: unknown) =>
+        error instanceof UnansweredError ? Promise.reject(error) : link.request("preflight", call, CHECK_TIMEOUT_MS),
+      )
+      .catch((error: unknown) => unknown(errorText(error)));
   };
 
   // A daemon of 0.2.0 refuses the request.

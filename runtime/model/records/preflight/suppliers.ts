@@ -2,6 +2,7 @@
 
 import type { NotReady, PreflightResult } from "../../../../sdk/mod.ts";
 import { agentOf } from "../../cib/resources.ts";
+import { addressesIn, canonicalAddress } from "../../cib/virtual-ips.ts";
 import { traitValues } from "../../plugins/traits.ts";
 import type { Definition, Preflight } from "../preflight.ts";
 
@@ -27,7 +28,7 @@ export function mountPointsOf({ traits, parameters }: Definition): string[] {
 
 export function couldSupply(supplier: Definition, cause: NotReady["cause"], paths: readonly string[]): boolean {
   if (cause === "local") return false;
-  if (cause === undefined) return true;
+  if (cause === undefined || cause === "service") return true;
 
   const supply = supplier.traits.supplies;
   // Without the trait, an agent may supply anything but the operating system's software.
@@ -40,19 +41,57 @@ export function couldSupply(supplier: Definition, cause: NotReady["cause"], path
   return isAnyWithin(paths, directories[supply]);
 }
 
-/** `absent`: the resources that this one depends on and that do not run on the node, nearest first. */
-export function qualified({ result, paths }: PreflightFinding, absent: Iterable<Definition>): Preflight {
-  if (result !== "ready" && "unknown" in result) return { state: "unknown", reason: result.unknown };
+/** Stricter than `couldSupply`: the check has named what is missing, and the traits of the supplier promise it. */
+function knownSupplier({ result, paths }: PreflightFinding, absent: readonly Definition[]): Definition | undefined {
+  // With "ready", the agent has seen only what the mount will hide.
+  if (result === "ready") return absent.find((supplier) => isAnyWithin(paths, mountPointsOf(supplier)));
 
-  for (const supplier of absent) {
-    const when = `It cannot be checked before ${supplier.resource.id} runs on the node`;
-    if (result !== "ready" && couldSupply(supplier, result.cause, paths))
-      return { state: "unknown", reason: `${when}: ${result.notReady}` };
-    // The agent has seen only what the mount will hide.
-    if (result === "ready" && isAnyWithin(paths, mountPointsOf(supplier)))
-      return { state: "unknown", reason: `${when}: it uses files on that file system.` };
+  switch (result.cause) {
+    case "file":
+      return absent.find((supplier) =>
+        isAnyWithin(paths, supplier.traits.supplies === "device" ? ["/dev"] : mountPointsOf(supplier)),
+      );
+    case "address": {
+      const suppliers = (result.addresses ?? []).map((address) =>
+        absent.find((supplier) => hasAddress(supplier, address)),
+      );
+      return suppliers.includes(undefined) ? undefined : suppliers[0];
+    }
+    case "service":
+      return absent.find(({ traits: { supplies = "service", passive } }) => supplies === "service" && !passive);
+    default:
+      return undefined;
   }
-  return result === "ready" ? { state: result } : { state: "not-ready", reason: result.notReady };
+}
+
+function hasAddress({ traits, parameters }: Definition, address: string): boolean {
+  const supplied = traits.supplies === "address" ? addressesIn(traits, parameters) : [];
+  return supplied.map(canonicalAddress).includes(canonicalAddress(address));
+}
+
+function awaitedReason({ resource }: Definition, result: PreflightResult): string {
+  const when = `It cannot be checked before ${resource.id} runs on the node`;
+  if (result === "ready") return `${when}: it uses files on that file system.`;
+  return `${when}: ${"unknown" in result ? result.unknown : result.notReady}`;
+}
+
+/**
+ * A lack that a dependency is known to supply only limits the check. One that it merely could supply is a doubt.
+ * `absent`: the resources that this one depends on and that do not run on the node, nearest first.
+ */
+export function qualified(finding: PreflightFinding, absent: readonly Definition[]): Preflight {
+  const { result, paths } = finding;
+  const known = knownSupplier(finding, absent);
+  if (known !== undefined) return { state: "unknown", reason: awaitedReason(known, result), needsStart: true };
+
+  if (result === "ready") return { state: result };
+  if ("unknown" in result)
+    return { state: "unknown", reason: result.unknown, ...(result.needsStart === true && { needsStart: true }) };
+
+  const possible = absent.find((supplier) => couldSupply(supplier, result.cause, paths));
+  return possible === undefined
+    ? { state: "not-ready", reason: result.notReady }
+    : { state: "unknown", reason: awaitedReason(possible, result) };
 }
 
 /**
@@ -62,5 +101,7 @@ export function qualified({ result, paths }: PreflightFinding, absent: Iterable<
  */
 export function isContained(resource: Definition["resource"], { result }: PreflightFinding): boolean {
   const cause = result !== "ready" && "notReady" in result ? result.cause : undefined;
-  return agentOf(resource).startsWith("ocf:systole:") && cause !== undefined && cause !== "local";
+  return (
+    agentOf(resource).startsWith("ocf:systole:") && (cause === "file" || cause === "address" || cause === "interface")
+  );
 }

@@ -92,9 +92,10 @@ function find(agent: string, parameters: Record<string, string> = {}, more = {})
   return host.preflight({ resource: { id: "r", class: "ocf", provider, type }, parameters, meta: {}, ...more });
 }
 
-/** "ready", "unknown", or the cause and the path of "not ready". */
+/** "ready", "needs start", "unknown", or the cause and the path of "not ready". */
 function summary(result): string {
   if (result === "ready") return result;
+  if (result.needsStart) return "needs start";
   return "unknown" in result ? "unknown" : [result.cause ?? "any", result.path].join(" ").trim();
 }
 
@@ -105,7 +106,7 @@ test("the agent, the parameters and the secrets are checked without the agent's 
   assert.equal(await check("vendor:Absent"), "local");
   assert.equal(await check("silent", {}), "local");
   assert.equal(await check("silent", { does: "", word: `secret:file:${directory}/key` }), `file ${directory}/key`);
-  assert.equal(await check("silent", { does: "" }), "unknown");
+  assert.equal(await check("silent", { does: "" }), "needs start");
 });
 
 test("a preflight can change nothing", async () => {
@@ -186,7 +187,7 @@ test("ip-address and filesystem: interface and device", { skip: requires({ ip: "
   const mount = (device: string, more = {}) => check("filesystem", { device, directory: `${directory}/mnt`, ...more });
   assert.equal(await mount(`${directory}/disk`), `file ${directory}/disk`);
   assert.equal(await mount(write("disk", ""), { options: "loop" }), "ready");
-  assert.equal(await mount("//server/share", { type: "cifs" }), "unknown");
+  assert.equal(await mount("//server/share", { type: "cifs" }), "needs start");
   assert.equal(await mount("tmpfs", { type: "tmpfs", directory: "/proc" }), "file /proc");
 });
 
@@ -284,8 +285,8 @@ exit $OCF_RESKEY_code
 
   const results = [];
   for (const code of ["0", "1", "3", "5", "6"]) results.push(await check("vendor:Checks", { code }));
-  assert.deepEqual(results, ["ready", "any", "unknown", "file", "any"]);
-  assert.equal(await check("vendor:Plain", { code: "0" }), "unknown");
+  assert.deepEqual(results, ["ready", "any", "needs start", "file", "any"]);
+  assert.equal(await check("vendor:Plain", { code: "0" }), "needs start");
   assert.match(JSON.stringify(await find("vendor:Checks", { code: "1", password: "hush-hush" })), /not with \*{6}/);
 });
 

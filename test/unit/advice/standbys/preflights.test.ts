@@ -271,6 +271,45 @@ test("a problem is unknown only if an absent dependency could be its cause", asy
   }
 });
 
+test("an unknown result only needs a start if a dependency is known to supply what the check has named", async () => {
+  const mount = primitive("disk", "filesystem", { directory: "/srv/data" });
+  const address = primitive("ip", "ip-address", { address: "192.0.2.10/24 2001:db8::10/64" });
+  const second = primitive("ip2", "ip-address", { address: "192.0.2.11" });
+  const unit = primitive("unit", "systemd-unit");
+  const volume = '<primitive id="lv" class="ocf" provider="heartbeat" type="LVM-activate"/>';
+  const unsure = (members, ...paths) => ({ result: { unknown: "Unsure.", ...members }, paths });
+  const binds = (...addresses) => unsure({ cause: "address", addresses });
+  const cases = [
+    [mount, lacks("file", "/srv/data/app"), "limit"],
+    [mount, unsure({ cause: "file" }, "/srv/data/app"), "limit"],
+    [mount, { result: "ready", paths: ["/srv/data"] }, "limit"],
+    [mount + unit, lacks("file", "/srv/data/app"), "limit"],
+    [mount, unsure({ cause: "file" }, "/var/lib/app"), "doubt"],
+    [mount, lacks("file"), "doubt"],
+    [mount, lacks(undefined), "doubt"],
+    [mount, unsure({}), "doubt"],
+    [unit, lacks("file", "/opt/app"), "doubt"],
+    [volume, lacks("file", "/dev/vg/lv"), "limit"],
+    [address, binds("192.0.2.10", "2001:DB8:0::10"), "limit"],
+    [address + second, binds("192.0.2.10", "192.0.2.11"), "limit"],
+    [address, binds("192.0.2.10", "192.0.2.1"), "doubt"],
+    [address, lacks("address"), "doubt"],
+    ["", binds("192.0.2.10"), "doubt"],
+    [unit + address, lacks("service"), "limit"],
+    [address + primitive("check", "http-check"), lacks("service"), "doubt"],
+    [unit, lacks(undefined), "doubt"],
+    ["", lacks("service"), "not-ready"],
+    ["", unsure({ needsStart: true }), "limit"],
+  ];
+  for (const [before, finding, wanted] of cases) {
+    const node = start({ resources: `<group id="g">${before}${primitive("app")}</group>` }, () => finding);
+    await node.pass();
+    const { state, needsStart } = preflightOf(node.host.cib, "app", "n1", MOMENT);
+    const kind = needsStart ? "limit" : "doubt";
+    assert.equal(state === "unknown" ? kind : state, wanted, JSON.stringify([before, finding]));
+  }
+});
+
 test("dependencies count through constraints and groups, in one direction, until they run here", async () => {
   const storage = `<group id="storage">${primitive("fs", "filesystem", { directory: "/srv" })}</group>`;
   const node = start(
