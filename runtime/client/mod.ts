@@ -52,6 +52,7 @@ import { ticketOperations } from "./tickets.ts";
 import { checkUpgrade } from "./upgrade/check.ts";
 
 export type { NodeLoss, WhatIfReport } from "../advice/forecast/types.ts";
+export type { GroupAvailability } from "../advice/history/availability/groups.ts";
 export type { ServiceAvailability } from "../advice/history/availability/totals.ts";
 export type { Incident } from "../advice/history/incidents/types.ts";
 export type { QuorumMode } from "../model/records/quorum.ts";
@@ -60,7 +61,15 @@ export { type ErrorCode, hasCode, SystoleError } from "../os/errors.ts";
 export type { Pairs, Selector } from "./arguments.ts";
 export { restore } from "./backup/restore.ts";
 export type { Change } from "./change/change.ts";
-export type { Applied, ApplyOptions, Impact, Preview, PreviewOptions, Progress, WaitOptions } from "./change/types.ts";
+export type {
+  Applied,
+  ApplyOptions,
+  Impact,
+  PreviewOptions,
+  Progress,
+  ReleasedPreview as Preview,
+  WaitOptions,
+} from "./change/types.ts";
 export { verifyCib } from "./cib/verify.ts";
 export type { ModeChange, ModeOptions, ModeOutlook } from "./cluster/quorum-mode.ts";
 export { initCluster, joinCluster } from "./cluster/setup.ts";
