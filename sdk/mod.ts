@@ -98,7 +98,7 @@ export type { PermissionFlag, PermissionKind, Permissions } from "./permissions.
 export { API_VERSION, type Plugin } from "./plugin.ts";
 export { type Backoff, backoff, type PollOptions, pollUntil } from "./poll.ts";
 export { checkAll, checkDaemon, checkFile, requireReady } from "./preflight.ts";
-export type { NotReady, PreflightCause, PreflightResult, UnknownReadiness } from "./preflight-result.ts";
+export type { NotReady, PreflightCause, PreflightResult } from "./preflight-result.ts";
 export { LIMIT_NAMES, type ProcessLimits } from "./process-limits.ts";
 export {
   exitsWithin,

@@ -23,16 +23,14 @@ export interface NotReady {
   readonly addresses?: readonly string[];
 }
 
-/** The check cannot tell whether a start would work. `cause`, `path` and `addresses` name what the node lacks. */
-export interface UnknownReadiness extends Omit<NotReady, "notReady"> {
-  /** One sentence: what cannot be checked, or what is doubtful. */
-  readonly unknown: string;
-  /** Nothing doubtful was found, and only a start can tell more. The failover verdict can then be `survives`. */
-  readonly needsStart?: boolean;
-}
-
-/** The result of `preflight`. */
-export type PreflightResult = "ready" | NotReady | UnknownReadiness;
+/**
+ * The result of `preflight`. `unknown` says what cannot be checked before a start, and may name what the node lacks.
+ * With `needsStart`, nothing doubtful was found, so the failover verdict can still be `survives`.
+ */
+export type PreflightResult =
+  | "ready"
+  | NotReady
+  | ({ readonly unknown: string; readonly needsStart?: boolean } & Omit<NotReady, "notReady">);
 
 const CAUSES: readonly PreflightCause[] = ["file", "address", "interface", "service", "local"];
 const MAX_ADDRESSES = 64;

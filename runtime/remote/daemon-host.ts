@@ -66,14 +66,15 @@ export class DaemonHost {
     const { machine, plugins, onBug, node: nodeName } = deps;
     this.#deps = deps;
     this.#driver = new Driver({ machine, perform: (effect) => this.#perform(effect), onBug, timers: realTimers });
+
+    const preflight: PluginHost["preflight"] = (call) =>
+      plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id));
     this.#handlers = {
       addresses: awaitAddresses,
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
-      preflight: async ({ isDetailed, ...call }) => {
-        const finding = await plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id));
-        return isDetailed ? finding : briefFinding(finding);
-      },
+      preflight: async (call) => briefFinding(await preflight(call)),
+      "detailed-preflight": preflight,
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       survey: async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));

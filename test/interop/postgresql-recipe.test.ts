@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { eventually } from "../eventually.ts";
 import type { ClusterNode } from "../lab/cluster.ts";
-import { followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
+import { assertHealthyWhenUntidy, followHealthyRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { promotedOn } from "./replicated.ts";
 
@@ -32,7 +32,9 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
   const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
   await followHealthyRecipe(cluster, "docs/agents/postgresql.md");
-  await promotedOn(cluster, two, 3);
+  const active = await promotedOn(cluster, two, 3);
+  const onActive = (script: string) => cluster.attempt(active, script);
+  await assertHealthyWhenUntidy(onActive, "db", "/etc/postgresql/15/main/postgresql.conf", "work_mem = 8MB");
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
   // A changed parameter restarts every instance, also the one that is demoted first.

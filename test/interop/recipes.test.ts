@@ -7,7 +7,13 @@ import { test } from "node:test";
 import { readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { Cluster, ClusterNode } from "../lab/cluster.ts";
-import { assertHealthy, followHealthyRecipe, followRecipe, recipeCluster } from "../lab/recipes.ts";
+import {
+  assertHealthy,
+  assertHealthyWhenUntidy,
+  followHealthyRecipe,
+  followRecipe,
+  recipeCluster,
+} from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", "overlays", {
@@ -50,6 +56,8 @@ test("the recipe of ip-address", { skip }, async (t) => {
 test("the recipe of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   await followHealthyRecipe(cluster, "docs/agents/nginx.md");
+  const onN1 = (script: string) => cluster.attempt(cluster.node("n1"), script);
+  await assertHealthyWhenUntidy(onN1, "web", "/etc/nginx/nginx.conf", "worker_rlimit_nofile 2048;");
   await cluster.sh("client", GET_ONCE);
   const pidOn = (node: ClusterNode) => eventually(() => cluster.sh(node, "grep . /run/nginx.pid"), "nginx runs");
   const pids = await Promise.all(cluster.nodes.map(pidOn));

@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { ROOT, readPage } from "../docs/pages.ts";
 import type { Cluster } from "../lab/cluster.ts";
 import { POWER_MARKER } from "../lab/machine.ts";
-import { assertHealthy, recipeMachines } from "../lab/recipes.ts";
+import { assertHealthy, assertHealthyWhenUntidy, recipeMachines } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
 import { PATIENT, Walkthrough } from "../lab/walkthrough.ts";
 import { LAB } from "./fence-harness.ts";
@@ -73,7 +73,10 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
   const page = new Walkthrough("docs/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
 
   const responses = await page.follow("tutorial");
-  await assertHealthy((script) => machines.attempt(machines.node("n1"), `unset SYSTOLE_SOCKET; ${script}`));
+  const onN2 = (script: string) => machines.attempt(machines.node("n2"), `unset SYSTOLE_SOCKET; ${script}`);
+  await assertHealthy(onN2);
+  await assertHealthyWhenUntidy(onN2, "web-server", "/etc/nginx/nginx.conf", "worker_rlimit_nofile 2048;");
+
   responses.push(...(await page.follow("failure")));
   page.assertFinished();
 

@@ -6,6 +6,7 @@
 // A further procedure of a page has its own name in place of "recipe". It may also name nodes: "on n2".
 
 import assert from "node:assert/strict";
+import { dirname } from "node:path";
 import type { Checkup, NodeFinding } from "../../runtime/client/diagnostics/doctor.ts";
 import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
@@ -98,11 +99,13 @@ function isOfMissingControlGroup({ topic, command }: NodeFinding): boolean {
   return topic === "limits" && command === "systemctl status systole";
 }
 
+type Run = (script: string) => Promise<CommandResult>;
+
 /**
- * The manual's promise for a cluster whose recipe stands: the verdict is `survives`, and no command warns. It waits for
- * that, because checks may be pending. `run` runs a script on a member.
+ * The manual's promise for a cluster that follows a recipe: the verdict is `survives`, and no command warns. It waits
+ * for that, because checks may be pending. `run` runs a script on a member.
  */
-export async function assertHealthy(run: (script: string) => Promise<CommandResult>): Promise<void> {
+export async function assertHealthy(run: Run): Promise<void> {
   // As the manual asks after a fence device is added. The nodes would read it only after a minute.
   await run("systole fencing");
 
@@ -110,21 +113,41 @@ export async function assertHealthy(run: (script: string) => Promise<CommandResu
     async () => {
       const { findings, readiness }: Checkup = JSON.parse((await run("systole doctor --json")).out);
       const doctor = await run("systole doctor");
+      const whatIf = await run("systole what-if");
       const check = await run("systole status --check");
+      const output = [doctor.out, whatIf.out, check.out].join("\n");
 
       const seen = {
         verdict: readiness?.verdict,
-        exitCodes: [doctor.code, check.code],
+        exitCodes: [doctor.code, whatIf.code, check.code],
         problems: findings.filter((finding) => !isOfMissingControlGroup(finding)),
-        warnings: doctor.out.match(/^Warning:.*/gm) ?? [],
+        warnings: output.match(/^(Warning|Fault):.*/gm) ?? [],
       };
-      const exitCodes = [findings.some(isOfMissingControlGroup) ? 1 : 0, 0];
-      assert.deepEqual(seen, { verdict: "survives", exitCodes, problems: [], warnings: [] }, doctor.out + check.out);
+      const exitCodes = [findings.some(isOfMissingControlGroup) ? 1 : 0, 0, 0];
+      assert.deepEqual(seen, { verdict: "survives", exitCodes, problems: [], warnings: [] }, output);
       return true;
     },
     "a healthy cluster",
-    { timeoutMs: 15_000 },
+    { timeoutMs: 30_000 },
   );
+}
+
+/**
+ * The same for a real site, whose node has stray files beside the service's configuration, and a setting of its own in
+ * it. Give it the active node: what only a standby has cannot be missing.
+ */
+export async function assertHealthyWhenUntidy(run: Run, resource: string, file: string, setting: string) {
+  const edit = await run(`for file in ${file} ${dirname(file)}/conf.d/*.conf; do
+    cp -p $file $file.2026-01-02; cp -p $file $file~; echo 'Ask before you edit this.' > $(dirname $file)/NOTES.txt
+  done
+  echo '${setting}' >> ${file}`);
+  assert.equal(edit.code, 0, edit.err);
+
+  await eventually(
+    async () => (await run(`systole compare ${resource}`)).out.includes(`difference: ${file} differs`),
+    "the comparison sees the setting",
+  );
+  await assertHealthy(run);
 }
 
 /** Follows a recipe, whose commands must not warn, and asserts that the cluster is healthy then. */

@@ -74,7 +74,7 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
   const down = isBusy ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
   const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
-  const caveat = isPartlyChecked ? ["The resources inside bundles are not checked in advance."] : [];
+  const caveat = isPartlyChecked ? ["Some starts cannot be checked in advance."] : [];
   const uncovered = outageCaveats(predicted.losses.flatMap(({ warnings }) => warnings));
   const distinct = [...new Map(faults.map((fault) => [fault.text, fault])).values()];
   return {

@@ -26,7 +26,6 @@ export interface RiskyStart {
   /** `unchecked`: by design no preflight can tell, so waiting would not either. */
   readonly state: "not-ready" | "unknown" | "unchecked";
   readonly reason: string;
-  readonly isInReplica?: boolean;
   /** It fails, and all that follows from that is known. */
   readonly isContained?: boolean;
 }
@@ -73,7 +72,7 @@ export function startRisk(
 
   if (isProven(cib, moment, primitive.id, node)) return undefined;
   if (remoteNodes(cib).get(node)?.kind === "bundle")
-    return { action, service, node, state: "unchecked", reason: IN_REPLICA, isInReplica: true };
+    return { action, service, node, state: "unchecked", reason: IN_REPLICA };
   return { action, service, node, state: result.needsStart ? "unchecked" : "unknown", reason: result.reason };
 }
 
@@ -101,14 +100,9 @@ function findingsOf(starts: readonly RiskyStart[]): Finding[] {
   const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);
-    return group.slice(0, 1).map(({ state, node, reason, isContained, isInReplica }) => {
-      if (isInReplica)
-        return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
+    return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
       if (state === "unchecked")
-        return {
-          code: "preflight-limited",
-          text: `Only a drill can prove that ${names} can start on ${node}. ${reason}`,
-        };
+        return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
       if (state === "unknown")
         return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
       const delay = isContained ? ", which delays the recovery" : "";

@@ -21,6 +21,8 @@ export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
 
+/** A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service. */
+const preflightParams = { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) };
 const lack = {
   cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "local"])),
   path: Type.Optional(value),
@@ -117,16 +119,9 @@ const METHODS = {
   },
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
-  preflight: {
-    // A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service.
-    // One of 0.3.0 refuses `isDetailed`. Without it, the result has only the members that 0.3.0 accepts.
-    params: {
-      ...preflightRequest,
-      isRunning: Type.Optional(Type.Boolean()),
-      isDetailed: Type.Optional(Type.Boolean()),
-    },
-    result: { ...preflightResponse, result: detailedPreflightSchema },
-  },
+  /** Its result has no details, which an owner of 0.3.0 would reject. */
+  preflight: { params: preflightParams, result: preflightResponse },
+  "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
   /** Its result has no details, which an owner of 0.3.0 would reject. */
   survey: SURVEY,

@@ -4,7 +4,6 @@
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import type { PreflightFinding } from "../../../model/records/preflight/suppliers.ts";
-import { UnansweredError } from "../../../node/remote/link.ts";
 import type { CheckedNode } from "../../../node/remote/links.ts";
 import { resourcesAllowedOn } from "../../../node/remote/placement.ts";
 import { errorText } from "../../../os/errors.ts";
@@ -37,10 +36,8 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
 
     // A daemon of 0.3.0 refuses the first request.
     return await link
-      .request("preflight", { ...call, isDetailed: true }, CHECK_TIMEOUT_MS)
-      .catch((error: unknown) =>
-        error instanceof UnansweredError ? Promise.reject(error) : link.request("preflight", call, CHECK_TIMEOUT_MS),
-      )
+      .request("detailed-preflight", call, CHECK_TIMEOUT_MS)
+      .catch(() => link.request("preflight", call, CHECK_TIMEOUT_MS))
       .catch((error: unknown) => unknown(errorText(error)));
   };
 

@@ -1,6 +1,7 @@
 // Output of `systole what-if`: a line for each node, or the details of one.
 
 import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
+import { UNCHECKED } from "../../../advice/forecast/starts.ts";
 import {
   type Downtime,
   type Effect,
@@ -38,7 +39,7 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
   const { losses, offlineNodes, alreadyDown, missingFiles = [], restartFaults = [] } = report;
   const remarks = [
     ...[...restartFaults, ...missingFiles].map(({ text }) => `Fault: ${text}`),
-    ...new Set(losses.flatMap(({ warnings }) => warnings.map(({ text }) => `Warning: ${text}`))),
+    ...new Set(losses.flatMap(({ warnings }) => warnings.map(warningText))),
     ...(offlineNodes.length === 0 ? [] : [`Offline already: ${offlineNodes.join(", ")}.`]),
     ...(alreadyDown.length === 0 ? [] : [`Down already, and not counted: ${someNames(alreadyDown)}.`]),
     ...report.notes.map(({ text }) => text),
@@ -51,6 +52,11 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
     remarks.flatMap((text) => wrap(text, "", screen)),
   ];
   return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
+}
+
+/** A start that cannot be checked needs no repair. */
+function warningText({ code, text }: NodeLoss["warnings"][number]): string {
+  return `${code === UNCHECKED ? "Note" : "Warning"}: ${text}`;
 }
 
 function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {

@@ -32,7 +32,7 @@ test("a limit of the check is no doubt, and a proof settles a doubt but no defec
     return [verdict, effects[0]?.basis ?? "none", ...[...doubts, ...warnings].map(({ code }) => code)].join(" ");
   };
 
-  assert.equal(judged(LIMIT), "survives none preflight-limited");
+  assert.equal(judged(LIMIT), "survives none preflight-unavailable");
   assert.equal(judged(LIMIT, "n2"), "survives proven");
   assert.equal(judged(DOUBT), "unknown none preflight-unknown");
   assert.equal(judged(DOUBT, "n2"), "survives proven");
