@@ -87,6 +87,22 @@
           register: result
           changed_when: *changed
 
+        - name: Add the watchdog
+          when: &uses_watchdog nodes | length > 2
+          ansible.builtin.command: systole {{ item }} --json
+          loop:
+            - property set stonith-watchdog-timeout {{ watchdog_timeout | default('15s') }}
+            - fence-device create watchdog watchdog --if-missing
+          register: result
+          changed_when: *changed
+
+        - name: Try the BMC first, then the watchdog
+          when: *uses_watchdog
+          ansible.builtin.command: systole fence level add {{ item | join(' ') }} --if-missing --json
+          loop: "{{ nodes | product(['1 bmc', '2 watchdog']) | list }}"
+          register: result
+          changed_when: *changed
+
         - name: Check that every node can be fenced
           ansible.builtin.command: systole fencing
           changed_when: false

@@ -96,7 +96,8 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
 test("the recipe of http-check, after a server that listens on its virtual IP", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   const n1 = cluster.node("n1");
-  const configure = "echo 'server { listen 192.0.2.10:8080; }' > /etc/nginx/conf.d/site.conf";
+  const configure = `apt-get install -y nginx-light
+    echo 'server { listen 192.0.2.10:8080; }' > /etc/nginx/conf.d/site.conf`;
   for (const node of cluster.nodes) await cluster.sh(node, configure);
   await cluster.sh(n1, "systole resource create ip ip-address --param address=192.0.2.10/24 --group reports");
   await cluster.sh(n1, "systole resource create server nginx --group reports");

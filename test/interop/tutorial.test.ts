@@ -1,5 +1,6 @@
 // Runs docs/tutorial.md on three machines in namespaces, with simulated BMCs.
-// The package is not installed, and no systemd runs. The BMCs record their commands, but do not cut any power.
+// The package is not installed, and no systemd runs. The BMCs record their commands, but do not cut any power,
+// and the watchdogs reset nothing.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -52,9 +53,21 @@ async function startBmcs(t: TestContext, cluster: Cluster): Promise<(node: strin
       .join("");
 }
 
-/** Fills in the BMCs' addresses. */
+/** Each machine has its own /run. */
+const WATCHDOG = "/run/watchdog";
+const WATCHDOG_FLAGS = `--set watchdog.device=${WATCHDOG}`;
+
+async function startWatchdogs(cluster: Cluster): Promise<void> {
+  for (const node of cluster.nodes)
+    await cluster.sh(node, `mkfifo ${WATCHDOG}; setsid -f cat <>${WATCHDOG} >/dev/null 2>&1`);
+}
+
+/** Fills in the BMCs' addresses and the watchdog, whose timeout must allow for the lab's detection timeout. */
 function adapt(script: string): string {
-  return script.replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1");
+  return script
+    .replace(/192\.0\.2\.(10[123])/g, "127.0.0.$1")
+    .replace(/cluster (init|join) \S+/, `$& ${WATCHDOG_FLAGS}`)
+    .replace("systole fence-device create watchdog", "systole property set stonith-watchdog-timeout 60s; $&");
 }
 
 /** Runs a script with the host name of that machine and the default control socket. */
@@ -67,13 +80,19 @@ function runOn(cluster: Cluster, machine: string, script: string): Promise<strin
   return cluster.sh(node, `${environment} unshare --uts bash -euo pipefail -c ${quoted}`);
 }
 
+/** Like `runOn`, for a script that may fail. */
+function runner(cluster: Cluster, machine: string) {
+  return (script: string) => cluster.attempt(cluster.node(machine), `unset SYSTOLE_SOCKET; ${script}`);
+}
+
 test("the tutorial leads from empty machines to a failover that a client sees", { skip }, async (t) => {
   const machines = await recipeMachines(t);
   const bmcLog = await startBmcs(t, machines);
+  await startWatchdogs(machines);
   const page = new Walkthrough("docs/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
 
   const responses = await page.follow("tutorial");
-  const onN2 = (script: string) => machines.attempt(machines.node("n2"), `unset SYSTOLE_SOCKET; ${script}`);
+  const onN2 = runner(machines, "n2");
   await assertHealthy(onN2);
   await assertHealthyWhenUntidy(onN2, "web-server", "/etc/nginx/nginx.conf", "worker_rlimit_nofile 2048;");
 
@@ -107,9 +126,13 @@ test("the playbook builds the tutorial's cluster, and its second run changes not
 }, async (t) => {
   const machines = await recipeMachines(t);
   await startBmcs(t, machines);
+  await startWatchdogs(machines);
+  for (const node of machines.nodes) await machines.sh(node, "apt-get install -y nginx-light");
   const variables = {
     bmc_password: "my-password",
     init_flags: PATIENT,
+    watchdog_timeout: "60s",
+    machine: `--node {{ inventory_hostname }} --address {{ address }} ${WATCHDOG_FLAGS}`,
     ansible_remote_tmp: join(machines.directory, "ansible"),
   };
   const flags = `-i ${writeInventory(machines)} -c local --skip-tags packages -e '${JSON.stringify(variables)}'`;
@@ -120,10 +143,11 @@ test("the playbook builds the tutorial's cluster, and its second run changes not
   const state = () =>
     runOn(machines, "n1", "systole cib history --json; sha256sum /etc/systole/{node.json,cluster.key}");
 
-  assert.deepEqual(await play(), [6, 2, 2]);
+  assert.deepEqual(await play(), [8, 2, 2]);
   const before = await state();
 
   assert.deepEqual(await play(), [0, 0, 0]);
   assert.equal(await state(), before);
   assert.match(await machines.sh("client", "curl -s http://192.0.2.10/"), /^Served by /);
+  await assertHealthy(runner(machines, "n1"));
 });

@@ -31,8 +31,9 @@ export async function recipeMachines(
   // A test machine may refuse real-time priority.
   const settings = { warnWithoutPriority: false, ...config };
   const cluster = await Cluster.create(scope, { nodes, networks: true, machines, config: settings });
-  // The packages are installed already, and no systemd runs.
-  for (const name of ["apt-get", "systemctl"]) cluster.addProgram(name, "");
+  // The packages are installed already, and no systemd runs. That of nginx would start it, which creates its directories.
+  cluster.addProgram("apt-get", 'case "$*" in *nginx*) /usr/sbin/nginx -t -q ;; esac');
+  cluster.addProgram("systemctl", "");
   return cluster;
 }
 
