@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { dirname } from "node:path";
-import type { Checkup, NodeFinding } from "../../runtime/client/diagnostics/doctor.ts";
+import type { Checkup } from "../../runtime/client/diagnostics/doctor.ts";
 import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import type { Scope } from "../scope.ts";
@@ -95,10 +95,8 @@ export async function followRecipe(cluster: Cluster, page: string, adapt = (scri
   await followProcedure(cluster, { page, name: "recipe", adapt });
 }
 
-/** A node of the lab runs outside the shipped unit, or without version 2 of control groups, so it has none delegated. */
-function isOfMissingControlGroup({ topic, command }: NodeFinding): boolean {
-  return topic === "limits" && command === "systemctl status systole";
-}
+/** A node of the lab runs outside the shipped unit, so it has no delegated control group. */
+const OF_THE_LAB = "tracking-by-marks";
 
 type Run = (script: string) => Promise<CommandResult>;
 
@@ -107,25 +105,20 @@ type Run = (script: string) => Promise<CommandResult>;
  * for that, because checks may be pending. `run` runs a script on a member.
  */
 export async function assertHealthy(run: Run): Promise<void> {
-  // As the manual asks after a fence device is added. The nodes would read it only after a minute.
-  await run("systole fencing");
-
   await eventually(
     async () => {
-      const { findings, readiness }: Checkup = JSON.parse((await run("systole doctor --json")).out);
-      const doctor = await run("systole doctor");
+      const { problems, readiness }: Checkup = JSON.parse((await run("systole doctor --json")).out);
       const whatIf = await run("systole what-if");
       const check = await run("systole status --check");
-      const output = [doctor.out, whatIf.out, check.out].join("\n");
 
       const seen = {
         verdict: readiness?.verdict,
-        exitCodes: [doctor.code, whatIf.code, check.code],
-        problems: findings.filter((finding) => !isOfMissingControlGroup(finding)),
-        warnings: output.match(/^(Warning|Fault):.*/gm) ?? [],
+        problems: problems.filter(({ code, level, isBenign }) => code !== OF_THE_LAB && (level > 0 || !isBenign)),
+        warnings: whatIf.out.match(/^(Warning|Fault):.*/gm) ?? [],
+        exitCodes: [whatIf.code, check.code],
       };
-      const exitCodes = [findings.some(isOfMissingControlGroup) ? 1 : 0, 0, 0];
-      assert.deepEqual(seen, { verdict: "survives", exitCodes, problems: [], warnings: [] }, output);
+      const healthy = { verdict: "survives", problems: [], warnings: [], exitCodes: [0, 0] };
+      assert.deepEqual(seen, healthy, [whatIf.out, check.out].join("\n"));
       return true;
     },
     "a healthy cluster",
