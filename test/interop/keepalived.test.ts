@@ -78,7 +78,14 @@ async function followSteps(cluster: Cluster, manager: string): Promise<void> {
 }
 
 test("an imported keepalived.conf places the address as keepalived does, and fails over", { skip }, async (t) => {
-  const cluster = await Cluster.create(t, { nodes: 2, networks: true, machines: overlayMachines, losesNodes: true });
+  const config = { warnWithoutPriority: false };
+  const cluster = await Cluster.create(t, {
+    nodes: 2,
+    networks: true,
+    machines: overlayMachines,
+    losesNodes: true,
+    config,
+  });
   const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
   writeFileSync(join(cluster.directory, "keepalived-n1.conf"), configurationFile(110));
   writeFileSync(join(cluster.directory, "keepalived-n2.conf"), configurationFile(100));
