@@ -13,7 +13,8 @@ const skip = releaseMissing(LATEST_RELEASE);
 
 /** Its agent has no preflight, so only a start can tell. */
 const CHECK = `<primitive id="check" class="ocf" provider="systole" type="script-check">
-<instance_attributes id="check-params"><nvpair id="check-command" name="command" value="true"/></instance_attributes></primitive>`;
+<instance_attributes id="check-params"><nvpair id="check-command" name="command" value="true"/>
+<nvpair id="check-attribute" name="attribute" value="up"/></instance_attributes></primitive>`;
 const AT_N1 = '<rsc_location id="at" rsc="check" node="n1" score="100"/>';
 
 /** Whether the result of the daemon's check has `needsStart`. */
@@ -32,6 +33,7 @@ async function hasDetails(t: TestContext, owner: string, daemon: string): Promis
     assert.match(found.reason ?? "", /script-check/);
     return found;
   }, "the result names the agent");
+  assert.equal(result.state, "unknown");
   return "needsStart" in result;
 }
 
