@@ -19,6 +19,7 @@ import {
   configuration,
   PROGRAM,
 } from "./cluster.ts";
+import { POWER_MARKER } from "./machine.ts";
 import { hostMachines, overlayMachines } from "./machines/overlay.ts";
 
 /** Overlay machines without a running node. */
@@ -57,6 +58,12 @@ export async function recipeCluster(
 export async function recipeHosts(scope: Scope, setUp = ""): Promise<Cluster> {
   const cluster = await recipeMachines(scope, 2, { quorum: { twoNode: true } }, hostMachines);
   for (const node of cluster.nodes) await cluster.sh(node, setUp);
+
+  // The fence device cannot see into the peer, so it reads the power of a stand-in that ends with the peer.
+  for (const node of cluster.nodes)
+    for (const peer of cluster.nodes.filter((other) => other !== node))
+      await cluster.sh(node, `${POWER_MARKER}=${peer.directory} setsid -f sleep infinity </dev/null >/dev/null 2>&1`);
+
   await cluster.startAll();
   await cluster.give(cluster.node("n1"), configuration(cluster, { resources: "" }));
   return cluster;

@@ -195,8 +195,14 @@ function parseResults(text: string | undefined): NodeResults | undefined {
   for (const { state, reason, isContained, needsStart, resources } of parsed["results"].filter(isRecord)) {
     const isProblem = (state === "ready" || state === "not-ready" || state === "unknown") && typeof reason === "string";
     if (typeof resources !== "string" || !(isProblem || state === "ready")) continue;
-    const outlook = { ...(isContained === true && { isContained }), ...(needsStart === true && { needsStart }) };
-    const result: Preflight = isProblem ? { state, reason: oneLine(reason), ...outlook } : { state: "ready" };
+    const result: Preflight = isProblem
+      ? {
+          state,
+          reason: oneLine(reason),
+          ...(isContained === true && { isContained }),
+          ...(needsStart === true && { needsStart }),
+        }
+      : { state: "ready" };
     for (const fingerprint of resources.split(" ")) byFingerprint.set(fingerprint, result);
   }
   const surveys = isRecord(parsed["surveys"]) ? parsed["surveys"] : undefined;
