@@ -1,8 +1,6 @@
 // Verifies a CIB without a cluster: its findings, and with the means of this machine what a node would check.
 
 import { configurationFindings, type Finding } from "../../advice/checks/configuration/list.ts";
-import { type Exists, missingPrograms } from "../../advice/checks/configuration/programs.ts";
-import { localTimeoutProblems } from "../../advice/checks/configuration/watchdog-timeout.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { capacityProblems } from "../../model/capacity.ts";
 import { lastWritten } from "../../model/cib/moment.ts";
@@ -11,14 +9,15 @@ import type { Problem } from "../../model/validate/problem.ts";
 import { sizeProblem } from "../../model/validate/size.ts";
 import { AGENT_DIRECTORIES, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import { bundledManifest, checkUse, InstalledFenceAgents, OcfAgents } from "../../plugin-host/describing.ts";
-import { votersText } from "../../services/controller/voters.ts";
 import { uncarriedProblems } from "./carried-state.ts";
+import { type Exists, missingPrograms } from "./programs.ts";
+import { localTimeoutProblems } from "./watchdog-timeout.ts";
 
 /** All are warnings: the nodes may have what this machine lacks, and their quorum settings are not in the CIB. */
 export function environmentProblems(cib: Element, exists?: Exists): Problem[] {
   const configuration = childNamed(cib, "configuration");
   if (configuration === undefined) return [];
-  return [...quorumProblemsOfFile(configuration, votersText(cib) !== undefined), ...missingPrograms(cib, exists)];
+  return [...quorumProblemsOfFile(configuration), ...missingPrograms(cib, exists)];
 }
 
 export async function verifyCib(cib: Element): Promise<Finding[]> {
@@ -26,7 +25,7 @@ export async function verifyCib(cib: Element): Promise<Finding[]> {
   if (tooLarge !== undefined) return [tooLarge];
 
   return [
-    ...(await configurationFindings(cib, lastWritten(cib))),
+    ...(await configurationFindings(cib, lastWritten(cib), "all", Date.now())),
     ...capacityProblems(cib),
     ...(await unusable(cib)),
     ...environmentProblems(cib),
