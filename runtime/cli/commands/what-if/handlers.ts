@@ -22,6 +22,9 @@ export interface WhatIfFlags extends SessionOptions {
 
 const SOURCES = { recorded: "recorded", configured: "configured", none: "nothing is recorded" } as const;
 
+/** The codes of the warnings that need no repair. They are printed as notes. */
+const BY_DESIGN = [UNCHECKED, "asynchronous"];
+
 const VERDICTS = {
   survives: { word: "survived", tone: "good" },
   fails: { word: "NOT SURVIVED", tone: "bad" },
@@ -54,9 +57,8 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
   return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
 }
 
-/** A start that cannot be checked needs no repair. */
 function warningText({ code, text }: NodeLoss["warnings"][number]): string {
-  return `${code === UNCHECKED ? "Note" : "Warning"}: ${text}`;
+  return `${BY_DESIGN.includes(code) ? "Note" : "Warning"}: ${text}`;
 }
 
 function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {
