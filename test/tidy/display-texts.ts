@@ -44,7 +44,6 @@ const EXCEPTIONS = {
   "plugin-host/calls/obstacles.ts": 1,
   // Whether one text quotes another, whatever their words.
   "advice/status/status-filter.ts": 1,
-  "cli/render/status.ts": 1,
   "plugin-host/capabilities/daemons.ts": 1,
   "plugin-host/sandbox/guest/error-log.ts": 1,
 };
@@ -103,5 +102,15 @@ test("no code matches a text that is meant for people", () => {
   assert.deepEqual(
     FOREIGN.filter((path) => !found.has(path)),
     [],
+  );
+});
+
+test("one type describes what is wrong with a cluster", () => {
+  const declaring = sources.filter(
+    ({ path, text }) => path.startsWith("runtime/") && /^(export )?(interface|type) (Problem|Finding)\b/m.test(text),
+  );
+  assert.deepEqual(
+    declaring.map(({ path }) => path),
+    ["runtime/model/status/problem-schema.ts"],
   );
 });

@@ -29,13 +29,14 @@ import {
   scoreEdits,
   vetoDoubts,
 } from "./candidates.ts";
+import { Causes } from "./causes.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
-import { playFailover, type Situation, scheduleOptions } from "./failover.ts";
+import { canAct, playFailover, type Situation, scheduleOptions } from "./failover.ts";
 import { type FenceInput, fenceProspect } from "./fencing.ts";
 import { withoutIdleHistory } from "./lean-cib.ts";
 import { connectedRemotes, fencedRemotes } from "./remote-nodes.ts";
-import { readServices, type Service } from "./services.ts";
+import { readServices, type Service, servicesWithoutPrimary } from "./services.ts";
 import { startDoubts, startWarnings, unreadyReason } from "./starts.ts";
 import { type LostNode, membersOf, survivorsOf } from "./survivors.ts";
 import { chainTo, layOut } from "./timeline.ts";
@@ -43,10 +44,12 @@ import {
   type Downtime,
   type Effect,
   type EffectKind,
-  type Finding,
+  type FailureCause,
+  isFailure,
   isOutage,
   type NodeLoss,
   overallVerdict,
+  type Remark,
   type WhatIfReport,
 } from "./types.ts";
 import { effectText, estimate, lossSummary, reportSummary, someNames } from "./wording.ts";
@@ -63,6 +66,8 @@ export interface Snapshot extends Omit<FenceInput, "moment"> {
 
 interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
+  readonly causes: Causes;
+  readonly withoutPrimary: readonly string[];
   readonly data: LocalData;
   readonly files: Comparisons;
   readonly evidence: Evidence;
@@ -76,10 +81,11 @@ interface Baseline extends Situation {
 }
 
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
+const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "planned", "configuration"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
 
-const LATE: Finding = { code: "checks-late", text: LATE_RENEWAL };
-const BUSY: Finding = {
+const LATE: Remark = { code: "checks-late", text: LATE_RENEWAL };
+const BUSY: Remark = {
   code: "busy",
   text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
 };
@@ -104,17 +110,18 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
 
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
+  const durations = new Durations(report, input.moment, snapshot.events);
+  const situation = { ...input, leanCib: withoutIdleHistory(report.cib, cluster), cluster, services, durations };
+  const replicated = replicatedServices(report.cib, services.values(), members);
   const baseline: Baseline = {
-    ...input,
-    leanCib: withoutIdleHistory(report.cib, cluster),
-    cluster,
-    services,
+    ...situation,
     unfenced,
     isBusy: graph.synapses.some(
       ({ action }) => isFence(action) || (action.kind === "resource" && CHANGING.has(action.operation)),
     ),
-    durations: new Durations(report, input.moment, snapshot.events),
-    replicated: replicatedServices(report.cib, services.values(), members),
+    replicated,
+    causes: new Causes(situation, replicated),
+    withoutPrimary: servicesWithoutPrimary(services, cluster),
     data: new LocalData(report.cib, input.moment),
     files,
     evidence: yield* evidenceOf(report.cib, input.moment, comparisons),
@@ -127,17 +134,21 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
     if (hasTime()) losses.push(yield* predictLoss(baseline, node));
   }
 
+  const byDesign = losses.flatMap(({ effects }) => effects.filter(({ isByDesign }) => isByDesign));
+  const pinned = [...new Set(byDesign.map(({ resource }) => resource))];
+
   return {
     epochMs: report.epochMs,
     verdict: overallVerdict(losses),
     isSurvived: losses.every(({ isSurvived }) => isSurvived),
-    summary: reportSummary(losses),
+    summary: reportSummary(losses, pinned),
     losses,
     offlineNodes: [
       ...report.nodes.filter((node) => !members.includes(node)),
       ...fencedRemotes(report.cib).filter(({ name }) => !isConnected(report.cib, name)),
     ].map(({ name }) => name),
     alreadyDown: yield* servicesKnownDown(baseline),
+    pinned,
     notes: [...notesOf(baseline), ...(snapshot.isRenewalLate && comparisons.length > 0 ? [LATE] : [])],
     evidence: baseline.evidence,
     missingFiles: fileFaults(comparisons),
@@ -167,11 +178,10 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const { report, replicated } = baseline;
   const survivors = survivorsOf(baseline, node);
   const fence = fenceProspect(baseline, node, survivors);
-  const { code } = fence.outlook;
-  const canAct = survivors.standing.quorate && (code === "ready" || (code === "disabled" && !survivors.needsFence));
-  const blockers = canAct ? baseline.unfenced.filter((name) => name !== node.name) : [];
+  const isAble = canAct(survivors, fence.outlook.code);
+  const blockers = isAble ? baseline.unfenced.filter((name) => name !== node.name) : [];
   const blockage = blockers.length === 0 ? undefined : `fencing of ${someNames(blockers)} keeps failing`;
-  const canRecover = canAct && blockage === undefined;
+  const canRecover = isAble && blockage === undefined;
 
   const orphaned = replicated.filter(({ primary }) => primary === node.name);
   const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
@@ -183,7 +193,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     .map((change) => withStall(replicated, change))
     .sort((one, other) => SEVERITY.indexOf(one.kind) - SEVERITY.indexOf(other.kind));
 
-  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Finding[] => {
+  const reasonsOf = ({ service: { id }, kind }: ServiceChange): readonly Remark[] => {
     if (kind === "stalled") return [{ code: "no-standby", text: "too few replicas are left to confirm them" }];
     if (blockage !== undefined) return [{ code: "not-fenced", text: blockage }];
     if (!canRecover) return [paralysis(survivors.outlook.code, node.name)];
@@ -192,33 +202,37 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     const refusal = orphaned.filter(({ service }) => service.id === id).map(refusalOf)[0];
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
-  const effects = changes.map((change) => ({
-    ...effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []),
-    ...given({ basis: basisOf(baseline, change) }),
-  }));
+  const causes = yield* baseline.causes.ofOutages(node, canRecover ? changes.filter(isOutage) : []);
+  const effects = changes.map((change) => {
+    const effect = effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []);
+    const isByDesign = causes.get(effect.resource) === "configuration" && lacksPlace(effect);
+    return { ...effect, ...given({ basis: basisOf(baseline, change) }), ...(isByDesign && { isByDesign }) };
+  });
 
+  // A busy cluster may be about to promote.
+  const withoutPrimary = baseline.isBusy ? [] : baseline.withoutPrimary;
+  const isImpaired = !report.standing.quorate || blockage !== undefined;
+  const cause = worstCause([
+    ...(isImpaired || withoutPrimary.length > 0 ? ["outage" as const] : []),
+    ...(isImpaired || canRecover ? [] : [baseline.causes.ofParalysis(node)]),
+    ...effects.filter(isFailure).flatMap(({ resource }) => causes.get(resource) ?? []),
+  ]);
+
+  const isQuorumUnknown = survivors.outlook.code === "unknown";
+  const isSurvived = cause === undefined || (isQuorumUnknown && !survivors.standing.quorate);
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
-  const isSurvived = canRecover && !effects.some(isOutage);
-  const doubts = isSurvived
-    ? [
-        ...(baseline.isBusy ? [BUSY] : []),
-        ...dataDoubts(baseline.data, changes),
-        ...changes.flatMap((change) => targetDoubts(baseline, change)),
-        ...survivors.doubts,
-        ...fence.doubts,
-        ...startDoubts(failover),
-        ...replicationDoubts(replicated, changes, node.name),
-        ...vetoDoubts(report.cib, changes),
-      ]
-    : [];
-  const isKnown = doubts.length === 0 && survivors.outlook.code !== "unknown";
+  const summary = lossSummary(outlooks, canRecover, blockage, withoutPrimary);
+  const ofRecovery = [...survivors.doubts, ...fence.doubts, ...startDoubts(failover)];
+  const doubts = isSurvived ? doubtsOf(baseline, node, changes, ofRecovery) : [];
+  const isSure = doubts.length === 0 && !isQuorumUnknown;
 
   return {
     node: node.name,
-    verdict: isKnown ? (isSurvived ? "survives" : "fails") : "unknown",
+    verdict: isSurvived ? (isSure ? "survives" : "unknown") : "fails",
+    ...(!isSurvived && given({ cause })),
     isSurvived,
-    doubts: [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()],
-    summary: [lossSummary(outlooks, canRecover, blockage), ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
+    doubts,
+    summary: [summary, ...doubts.slice(0, 1).map(({ text }) => text)].join(" "),
     ...outlooks,
     ...given({ downtime: longestDowntime(changes) }),
     warnings: [
@@ -229,6 +243,33 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
       ...caused.filter(endsDisabled).map(disabledWarning),
     ],
   };
+}
+
+/** Hanging writes and a lack of capacity count for the verdict, even if the configuration alone causes them. */
+function lacksPlace({ kind, reasons }: Effect): boolean {
+  return kind !== "stalled" && !reasons.some(({ code }) => code === "utilization");
+}
+
+function worstCause(causes: readonly FailureCause[]): FailureCause | undefined {
+  return CAUSE_PRECEDENCE.find((cause) => causes.includes(cause));
+}
+
+function doubtsOf(
+  baseline: Baseline,
+  lost: LostNode,
+  changes: readonly ServiceChange[],
+  ofRecovery: readonly Remark[],
+): Remark[] {
+  const recovered = changes.filter((change) => !isOutage(change));
+  const doubts = [
+    ...(baseline.isBusy ? [BUSY] : []),
+    ...dataDoubts(baseline.data, recovered),
+    ...recovered.flatMap((change) => targetDoubts(baseline, change)),
+    ...ofRecovery,
+    ...replicationDoubts(baseline.replicated, recovered, lost.name),
+    ...vetoDoubts(baseline.report.cib, recovered),
+  ];
+  return [...new Map(doubts.map((doubt) => [doubt.text, doubt])).values()];
 }
 
 /** Whether the same, or an outage, would happen without the loss. */
@@ -244,7 +285,7 @@ function endsDisabled(change: ServiceChange): boolean {
   return change.service.wanted === "stopped" && isOutage(change);
 }
 
-function disabledWarning({ service: { id }, from }: ServiceChange): Finding {
+function disabledWarning({ service: { id }, from }: ServiceChange): Remark {
   const text = `${id} is disabled, but still runs on ${someNames(from)}. It would stop there, and stay stopped.`;
   return { code: "disabled-but-running", text };
 }
@@ -263,7 +304,7 @@ function replicationDoubts(replicated: readonly Replicated[], changes: readonly 
 }
 
 /** Not an outage: the service starts, and something outside the cluster may copy its data. */
-function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding[] {
+function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Remark[] {
   return changes
     .filter(({ kind, service }) => kind === (service.promoted.size > 0 ? "promoted" : "moved"))
     .flatMap(({ service, from, to }) =>
@@ -273,7 +314,7 @@ function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Finding
 }
 
 /** Not an outage either: only a start would tell whether the service needs a missing file, or fails again. */
-function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Finding[] {
+function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Remark[] {
   // The remaining instances of a plain clone take over the work of the lost one.
   const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
   const nodes = kind === "restarted" ? from : [...to, ...remaining];
@@ -298,12 +339,12 @@ function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
     : undefined;
 }
 
-function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Finding {
+function paralysis(quorum: NodeLoss["quorum"]["code"], lost: string): Remark {
   if (quorum === "kept") return { code: "not-fenced", text: `${lost} cannot be fenced` };
   return { code: "no-quorum", text: quorum === "last-node" ? "no node is left" : "the other nodes have no quorum" };
 }
 
-function effectOf(change: ServiceChange, lost: string, reasons: readonly Finding[]): Effect {
+function effectOf(change: ServiceChange, lost: string, reasons: readonly Remark[]): Effect {
   const { service, kind, from, to, interruption } = change;
   const downtime =
     interruption && estimate(interruption.end.endMs - interruption.sinceMs, interruption.end.isLowerBound);
@@ -323,7 +364,7 @@ function longestDowntime(changes: readonly ServiceChange[]): Downtime | undefine
   return { ...estimate(longest.durationMs, isLowerBound), resource: longest.service.id, steps: chainTo(longest.end) };
 }
 
-function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Finding[] {
+function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly ServiceChange[]): Remark[] {
   return orphaned
     .filter(
       ({ service, failover }) =>
@@ -335,8 +376,8 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
     }));
 }
 
-function notesOf({ report, board, isBusy, cluster }: Baseline): Finding[] {
-  const notes: Finding[] = isBusy ? [BUSY] : [];
+function notesOf({ report, board, isBusy, cluster }: Baseline): Remark[] {
+  const notes: Remark[] = isBusy ? [BUSY] : [];
   if (board === undefined && cluster.canFence)
     notes.push({
       code: "devices-unread",
@@ -365,7 +406,7 @@ function attributesUsedIn(part: Element | undefined): string[] {
  * Selects from the scheduler's explanation why a service does not come back.
  * `instances`: those of one service. The loss itself is no news, so it is left out.
  */
-function outageReasons(instances: readonly InstanceExplanation[], lost: string): Finding[] {
+function outageReasons(instances: readonly InstanceExplanation[], lost: string): Remark[] {
   const relevant = (reasons: readonly Reason[]): Reason[] =>
     mergedReasons(reasons.filter(({ code, node }) => node !== lost || !ABSENCE.has(code)));
   const sentence = ({ text, because = [] }: Reason): string => {
@@ -374,8 +415,8 @@ function outageReasons(instances: readonly InstanceExplanation[], lost: string):
   };
   const placed = instances.filter(({ node }) => node !== undefined);
   const all = (placed.length > 0 ? placed : instances).flatMap(obstacles);
-  const findings = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
-  const list = [...findings].map(([text, code]) => ({ code, text }));
+  const remarks = new Map(relevant(all).map((reason) => [sentence(reason), reason.code]));
+  const list = [...remarks].map(([text, code]) => ({ code, text }));
   if (list.length === 0) return [{ code: "no-node", text: "no other node may run it" }];
   if (list.length <= MAX_REASONS) return list;
   return [...list.slice(0, MAX_REASONS - 1), { code: "more", text: `${list.length - MAX_REASONS + 1} more reasons` }];

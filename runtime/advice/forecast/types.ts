@@ -1,15 +1,16 @@
 // The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
 
 import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
+import type { Problem } from "../problem.ts";
 
-/** `text` is for people, and may be reworded. */
-export interface Finding<Code extends string = string> {
+/** A reason or a note of a prediction. `text` is for people, and may be reworded. */
+export interface Remark<Code extends string = string> {
   readonly code: Code;
   readonly text: string;
 }
 
 /** `unknown`: the node runs an older release. */
-export interface QuorumOutlook extends Finding<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
+export interface QuorumOutlook extends Remark<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
   /** Of the remaining nodes. */
   readonly votes: number;
   readonly expectedVotes: number;
@@ -28,7 +29,7 @@ export type FencingCode =
   | "agent-refused"
   | "watchdog";
 
-export interface FencingOutlook extends Finding<FencingCode> {
+export interface FencingOutlook extends Remark<FencingCode> {
   /** The devices that would fence the node. Empty unless `ready`. */
   readonly devices: readonly string[];
 }
@@ -58,7 +59,7 @@ export interface Effect {
   /** Completes a sentence that begins with the resource. */
   readonly text: string;
   /** Of an outage: why. Each completes "because ...". */
-  readonly reasons: readonly Finding[];
+  readonly reasons: readonly Remark[];
   /** Absent for an outage, and if the service is not interrupted. */
   readonly downtime?: Estimate;
   /**
@@ -66,7 +67,18 @@ export interface Effect {
    * any, and if it lacks a file there.
    */
   readonly basis?: "checked" | "compared" | "proven";
+  /** The configuration gives it no other node. This outage does not count for the verdict. */
+  readonly isByDesign?: boolean;
 }
+
+/**
+ * Why a loss is not survived. Only `defect` is the fault `failover-fails`.
+ * - `configuration`: it would fail even with every node in service, and without any defect.
+ * - `planned`: because of standby, maintenance, an unmanaged service, or the constraint of a move or a ban.
+ * - `outage`: even now, the cluster has no quorum, cannot fence a lost node, or has a service without a primary.
+ * - `defect`: anything else.
+ */
+export type FailureCause = "configuration" | "planned" | "outage" | "defect";
 
 export interface Step {
   /** "detect", "fence", or an operation of a resource. */
@@ -89,8 +101,13 @@ export interface Downtime extends Estimate {
 
 export interface NodeLoss {
   readonly node: string;
-  /** `survives`: the other nodes can act, and every service that runs now runs afterwards. `unknown`: see `doubts`. */
+  /**
+   * `survives`: the other nodes can act, and every service that runs now runs afterwards, unless by design it cannot
+   * fail over. `unknown`: see `doubts`.
+   */
   readonly verdict: Verdict;
+  /** Only with the verdict `fails`. */
+  readonly cause?: FailureCause;
   /** Nothing is known that would prevent the recovery. It decides the exit code, so doubts do not change it. */
   readonly isSurvived: boolean;
   /**
@@ -98,7 +115,7 @@ export interface NodeLoss {
    * `candidates-unknown`, `replica-unready`, `preflight-unknown`, `data-unknown`, `preflight` for a start that would
    * fail, `missing-file`, or `local-data` and `mount-not-tied` for a service that would lack its data.
    */
-  readonly doubts: readonly Finding[];
+  readonly doubts: readonly Remark[];
   /** The outcome in a sentence or two. */
   readonly summary: string;
   readonly quorum: QuorumOutlook;
@@ -107,7 +124,7 @@ export interface NodeLoss {
   readonly effects: readonly Effect[];
   readonly downtime?: Downtime;
   /** Risks that do not change the verdict. */
-  readonly warnings: readonly Finding[];
+  readonly warnings: readonly Remark[];
 }
 
 export interface WhatIfReport {
@@ -122,18 +139,27 @@ export interface WhatIfReport {
   readonly offlineNodes: readonly string[];
   /** Services that should run or be promoted and are not. No loss is blamed for them. */
   readonly alreadyDown: readonly string[];
+  /** Services that by design cannot fail over. They count for no verdict. Absent in the reports of earlier releases. */
+  readonly pinned?: readonly string[];
   /** What limits this prediction. */
-  readonly notes: readonly Finding[];
+  readonly notes: readonly Remark[];
   /** What the verdict rests on besides the preflight checks. Absent in the reports of earlier releases. */
   readonly evidence?: Evidence;
   /** The files that nodes lack, whether or not a single loss would move their service there. */
   readonly missingFiles?: readonly Fault[];
   /** The instances that run, but would not start again. */
   readonly restartFaults?: readonly Fault[];
+  /** All faults that endanger these failovers. Absent in the reports of earlier releases. */
+  readonly problems?: readonly Problem[];
 }
 
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {
   return kind === "down" || kind === "unpromoted" || kind === "stalled";
+}
+
+/** An outage that makes a verdict `fails`. */
+export function isFailure(effect: Pick<Effect, "kind" | "isByDesign">): boolean {
+  return isOutage(effect) && effect.isByDesign !== true;
 }
 
 export function overallVerdict(losses: readonly Pick<NodeLoss, "verdict">[]): Verdict {

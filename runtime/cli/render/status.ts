@@ -21,6 +21,7 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
+import { FAILOVER_FAILS } from "../../model/status/readiness-schema.ts";
 import {
   degradations,
   degradationText,
@@ -92,11 +93,11 @@ export function renderStatus(status: ClusterStatus, options: RenderOptions, isFu
 function failoverLines({ readiness, epochMs }: ClusterStatus): StyledText[] {
   if (readiness === undefined) return [];
 
-  const verdict = readinessLines(readiness);
-  const unnamed = readiness.unconfirmed?.filter((fault) => !verdict.some(({ text }) => text.includes(fault.text)));
+  // A failing failover is the verdict itself.
+  const unconfirmed = readiness.unconfirmed?.filter(({ code }) => code !== FAILOVER_FAILS) ?? [];
   return [
-    ...verdict,
-    ...(unnamed ?? []).slice(0, MAX_FAILURES).map(({ text }): StyledText => ({ text, tone: "warn" })),
+    ...readinessLines(readiness),
+    ...unconfirmed.slice(0, MAX_FAILURES).map(({ text }): StyledText => ({ text, tone: "warn" })),
     ...evidenceLines(readiness.evidence, epochMs),
   ];
 }

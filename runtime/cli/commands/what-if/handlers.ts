@@ -5,12 +5,13 @@ import { UNCHECKED } from "../../../advice/forecast/starts.ts";
 import {
   type Downtime,
   type Effect,
-  isOutage,
+  isFailure,
   type NodeLoss,
   type WhatIfReport,
 } from "../../../advice/forecast/types.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
 import { whatIf } from "../../../client/diagnostics/what-if.ts";
+import { asLines } from "../../../model/one-line.ts";
 import { refused } from "../../../os/errors.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { columns, line, type RenderOptions, span, wrap } from "../../render/text.ts";
@@ -34,7 +35,7 @@ const VERDICTS = {
 export async function showWhatIf(io: CliIo, flags: WhatIfFlags, node: string | undefined): Promise<void> {
   const report = await withClient(io, flags, (session) => whatIf(session, { node, readDevices: flags.devices }));
   if (flags.json) io.out(`${JSON.stringify({ ok: report.isSurvived, ...report })}\n`);
-  else io.out(`${reportLines(report, node !== undefined, renderOptions(io)).join("\n")}\n`);
+  else io.out(asLines(reportLines(report, node !== undefined, renderOptions(io))));
   if (!report.isSurvived) throw refused("not-survived", "");
 }
 
@@ -87,9 +88,9 @@ function detailSections({ quorum, fencing, effects, downtime, doubts }: NodeLoss
 function effectLines(effects: readonly Effect[], screen: RenderOptions): string[] {
   const rows = effects.map((effect) => [
     span(`  ${effect.resource}`),
-    span(effect.text, isOutage(effect) ? "bad" : "plain"),
+    span(effect.text, isFailure(effect) ? "bad" : "plain"),
     span(effect.downtime === undefined ? "" : `downtime: ${effect.downtime.text}`),
-    span(effect.basis ?? "", "dim"),
+    span(effect.isByDesign ? "by design" : (effect.basis ?? ""), "dim"),
   ]);
   const heads = columns(rows, "  ", screen);
   return effects.flatMap(({ reasons }, at) => [

@@ -1,7 +1,7 @@
 // The tones and short words for the codes of a prediction.
 
 import type { ComponentChildren } from "preact";
-import type { EffectKind, Finding, NodeLoss } from "../../../advice/forecast/types.ts";
+import type { EffectKind, NodeLoss, Remark } from "../../../advice/forecast/types.ts";
 import { counted, thousands } from "../../ui/format.tsx";
 import { Icon, type IconName } from "../../ui/icon.tsx";
 import { Badge, Callout, type Tone } from "../../ui/status.tsx";
@@ -49,11 +49,17 @@ interface Check {
 }
 
 function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: NodeLoss): Check[] {
-  const outages = effects.filter(({ kind }) => KINDS[kind].tone === "bad").length;
-  const recovered = effects.filter(({ kind }) => kind !== "reduced").length - outages;
+  const counting = effects.filter(({ isByDesign }) => !isByDesign);
+  const outages = counting.filter(({ kind }) => KINDS[kind].tone === "bad").length;
+  const recovered = counting.filter(({ kind }) => kind !== "reduced").length - outages;
+  const pinned = effects.length - counting.length;
   const isKept = quorum.code === "kept";
   const none = isSurvived ? "none interrupted" : "none could be recovered";
-  const services = recovered === 0 ? none : counted(recovered, "recovers", "recover");
+  const services = [
+    ...(outages > 0 ? [`${thousands(outages)} down`] : []),
+    ...(pinned > 0 ? [`${thousands(pinned)} down by design`] : []),
+    ...(recovered > 0 ? [counted(recovered, "recovers", "recover")] : []),
+  ];
 
   return [
     {
@@ -71,7 +77,7 @@ function checksOf({ quorum, fencing, effects, summary, isSurvived, verdict }: No
     {
       name: "Services",
       tone: outages > 0 ? "bad" : verdict === "survives" ? "good" : "warn",
-      brief: outages > 0 ? `${thousands(outages)} down${recovered > 0 ? `, ${services}` : ""}` : services,
+      brief: services.length === 0 ? none : services.join(", "),
       text: summary,
     },
   ];
@@ -100,7 +106,7 @@ export function Sentence({ text }: { text: string }) {
   return <>{parts.map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>;
 }
 
-export function Findings({ tone, title, of }: { tone: Tone; title: string; of: readonly Pick<Finding, "text">[] }) {
+export function Remarks({ tone, title, of }: { tone: Tone; title: string; of: readonly Pick<Remark, "text">[] }) {
   const texts = [...new Set(of.map(({ text }) => text))];
   if (texts.length === 0) return null;
   return (

@@ -1,0 +1,167 @@
+// Tells why a loss is not survived, by playing it again in the same cluster without its defects (ideal-cib.ts). What
+// fails there too is caused by the configuration, or by planned work if it no longer fails once that has ended.
+
+import { runTransition } from "../../formats/simulate/run-transition.ts";
+import type { Element } from "../../kernel/cib/element.ts";
+import { isConnected } from "../../model/cib/remote-nodes.ts";
+import type { Steps } from "../../model/steps.ts";
+import { type Cluster, schedule } from "../../services/scheduler/mod.ts";
+import { readCluster } from "../../services/scheduler/read.ts";
+import { isStalledBy, type Replicated } from "./candidates.ts";
+import type { ServiceChange } from "./changes.ts";
+import { canAct, playFailover, type Situation, scheduleOptions } from "./failover.ts";
+import { fenceProspect } from "./fencing.ts";
+import { withoutDefects, withoutPlannedWork, withReachable, withReadyReplicas, withReturned } from "./ideal-cib.ts";
+import { fencedRemotes } from "./remote-nodes.ts";
+import { readServices } from "./services.ts";
+import { type JoinedReport, type LostNode, type NamedNode, survivorsOf } from "./survivors.ts";
+import { type FailureCause, isOutage } from "./types.ts";
+
+export class Causes {
+  /** Without defects and without planned work. */
+  readonly #designed: IdealCluster;
+  /** Without defects. An offline node is one, unless it is away as planned. */
+  readonly #repaired: IdealCluster;
+
+  constructor(actual: Situation, replicated: readonly Replicated[]) {
+    const { report, cluster } = actual;
+    const expected = report.nodes.filter(({ name }) => !isAwayAsPlanned(cluster, name));
+
+    this.#designed = new IdealCluster(actual, replicated, report.nodes, withoutPlannedWork);
+    this.#repaired = new IdealCluster(actual, replicated, expected, (cib) => cib);
+  }
+
+  /** Why the other nodes would lack quorum, or could not fence the node. */
+  ofParalysis(node: LostNode): FailureCause {
+    if (!this.#designed.couldAct(node)) return "configuration";
+    return this.#repaired.couldAct(node) ? "defect" : "planned";
+  }
+
+  /** The cause of each outage, by service. */
+  *ofOutages(node: LostNode, outages: readonly ServiceChange[]): Steps<Map<string, FailureCause>> {
+    const causes = new Map<string, FailureCause>();
+    for (const [cause, ideal] of [
+      ["configuration", this.#designed],
+      ["planned", this.#repaired],
+    ] as const) {
+      const open = outages.filter(({ service }) => !causes.has(service.id));
+      if (open.length === 0) break;
+
+      const { down, stalled } = yield* ideal.outages(node);
+      for (const { service, kind } of open)
+        if ((kind === "stalled" ? stalled : down).has(service.id)) causes.set(service.id, cause);
+    }
+    return new Map(outages.map(({ service: { id } }) => [id, causes.get(id) ?? "defect"]));
+  }
+}
+
+function isAwayAsPlanned({ nodes, definitions }: Cluster, name: string): boolean {
+  const { standby, maintenance } = nodes.find((node) => node.name === name) ?? {};
+  return standby === "attribute" || maintenance === true || definitions.properties.maintenance;
+}
+
+class IdealCluster {
+  readonly #actual: Situation;
+  readonly #replicated: readonly Replicated[];
+  readonly #present: readonly NamedNode[];
+  readonly #edit: (cib: Element, epochMs: number) => Element;
+  /** With the actual CIB, which tells who has a vote and a watchdog. */
+  readonly #report: JoinedReport;
+  #settled: Situation | undefined;
+
+  /** `present`: the members that are online in it, even if they are not now. */
+  constructor(
+    actual: Situation,
+    replicated: readonly Replicated[],
+    present: readonly NamedNode[],
+    edit: (cib: Element, epochMs: number) => Element,
+  ) {
+    this.#actual = actual;
+    this.#replicated = replicated;
+    this.#present = present;
+    this.#edit = edit;
+    this.#report = idealReport(actual.report, present);
+  }
+
+  couldAct(node: LostNode): boolean {
+    const { survivors, fence } = this.#prospects(node);
+    // An unarmed watchdog is a defect, like a device that fails.
+    return canAct(survivors, fence.outlook.code === "watchdog" ? "ready" : fence.outlook.code);
+  }
+
+  /** The ids of the services that would not recover, and of those that would accept no writes. */
+  *outages(node: LostNode): Steps<Record<"down" | "stalled", ReadonlySet<string>>> {
+    this.#settled ??= yield* this.#settle();
+    const loss = { node, ...this.#prospects(node), canRecover: true, agentEdits: [] };
+    const { changes } = yield* playFailover(this.#settled, loss);
+
+    const idsOf = (some: readonly ServiceChange[]) => new Set(some.map(({ service }) => service.id));
+    return {
+      down: idsOf(changes.filter(isOutage)),
+      stalled: idsOf(changes.filter((change) => this.#stalls(change))),
+    };
+  }
+
+  #prospects(node: LostNode) {
+    const input = { report: this.#report, moment: this.#actual.moment };
+    const survivors = survivorsOf(input, node);
+    return { survivors, fence: fenceProspect(input, node, survivors) };
+  }
+
+  #cib(): Element {
+    const { report, cluster } = this.#actual;
+    const online = cluster.nodes.filter(({ presence }) => presence === "online").map(({ name }) => name);
+    const returning = this.#present.filter(({ name }) => !online.includes(name));
+    const remotes = fencedRemotes(report.cib).flatMap(({ name }) => (isConnected(report.cib, name) ? [] : name));
+
+    const repaired = withReachable(withReturned(withoutDefects(report.cib, cluster), returning), remotes);
+    return this.#edit(repaired, report.epochMs);
+  }
+
+  /** Lets the cluster start the instances that its defects have kept stopped. */
+  *#settle(): Steps<Situation> {
+    const { moment, durations } = this.#actual;
+    const options = scheduleOptions(this.#actual);
+    const before = this.#cib();
+    const { graph } = schedule(before, { ...options, skipProbes: true });
+    yield;
+
+    const after = runTransition(before, graph, { ...options, failures: [], startFailureFatal: true }).cib;
+    const cluster = readCluster(after, options);
+    const services = readServices(cluster);
+    const cib = withReadyReplicas(after, services);
+    yield;
+    return { report: { ...this.#report, cib }, moment, durations, leanCib: cib, cluster, services };
+  }
+
+  /** Whether writes would hang although every replica confirms them. */
+  #stalls(change: ServiceChange): boolean {
+    const { service } = change;
+    const actual = this.#replicated.find((replicated) => replicated.service.id === service.id);
+    const count = actual?.failover?.writeQuorum?.count;
+    const [primary] = service.promoted;
+    if (count === undefined || primary === undefined) return false;
+
+    const replicas = [...service.running].filter((node) => node !== primary);
+    const failover = { candidates: replicas, writeQuorum: { count, nodes: replicas } };
+    return isStalledBy({ service, primary, failover, replicas, ready: replicas }, change);
+  }
+}
+
+/** The present members are in the view, every fence device is trusted, and an arbiter or a quorum device votes. */
+function idealReport({ standing, arbiter, ...report }: JoinedReport, present: readonly NamedNode[]): JoinedReport {
+  const { members, backendVotes } = standing.view;
+  const returning = present.filter(({ id }) => !members.some((member) => member.id === id));
+  const joined = members.slice(0, 1).flatMap((member) => returning.map(({ id }) => ({ ...member, id })));
+  const view = {
+    ...standing.view,
+    members: [...members, ...joined],
+    ...(backendVotes?.device === 0 && { backendVotes: { ...backendVotes, device: 1 } }),
+  };
+  return {
+    ...report,
+    standing: { ...standing, view },
+    fencingProblems: [],
+    ...(arbiter && { arbiter: { ...arbiter, votes: true, reachable: true } }),
+  };
+}
