@@ -14,6 +14,7 @@ import { announceAddresses } from "../os/neighbours.ts";
 import { realTimers } from "../os/timers.ts";
 import type { PluginHost } from "../plugin-host/contracts.ts";
 import { outcomeOf } from "../plugin-host/mod.ts";
+import { briefFinding } from "../protocol/peer/readiness.ts";
 import { type FromDaemon, type FromOwner, ownerCodec } from "../protocol/remote/messages.ts";
 import type { PluginCall } from "../services/calls.ts";
 import type { DaemonEffect, DaemonInput, LinkId, RemoteAttribute } from "../services/remote/contract.ts";
@@ -65,11 +66,15 @@ export class DaemonHost {
     const { machine, plugins, onBug, node: nodeName } = deps;
     this.#deps = deps;
     this.#driver = new Driver({ machine, perform: (effect) => this.#perform(effect), onBug, timers: realTimers });
+
+    const preflight: PluginHost["preflight"] = (call) =>
+      plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id));
     this.#handlers = {
       addresses: awaitAddresses,
       announce: ({ addresses }) => announceAddresses(addresses),
       proof: trialRunner((trial) => plugins.trust.prove(trial)),
-      preflight: (call) => plugins.preflight(call).finally(() => this.#forgetSecrets(call.resource.id)),
+      preflight: async (call) => briefFinding(await preflight(call)),
+      "detailed-preflight": preflight,
       stray: (call) => plugins.findStray(call).finally(() => this.#forgetSecrets(call.resource.id)),
       survey: async ({ files, ...call }) => {
         const survey = await plugins.survey(call, files).finally(() => this.#forgetSecrets(call.resource.id));

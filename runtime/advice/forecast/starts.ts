@@ -4,8 +4,12 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import type { Moment } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
+import type { Evidence } from "../../model/status/readiness-schema.ts";
+import { runToCompletion } from "../../model/steps.ts";
 import type { GraphAction } from "../../services/transition.ts";
+import { allProofs } from "../standbys/evidence.ts";
 import { leaseDoubt } from "./lease-doubt.ts";
 import { type Services, serviceId } from "./services.ts";
 import type { Remark } from "./types.ts";
@@ -19,7 +23,7 @@ export interface RiskyStart {
   readonly action: GraphAction;
   readonly service: string;
   readonly node: string;
-  /** `unchecked`: no preflight exists for it, so waiting would not tell. */
+  /** `unchecked`: by design no preflight can tell, so waiting would not either. */
   readonly state: "not-ready" | "unknown" | "unchecked";
   readonly reason: string;
   /** It fails, and all that follows from that is known. */
@@ -32,7 +36,17 @@ export interface StartRisks {
   readonly unverified: readonly RiskyStart[];
 }
 
-/** Undefined for a start that is ready, and for any other action. */
+/** The proofs of each prediction, which has one moment. */
+const proofsAt = new WeakMap<Moment, { readonly cib: Element; readonly proofs: Evidence["proofs"] }>();
+
+function isProven(cib: Element, moment: Moment, primitive: string, node: string): boolean {
+  const known = proofsAt.get(moment);
+  const proofs = known?.cib === cib ? known.proofs : runToCompletion(allProofs(cib, moment));
+  proofsAt.set(moment, { cib, proofs });
+  return proofs.some((proof) => proof.resource === baseId(primitive) && proof.node === node);
+}
+
+/** Undefined for a start that is ready, for an unverified one that a drill has proven, and for any other action. */
 export function startRisk(
   cib: Element,
   moment: Moment,
@@ -54,8 +68,12 @@ export function startRisk(
       ? undefined
       : { action, service, node, state: "not-ready", reason: result.reason };
 
-  const isInReplica = result.state === "unknown" && remoteNodes(cib).get(node)?.kind === "bundle";
-  return { action, service, node, ...result, ...(isInReplica && { state: "unchecked", reason: IN_REPLICA }) };
+  if (result.state === "not-ready") return { action, service, node, ...result };
+
+  if (isProven(cib, moment, primitive.id, node)) return undefined;
+  if (remoteNodes(cib).get(node)?.kind === "bundle")
+    return { action, service, node, state: "unchecked", reason: IN_REPLICA };
+  return { action, service, node, state: result.needsStart ? "unchecked" : "unknown", reason: result.reason };
 }
 
 export function unreadyReason({ node, reason }: RiskyStart): Remark {

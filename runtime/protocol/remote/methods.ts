@@ -21,6 +21,19 @@ export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
 
+/** A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service. */
+const preflightParams = { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) };
+const lack = {
+  cause: Type.Optional(Type.Enum(["file", "address", "interface", "service", "local"])),
+  path: Type.Optional(value),
+  addresses: Type.Optional(Type.Array(value, { maxItems: 64 })),
+};
+const detailedPreflightSchema = Type.Union([
+  Type.Literal("ready"),
+  closed({ unknown: value, needsStart: Type.Optional(Type.Boolean()), ...lack }),
+  closed({ notReady: value, ...lack }),
+]);
+
 const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters });
 const optionalValue = { value: Type.Optional(value) };
 const write = { name: id, value: attributeValue };
@@ -106,11 +119,9 @@ const METHODS = {
   },
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
-  preflight: {
-    // A daemon of 0.2.0 refuses `isRunning`, and so never runs a preflight beside the service.
-    params: { ...preflightRequest, isRunning: Type.Optional(Type.Boolean()) },
-    result: preflightResponse,
-  },
+  /** Its result has no details, which an owner of 0.3.0 would reject. */
+  preflight: { params: preflightParams, result: preflightResponse },
+  "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
   /** Its result has no details, which an owner of 0.3.0 would reject. */
   survey: SURVEY,

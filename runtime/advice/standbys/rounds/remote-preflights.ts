@@ -33,7 +33,12 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   const preflight: PreflightDeps["plugins"]["preflight"] = async (call) => {
     // The parameters may hold passwords.
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
-    return await link.request("preflight", call, CHECK_TIMEOUT_MS).catch((error: unknown) => unknown(errorText(error)));
+
+    // A daemon of 0.3.0 refuses the first request.
+    return await link
+      .request("detailed-preflight", call, CHECK_TIMEOUT_MS)
+      .catch(() => link.request("preflight", call, CHECK_TIMEOUT_MS))
+      .catch((error: unknown) => unknown(errorText(error)));
   };
 
   // A daemon of 0.3.0 refuses the first request, and one of 0.2.0 both.

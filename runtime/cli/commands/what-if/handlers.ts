@@ -1,6 +1,7 @@
 // Output of `systole what-if`: a line for each node, or the details of one.
 
 import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
+import { UNCHECKED } from "../../../advice/forecast/starts.ts";
 import {
   type Downtime,
   type Effect,
@@ -22,6 +23,9 @@ export interface WhatIfFlags extends SessionOptions {
 
 const SOURCES = { recorded: "recorded", configured: "configured", none: "nothing is recorded" } as const;
 
+/** The codes of the warnings that need no repair. They are printed as notes. */
+const BY_DESIGN = [UNCHECKED, "asynchronous"];
+
 const VERDICTS = {
   survives: { word: "survived", tone: "good" },
   fails: { word: "NOT SURVIVED", tone: "bad" },
@@ -39,7 +43,7 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
   const { losses, offlineNodes, alreadyDown, missingFiles = [], restartFaults = [] } = report;
   const remarks = [
     ...[...restartFaults, ...missingFiles].map(({ text }) => `Fault: ${text}`),
-    ...new Set(losses.flatMap(({ warnings }) => warnings.map(({ text }) => `Warning: ${text}`))),
+    ...new Set(losses.flatMap(({ warnings }) => warnings.map(warningText))),
     ...(offlineNodes.length === 0 ? [] : [`Offline already: ${offlineNodes.join(", ")}.`]),
     ...(alreadyDown.length === 0 ? [] : [`Down already, and not counted: ${someNames(alreadyDown)}.`]),
     ...report.notes.map(({ text }) => text),
@@ -52,6 +56,10 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
     remarks.flatMap((text) => wrap(text, "", screen)),
   ];
   return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
+}
+
+function warningText({ code, text }: NodeLoss["warnings"][number]): string {
+  return `${BY_DESIGN.includes(code) ? "Note" : "Warning"}: ${text}`;
 }
 
 function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {
