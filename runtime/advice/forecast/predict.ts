@@ -372,6 +372,7 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
     )
     .map(({ service: { id } }) => ({
       code: "asynchronous",
+      isNote: true,
       text: `${id} replicates asynchronously, so its last writes can be lost.`,
     }));
 }

@@ -82,7 +82,7 @@ export function unreadyReason({ node, reason }: RiskyStart): Remark {
 
 /** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
 export function startDoubts({ unready, unverified }: StartRisks): Remark[] {
-  return findingsOf([
+  return remarksOf([
     ...unready.filter(({ isContained }) => !isContained),
     ...unverified.filter(({ state }) => state === "unknown"),
   ]);
@@ -90,19 +90,21 @@ export function startDoubts({ unready, unverified }: StartRisks): Remark[] {
 
 /** The failed starts that only delay the recovery, and the starts that cannot be checked. */
 export function startWarnings({ unready, unverified }: StartRisks): Remark[] {
-  return findingsOf([
+  return remarksOf([
     ...unready.filter(({ isContained }) => isContained),
     ...unverified.filter(({ state }) => state === "unchecked"),
   ]);
 }
 
-function findingsOf(starts: readonly RiskyStart[]): Remark[] {
+function remarksOf(starts: readonly RiskyStart[]): Remark[] {
   const groups = groupBy(starts, ({ state, node, reason }) => `${state} ${node} ${reason}`);
   return [...groups.values()].flatMap((group) => {
     const names = someNames([...new Set(group.map(({ service }) => service))]);
     return group.slice(0, 1).map(({ state, node, reason, isContained }) => {
-      if (state === "unchecked")
-        return { code: UNCHECKED, text: `The start of ${names} on ${node} is not checked in advance. ${reason}` };
+      if (state === "unchecked") {
+        const text = `The start of ${names} on ${node} is not checked in advance. ${reason}`;
+        return { code: UNCHECKED, text, isNote: true };
+      }
       if (state === "unknown")
         return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
       const delay = isContained ? ", which delays the recovery" : "";

@@ -7,6 +7,8 @@ import type { Problem } from "../problem.ts";
 export interface Remark<Code extends string = string> {
   readonly code: Code;
   readonly text: string;
+  /** Of a warning: it is by design, and needs no repair. */
+  readonly isNote?: true;
 }
 
 /** `unknown`: the node runs an older release. */

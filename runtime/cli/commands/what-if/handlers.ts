@@ -1,12 +1,12 @@
 // Output of `systole what-if`: a line for each node, or the details of one.
 
 import { evidenceLines } from "../../../advice/forecast/readiness-evidence.ts";
-import { UNCHECKED } from "../../../advice/forecast/starts.ts";
 import {
   type Downtime,
   type Effect,
   isFailure,
   type NodeLoss,
+  type Remark,
   type WhatIfReport,
 } from "../../../advice/forecast/types.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
@@ -22,9 +22,6 @@ export interface WhatIfFlags extends SessionOptions {
 }
 
 const SOURCES = { recorded: "recorded", configured: "configured", none: "nothing is recorded" } as const;
-
-/** The codes of the warnings that need no repair. They are printed as notes. */
-const BY_DESIGN = [UNCHECKED, "asynchronous"];
 
 const VERDICTS = {
   survives: { word: "survived", tone: "good" },
@@ -58,8 +55,8 @@ function reportLines(report: WhatIfReport, isDetailed: boolean, screen: RenderOp
   return sections.filter((lines) => lines.length > 0).flatMap((lines, at) => (at === 0 ? lines : ["", ...lines]));
 }
 
-function warningText({ code, text }: NodeLoss["warnings"][number]): string {
-  return `${BY_DESIGN.includes(code) ? "Note" : "Warning"}: ${text}`;
+function warningText({ text, isNote }: Remark): string {
+  return `${isNote ? "Note" : "Warning"}: ${text}`;
 }
 
 function overviewLines(losses: readonly NodeLoss[], screen: RenderOptions): string[] {

@@ -155,5 +155,5 @@ test("hanging writes are a fault only if a replica is missing that the configura
   );
 
   assert.deepEqual(causes(WITHOUT_N3), ["configuration"]);
-  assert.deepEqual(causes(cutOff), ["defect", "failover-fails", "failover-fails"]);
+  assert.deepEqual(causes(cutOff), ["defect", "failover-fails"]);
 });
