@@ -45,7 +45,7 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   ["Fencing", { ...FENCING, ...FENCE_RISKS }],
   ["Nodes", NODES],
   ["Resources", RESOURCES],
-  ["The node that answers", DAEMON],
+  ["The node that answers", DAEMON, "A node reports these only of itself, so monitor every node."],
   ["Settings", SETTINGS],
   [
     "Failover",

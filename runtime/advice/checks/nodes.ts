@@ -88,7 +88,16 @@ function offlineProblems(status: ClusterStatus, { name, connection }: NodeStatus
 function uncleanProblem(status: ClusterStatus, node: NodeStatus): Problem {
   const held = waitingFor(status.resources, node.name);
   const fence = failedFence(status, node.name);
-  return fence || node.fenceAdvice ? problem("fence-failed", node, held, fence) : problem("node-unclean", node, held);
+  if (fence || node.fenceAdvice) return problem("fence-failed", node, held, fence);
+  return problem(isFenceHeld(status, node.name) ? "fence-held" : "node-unclean", node, held);
+}
+
+/** The scheduler plans no fence while nothing is managed. One that was under way when the maintenance began goes on. */
+export function isFenceHeld(
+  { maintenance, fencingHistory }: Pick<ClusterStatus, "maintenance" | "fencingHistory">,
+  node: string,
+): boolean {
+  return maintenance && !fencingHistory.some(({ target, state }) => target === node && state === "pending");
 }
 
 /** The last completed fence of a node, if it failed: however old it is, and during retries. */

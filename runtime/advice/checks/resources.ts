@@ -69,6 +69,14 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
   ];
 }
 
+/** Such planned work raises no fault, and is easily forgotten. Unlike a standby, it is harmless while a failover works. */
+export function resourceOverrides({ readiness, leftBehind }: ClusterStatus): Problem[] {
+  if (readiness?.verdict !== "fails") return [];
+  return leftBehind.flatMap((override) =>
+    override.resource === undefined ? [] : problem("resource-override", override),
+  );
+}
+
 function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: boolean): Primitive[] {
   const isDisabled = isDisabledAbove || resource.disabled;
   if (!isLeaf(resource)) return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
@@ -116,7 +124,11 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
   const nodes = [...new Set(unprobed.flatMap(({ resource }) => resource.unprobedOn ?? []))];
   const found = unprobed.length === 0 ? [] : [problem("resources-unprobed", ids(unprobed), nodes)];
 
-  const stopped = all.filter(({ resource }) => resource.unprobedOn === undefined);
+  // The first one is the subject, and a service matters more than a fence device.
+  const isDevice = ({ resource }: Primitive) => Number(resource.agent?.startsWith("stonith:") === true);
+  const stopped = all
+    .filter(({ resource }) => resource.unprobedOn === undefined)
+    .sort((first, second) => isDevice(first) - isDevice(second));
   const cause = commonCause(status);
   if (cause && stopped.length > 0) return [...found, problem("resources-waiting", ids(stopped), cause)];
 

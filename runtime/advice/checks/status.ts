@@ -6,7 +6,7 @@ import { bySeverity, merged, type Problem } from "../problem.ts";
 import { faultProblem, problem } from "../table.ts";
 import { clusterProblems, voteProblems } from "./cluster.ts";
 import { nodeProblems } from "./nodes.ts";
-import { resourceProblems } from "./resources.ts";
+import { resourceOverrides, resourceProblems } from "./resources.ts";
 
 /** Critical problems first; within a level, causes before their effects. */
 export function problemsOf(status: ClusterStatus): Problem[] {
@@ -16,6 +16,7 @@ export function problemsOf(status: ClusterStatus): Problem[] {
     ...clusterProblems(status),
     ...nodeProblems(status),
     ...resourceProblems(status),
+    ...resourceOverrides(status),
     ...merged([...faults, ...voteProblems(status)], status.reportedProblems ?? uncodedProblems(status)),
   ]);
 }

@@ -84,8 +84,8 @@ export const FENCING = {
       cause: `${node.name} is unclean${phrases.because(node.reason)}.${phrases.heldText(node, held)}`,
       fix:
         node.connection?.host === undefined
-          ? "None is needed if the fence succeeds: the cluster then recovers by itself."
-          : `None is needed: the cluster stops ${node.connection.host}, or fences its node, and then recovers by itself.`,
+          ? "If the fence succeeds, the cluster recovers by itself."
+          : `The cluster stops ${node.connection.host}, or fences its node, and then recovers by itself.`,
       node: node.name,
     }),
   },
@@ -115,6 +115,19 @@ export const FENCING = {
       cause: `The fence is due because ${cause}. Resources that are in doubt there stay blocked, and the others run on.`,
       fix: `${node} is fenced as soon as ${FENCE_OBSTACLES[obstacle].end}. To avoid that: if a service is blocked, repair it or stop it by hand, and run "systole resource cleanup ID". If none is, run "systole stop" on ${node}, and start it again.`,
       node,
+    }),
+  },
+  "fence-held": {
+    severity: "critical",
+    code: "fence-waits",
+    blocks: ["upgrade"],
+    meaning: "A node is lost, and is not fenced while the cluster is in maintenance.",
+    describe: (node: NodeStatus, held: Names) => ({
+      title: `${node.name} is not fenced while the cluster is in maintenance`,
+      cause: `${node.name} is unclean${phrases.because(node.reason)}.${phrases.heldText(node, held)}`,
+      fix: `When the maintenance ends, ${node.name} is fenced, and its services are recovered. This command shows what that would do.`,
+      command: commandLine("maintenance", "off", "--plan"),
+      node: node.name,
     }),
   },
   "fencing-impaired": {

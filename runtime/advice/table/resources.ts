@@ -4,7 +4,7 @@ import { commandLine } from "../../model/command-line.ts";
 import { describeLoop } from "../../model/records/transition-loop.ts";
 import { failCountText, named, sentence } from "../../model/status/format.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../../model/status/reports.ts";
-import type { ResourceStatus } from "../../model/status/schema.ts";
+import type { LeftBehind, ResourceStatus } from "../../model/status/schema.ts";
 import type { Problem } from "../problem.ts";
 import * as phrases from "./phrases.ts";
 import { type Names, quoting, type Section, withFix } from "./row.ts";
@@ -137,6 +137,16 @@ export const RESOURCES = {
     severity: "critical",
     meaning: "The cluster repeats the same actions without a cause.",
     describe: (resources: string) => ({ ...describeLoop(resources), command: commandLine("report") }),
+  },
+  "resource-override": {
+    severity: "expected",
+    code: "override",
+    meaning: "The verdict is `fails` while a move or a ban is in force, or a resource is unmanaged.",
+    describe: ({ text, command, resource }: LeftBehind) => ({
+      ...withFix(`${text}, and the cluster would not survive the loss of a node`, `To end that: ${command}`),
+      command,
+      resource,
+    }),
   },
   "rollout-running": {
     severity: "expected",

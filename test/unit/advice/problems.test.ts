@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NOT_ASSESSED } from "../../../runtime/advice/forecast/readiness.ts";
 import { checkOf } from "../../../runtime/client/diagnostics/check.ts";
 import type { ClusterStatus } from "../../../runtime/model/status/schema.ts";
 import { snapshotOf } from "../../../runtime/web/snapshot.ts";
@@ -49,6 +50,11 @@ const CASES: Readonly<Record<string, [Partial<ClusterStatus>, codes: string[]]>>
   "an offline node": [{ nodes: nodes({ n2: { state: "offline" } }) }, ["node-offline"]],
   "a joining node": [{ nodes: nodes({ n2: { state: "pending" } }) }, ["node-changing"]],
   "a lost node": [lost, ["node-unclean"]],
+  "a node that is lost in maintenance": [{ ...lost, maintenance: true }, ["fence-waits"]],
+  "a fence that began before the maintenance": [
+    { ...lost, maintenance: true, fencingHistory: [{ target: "n2", action: "off", state: "pending", epochMs: 5 }] },
+    ["node-unclean"],
+  ],
   "a failed fence": [{ ...lost, ...failedFence("timed out") }, ["fence-failed"]],
   "a stopped device": [{ nodes: nodes({ n1: STOPPED_DEVICE, n2: STOPPED_DEVICE }) }, ["unfenceable"]],
   "no quorum": [{ ...lost, quorum: NO_QUORUM }, ["no-quorum"]],
@@ -161,4 +167,20 @@ test("a cluster with an unmanaged resource is not called healthy", () => {
     leftBehind: [{ kind: "maintenance", text: "web is not managed", command: "" }],
   });
   assert.deepEqual([health.tone, health.resources], ["warn", [{ word: "unmanaged", count: 1 }]]);
+});
+
+test("a ban is a warning only while a failover would fail", () => {
+  const leftBehind = [
+    { kind: "move", text: "web is kept off n2", resource: "web", command: "systole resource clear web" },
+  ];
+  const problemsWith = (verdict) =>
+    checkOf(statusWith({ leftBehind, readiness: { ...NOT_ASSESSED, verdict } })).problems.map(
+      ({ code, subject, isBenign }) => [code, subject, isBenign],
+    );
+  assert.deepEqual(["survives", "unknown", "fails"].map(problemsWith), [[], [], [["override", "web", true]]]);
+});
+
+test("when many resources are down, the advice is about a service, not a fence device", () => {
+  const resources = [primitive("plug", [], { agent: "stonith:systole:ipmi" }), ...stopped(8)];
+  assert.equal(examine({ resources }).problems[0].subject, "r0");
 });

@@ -8,6 +8,9 @@ import { FAILOVER_FAILS, type Fault, MISSING_FILE, type Readiness } from "../../
 /** How long an edit may take to reach all nodes. */
 export const ROLLOUT_MS = 60_000;
 
+/** For a fault that has become due during a poll. */
+const OVERDUE_POLL_MS = 1_000;
+
 const HELD_BACK: ReadonlySet<string> = new Set([MISSING_FILE, FAILOVER_FAILS]);
 
 export class Confirmations {
@@ -27,7 +30,8 @@ export class Confirmations {
   /** The time until the next fault is due for its confirmation. Infinite if there is none. */
   get dueInMs(): number {
     const nowMs = this.#nowMs();
-    return Math.min(...[...this.#dueMs.values()].filter((dueMs) => dueMs > nowMs).map((dueMs) => dueMs - nowMs));
+    const pending = [...this.#dueMs.values()].filter((dueMs) => dueMs > this.#renewedMs);
+    return Math.min(...pending.map((dueMs) => (dueMs > nowMs ? dueMs - nowMs : OVERDUE_POLL_MS)));
   }
 
   /** Call before the inputs of an assessment are read. */

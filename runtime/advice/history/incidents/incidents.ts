@@ -11,6 +11,7 @@ import type {
 } from "../../../model/records/availability/record.ts";
 import { needsFence } from "../../../model/status/nodes.ts";
 import type { ClusterStatus, ResourceStatus } from "../../../model/status/schema.ts";
+import { isFenceHeld } from "../../checks/nodes.ts";
 import { SAME_FAULT_MS } from "../availability/replay.ts";
 import { withGroupOutcomes } from "./groups.ts";
 import { bySeverity, longestOf, phasesOf, titleOf, withWaits, worstOutcome } from "./parts.ts";
@@ -23,12 +24,13 @@ const NEXT_STEP_MS = 5_000;
 /** The recovery of a replica leaves no mark. Its steps are looked for this long after the fault. */
 const AFTERMATH_MS = 30_000;
 
-type Status = Pick<ClusterStatus, "epochMs" | "fencingHistory" | "nodes" | "quorum" | "resources">;
+type Status = Pick<ClusterStatus, "epochMs" | "fencingHistory" | "maintenance" | "nodes" | "quorum" | "resources">;
 
 interface Present {
   readonly epochMs: number;
   readonly isQuorate: boolean;
   readonly unclean: ReadonlySet<string>;
+  readonly isFenceHeld: (node: string) => boolean;
   /** The resources with an operation under way. */
   readonly busy: ReadonlySet<string>;
   readonly steps: StepFinder;
@@ -45,6 +47,7 @@ export function incidentsOf(record: AvailabilityRecord, events: readonly History
     epochMs: status.epochMs,
     isQuorate: status.quorum.quorate,
     unclean: new Set(status.nodes.filter(needsFence).map(({ name }) => name)),
+    isFenceHeld: (node: string) => isFenceHeld(status, node),
     busy: new Set(status.resources.flatMap(busyIds)),
     steps: new StepFinder(events, status.fencingHistory, status.epochMs),
   };
@@ -80,8 +83,8 @@ function incidentOf(
 
   const unfenced = recorded.unaccounted.filter((node) => present.unclean.has(node));
   const lacksQuorum = !present.isQuorate && next === undefined && (isDown || recorded.unaccounted.length > 0);
-  const isBlocked =
-    lacksQuorum || faults.some(({ kind, node = "" }) => kind === "fence-failed" && unfenced.includes(node));
+  const hasFailedFence = faults.some(({ kind, node = "" }) => kind === "fence-failed" && unfenced.includes(node));
+  const isBlocked = lacksQuorum || hasFailedFence || unfenced.some(present.isFenceHeld);
   const lastStepEpochMs = found.reduce(
     (last, step) => (step.outcome === "pending" ? last : Math.max(last, endOf(step))),
     lastEpochMs,

@@ -53,7 +53,7 @@ test("a failing failover is a fault only if it lasts for a minute", async () => 
   assert.deepEqual((await polled(TIMES_MS, [failing], [])).polls, [[], [], [], []]);
 });
 
-test("a poll is due when the minute ends, and only once", () => {
+test("a poll is due when the minute ends, until the nodes have looked again", async () => {
   let nowMs = 0;
   const confirmations = new Confirmations(
     () => nowMs,
@@ -64,6 +64,8 @@ test("a poll is due when the minute ends, and only once", () => {
   nowMs = ROLLOUT_MS - 5;
   assert.equal(confirmations.dueInMs, 5);
   nowMs = ROLLOUT_MS;
+  assert.equal(confirmations.dueInMs, 1_000);
+  await confirmations.renewIfDue();
   assert.equal(confirmations.dueInMs, Number.POSITIVE_INFINITY);
 });
 
