@@ -13,7 +13,7 @@ export const SYSTEM = ["process/", "interop/", "lab/", "conformance/sandbox/"];
 export const REAL_TIME = ["real-time/"];
 
 /** The costliest tests within one process. The gate runs them, so that `npm test` stays within three minutes. */
-const COSTLY = [
+export const COSTLY = [
   "conformance/container.test.ts",
   "conformance/daemons.test.ts",
   "conformance/mariadb.test.ts",
@@ -37,14 +37,14 @@ const COSTLY = [
   "unit/client/cleanup.test.ts",
   "unit/client/pending-operations.test.ts",
   "unit/client/verdict.test.ts",
-  "unit/client/what-if/reality.test.ts",
+  "unit/advice/forecast/reality.test.ts",
   "unit/kernel/cib/content.test.ts",
-  "unit/model/availability/faults.test.ts",
-  "unit/model/incidents/incidents.test.ts",
+  "unit/advice/history/availability/faults.test.ts",
+  "unit/advice/history/incidents/incidents.test.ts",
   "unit/model/validate/incremental.test.ts",
   "unit/node/deleted-resources.test.ts",
   "unit/node/diagnostics/known-secrets.test.ts",
-  "unit/node/preflights.test.ts",
+  "unit/advice/standbys/preflights.test.ts",
   "unit/node/store/store.test.ts",
   "unit/options/effects.test.ts",
   "unit/options/shutdown-lock.test.ts",

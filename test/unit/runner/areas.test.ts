@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AREAS, GATE_FILES, listByArea } from "../../runner/areas.ts";
-import { SUITES, testFiles } from "../../runner/suites.ts";
+import { COSTLY, SUITES, testFiles } from "../../runner/suites.ts";
 
 const files = testFiles();
 
@@ -15,7 +15,7 @@ test("every test file is in an area", () => {
 test("the gate names existing files that `npm test` leaves out", () => {
   const slow = files.filter((file) => !SUITES.quick.includes(file));
   assert.deepEqual(
-    GATE_FILES.filter((file) => !slow.includes(file)),
+    [...GATE_FILES, ...COSTLY].filter((file) => !slow.includes(file)),
     [],
   );
 });

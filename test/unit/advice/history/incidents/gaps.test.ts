@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { incidentsOf } from "../../../../../runtime/advice/history/incidents/from-events/incidents.ts";
+import { incidentsOf as recordedIncidents } from "../../../../../runtime/advice/history/incidents/incidents.ts";
 import type { HistoryEvent, Incident } from "../../../../../runtime/advice/history/incidents/types.ts";
 import type { ClusterStatus } from "../../../../../runtime/model/status/schema.ts";
 import { at, LOSS, RECOVERY, statusWith } from "./histories.ts";
@@ -223,4 +224,14 @@ test("a node that drops out of a view while the cluster is still forming is not 
     faults.map(({ kind }) => kind),
     ["node-fenced"],
   );
+});
+
+test("a loss during maintenance is blocked, because nothing fences the node", () => {
+  const loss = { kind: "node-lost", node: "n2", epochMs: 1_000, earliestEpochMs: 0, title: "", text: "" };
+  const incidents = [{ id: "1", faults: [loss], lastEpochMs: 1_000, unaccounted: ["n2"] }];
+  const outcomeWith = (maintenance: boolean) => {
+    const status = { ...statusWith(3_000, { isUnclean: true }), fencingHistory: [], maintenance };
+    return recordedIncidents({ sinceEpochMs: 0, services: [], incidents }, [], status)[0].outcome;
+  };
+  assert.deepEqual([false, true].map(outcomeWith), ["recovering", "blocked"]);
 });
