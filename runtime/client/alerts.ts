@@ -30,7 +30,7 @@ export interface AlertOptions extends IfMissing {
   /** Default: all but attributes. */
   readonly kinds?: readonly AlertKind[];
   readonly failuresOnly?: boolean;
-  /** With `failuresOnly`: also the end of an outage. */
+  /** With `failuresOnly`: also the end of an outage, a degradation, a stray copy or a risk. */
   readonly outageEnds?: boolean;
   /** Accepts a missing plugin, and unknown or missing parameters. */
   readonly force?: boolean;

@@ -240,7 +240,7 @@ export class NodeHost {
   }
 
   /** Passes an observer's finding to the alerts. */
-  announce(finding: Extract<NodeInput, { type: "risk" | "outages" }>): void {
+  announce(finding: Extract<NodeInput, { type: "risk" | "outages" | "unseen-loss" }>): void {
     this.#driver.input(finding);
   }
 

@@ -124,9 +124,16 @@ export interface OutagesFound {
   readonly outages: readonly { readonly resource: string; readonly reason: string }[];
 }
 
+/** From the availability record, for the alerts: a node went down while no other was there to notice. */
+export interface UnseenLoss {
+  readonly type: "unseen-loss";
+  readonly node: string;
+}
+
 export type NodeInput =
   | Tick
   | OutagesFound
+  | UnseenLoss
   | PlanResponse
   | AgentsWoken
   | { readonly type: "view"; readonly view: View; readonly detectedAfterMs: Readonly<Record<string, number>> }

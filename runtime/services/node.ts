@@ -299,11 +299,15 @@ class ClusterNode implements NodeMachine {
 
   /** The inputs that concern only one service. */
   #forward(
-    input: Extract<NodeInput, { type: "risk" | "outages" | "check-arbiter" | "planned" | "agents-woken" | "watched" }>,
+    input: Extract<
+      NodeInput,
+      { type: "risk" | "outages" | "unseen-loss" | "check-arbiter" | "planned" | "agents-woken" | "watched" }
+    >,
   ): void {
     switch (input.type) {
       case "risk":
       case "outages":
+      case "unseen-loss":
         this.#router.post({ part: "alerts", input });
         break;
       case "check-arbiter":

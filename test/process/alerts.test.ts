@@ -8,6 +8,7 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Alert } from "systole/sdk";
 import { change } from "../../runtime/cli/demo/operator.ts";
 import { parseXml } from "../../runtime/formats/xml.ts";
@@ -16,6 +17,8 @@ import { Cluster, type ClusterNode, configuration, dummy, pairs, processesOf, WA
 import { runCommand } from "./in-process.ts";
 
 const KEY = "a key for signatures";
+/** Time for a node to write its record, to compare it with the others, and to send what it finds there. */
+const QUIET_MS = 4_000;
 
 /** A plugin that fails to accept alerts. */
 const sink = (name: string, body: string): string => `import { defineAlertSink, Type } from "systole/sdk";
@@ -343,4 +346,44 @@ test("alerts of two nodes", async (t) => {
       );
     },
   );
+});
+
+test("a power cut of all nodes pages once, and a later stop with --keep-services does not", async (t) => {
+  const receiver = new Receiver(t);
+  await receiver.start();
+  const cluster = await Cluster.create(t, { losesNodes: true });
+  const [one, two] = cluster.nodes;
+  assert.ok(one && two);
+  await cluster.startAll();
+
+  const run = (...args: readonly string[]) => command(cluster, one, ...args);
+  const url = `http://127.0.0.1:${receiver.port}/pager`;
+  await run("property", "set", "stonith-enabled", "false");
+  await run("alert", "add", "pager", "systole:webhook", "--to", url, "--failures-only", "--param", `key=${KEY}`);
+  const parameters = ["--param", "program=sleep", "--param", "arguments=1000"];
+  await run("resource", "create", "web", "process", ...parameters, "--on", "n2", "--wait");
+
+  const losses = () =>
+    receiver.at("/pager").flatMap((alert) => (alert.kind === "node" && alert.cause === "restarted" ? alert.node : []));
+  const recordHas = (outages: number) =>
+    eventually(async () => {
+      const { services } = await cluster.client(two).call("availability", { sinceEpochMs: 0 });
+      return services[0]?.outages.length === outages && (await cluster.runs(one, "web")) === "n2";
+    }, `the record has ${outages} outages`);
+  await recordHas(0);
+  await sleep(QUIET_MS);
+
+  await Promise.all(cluster.nodes.map((node) => cluster.powerOff(node)));
+  await cluster.startAll();
+  await eventually(() => losses().length > 0, "the pager is told");
+  await recordHas(1);
+
+  await command(cluster, two, "stop", "--keep-services");
+  await cluster.ended(two);
+  await cluster.powerOff(two);
+  cluster.start(two);
+  await cluster.together(...cluster.nodes);
+  await recordHas(2);
+  await sleep(QUIET_MS);
+  assert.deepEqual(losses(), ["n2"]);
 });

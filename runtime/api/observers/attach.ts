@@ -41,7 +41,15 @@ export async function attachObservers(deps: ReportingDeps) {
   const preflights = observers.attach("preflights", (scope) => observePreflights(scope, deps));
   const readiness = observers.attach("readiness", (scope) => new ReadinessService(scope, deps));
 
-  const recorder = new Recorder({ ...deps, lastEventEpochMs: history.run((events) => events.inheritedEpochMs) ?? 0 });
+  const recorder = new Recorder({
+    ...deps,
+    lastEventEpochMs: history.run((events) => events.inheritedEpochMs) ?? 0,
+    async hasShutDown(sinceEpochMs, untilEpochMs) {
+      const query = { code: "shutdown", node: config.self.name, sinceEpochMs, untilEpochMs, limit: 1 };
+      const found = await history.ask((events) => events.find(query, (text) => text)).catch(() => []);
+      return found.length > 0;
+    },
+  });
   const availability = observers.attach("availability", (scope) => recorder.open(scope));
   await availability.ask((opened) => opened).catch(() => undefined);
 

@@ -2,8 +2,8 @@
 // (recipient.ts).
 //
 // Each event is sent by one node only: membership, fencing and attribute events by the coordinator, and resource events
-// by the node that ran the operation. During a partition each side's coordinator sends its own, and `primary` marks the
-// authoritative one. Nothing waits for a delivery.
+// by the node that ran the operation. A member that went down unseen reports that itself. During a partition each
+// side's coordinator sends its own, and `primary` marks the authoritative one. Nothing waits for a delivery.
 
 import type { Alert } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -21,7 +21,7 @@ import { holdOf } from "../../model/records/cluster-stop.ts";
 import type { ZoneOffset } from "../../model/values/iso8601.ts";
 import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { FenceRecord } from "../fencer/types.ts";
-import type { OutageQuery, OutagesFound } from "../messages.ts";
+import type { OutageQuery, OutagesFound, UnseenLoss } from "../messages.ts";
 import type { UntimedEvent } from "../node-events.ts";
 import type { OperationResult } from "../operation.ts";
 import { attributeChanges } from "./attribute-changes.ts";
@@ -35,6 +35,7 @@ import {
   type NamedNode,
   nodeJoined,
   nodeLost,
+  nodeLostUnseen,
   operationEnded,
   outageAlerts,
   outageEnded,
@@ -79,6 +80,7 @@ export type AlertsInput =
   | { readonly type: "operation-result"; readonly result: OperationResult }
   | { readonly type: "risk"; readonly change: RiskChange }
   | OutagesFound
+  | UnseenLoss
   | PluginOutcome<"alert">
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
@@ -87,6 +89,13 @@ export type AlertsEffect =
   | OutageQuery
   | PluginAbort<"alert">
   | { readonly type: "event"; readonly event: UntimedEvent };
+
+interface Routing {
+  /** Only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
+  readonly isSummary?: boolean;
+  /** It ends a failure that `failures-only` recipients were told of, so those with `outage-ends` get it. */
+  readonly isAllClear?: boolean;
+}
 
 export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   readonly plannedWork = new PlannedWork();
@@ -106,6 +115,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
   #sinks: readonly Sink[] = [];
   #hasRules = false;
   #isCoordinator = false;
+  /** A risk has been sent as a failure, and has not ended. */
+  #hasPagedRisk = false;
   /** The members announced so far. */
   readonly #announced = new Map<NodeId, Incarnation>();
   /** Of this node, and of each remote node that it owns. */
@@ -158,8 +169,12 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
         this.#onResult(input.result, nowMs);
         break;
       case "outages":
-        for (const id of this.#outages.endCheck(input, nowMs)) this.#emit(outageEnded(id, this.#sender), nowMs, true);
+        for (const id of this.#outages.endCheck(input, nowMs))
+          this.#emit(outageEnded(id, this.#sender), nowMs, { isSummary: true, isAllClear: true });
         this.#announceOutages(nowMs);
+        break;
+      case "unseen-loss":
+        this.#onUnseenLoss(input.node, nowMs);
         break;
       case "risk":
         this.#announceRisk(input.change, nowMs);
@@ -207,7 +222,19 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const hadQuorum = this.#quorumState?.quorate === true;
     this.#quorumState = quorumState;
     if (!hadQuorum || quorumState.quorate || !this.#isCoordinator || (this.#cib && holdOf(this.#cib))) return;
-    this.#emit(quorumLost(this.#nodeOf(this.#config.self), quorumState.votes, quorumState.expectedVotes), nowMs, true);
+    const alert = quorumLost(this.#nodeOf(this.#config.self), quorumState.votes, quorumState.expectedVotes);
+    this.#emit(alert, nowMs, { isSummary: true });
+  }
+
+  /** The node's return was announced before, and is repeated for recipients that keep the last state of each node. */
+  #onUnseenLoss(name: string, nowMs: number): void {
+    this.plannedWork.failed();
+
+    const member = this.#config.nodes.find((node) => node.name === name);
+    if (member === undefined ? !this.#isCoordinator : member.id !== this.#config.self) return;
+    const node = member ?? { id: REMOTE_NODE_ID, name };
+    this.#emit(nodeLostUnseen(node), nowMs);
+    this.#emit(nodeJoined(node), nowMs);
   }
 
   /** In a partition that may not act, the lost quorum is the news. */
@@ -216,7 +243,10 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     const alert = withPlanned(riskChanged(this.#nodeOf(this.#config.self), change), isPlanned);
     const code = atRisk ? "failover-at-risk" : "failover-risk-ended";
     this.#report({ kind: "note", code, text: alert.text, severity: isFailureAlert(alert) ? "warning" : "info" });
-    if (runsServices(this.#quorumState)) this.#emit(alert, nowMs);
+    if (!runsServices(this.#quorumState)) return;
+
+    this.#emit(alert, nowMs, { isAllClear: !atRisk && this.#hasPagedRisk });
+    this.#hasPagedRisk = atRisk && (this.#hasPagedRisk || isFailureAlert(alert));
   }
 
   #announceOutages(nowMs: number): void {
@@ -235,7 +265,8 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
     if (this.#outages.beginCheck(cib, this.#isCoordinator && this.#config.isIdle(), nowMs))
       this.#effects.push({ type: "find-outages", cib, standing: quorumState, epochMs: nowMs + this.#epochOffsetMs });
-    for (const event of outageAlerts(this.#outages.due(nowMs), this.#sender)) this.#emit(event, nowMs, true);
+    for (const event of outageAlerts(this.#outages.due(nowMs), this.#sender))
+      this.#emit(event, nowMs, { isSummary: true });
   }
 
   #onResult(result: OperationResult, nowMs: number): void {
@@ -275,7 +306,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       const facts = { kind: "operation", text: alert.text, node: change.node, resource: change.instance } as const;
       if (change.hasEnded) this.#report({ ...facts, code: "stray-copy-ended", severity: "info" });
       else this.#report({ ...facts, code: "stray-copy", severity: "error" });
-      this.#emit(alert, nowMs);
+      this.#emit(alert, nowMs, { isAllClear: change.hasEnded });
     }
   }
 
@@ -287,7 +318,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
       const code = change.degraded === undefined ? "recovered" : "degraded";
       const severity = isFailureAlert(alert) ? "warning" : "info";
       this.#report({ kind: "operation", code, text: alert.text, severity, node, resource: change.resource });
-      this.#emit(alert, nowMs);
+      this.#emit(alert, nowMs, { isAllClear: change.degraded === undefined && !change.isPlanned });
     }
   }
 
@@ -339,8 +370,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
     return recipient;
   }
 
-  /** `isSummary`: only for `failures-only` recipients. The others get the Pacemaker-style alerts that imply it. */
-  #emit(event: AlertEvent, nowMs: number, isSummary = false): void {
+  #emit(event: AlertEvent, nowMs: number, { isSummary, isAllClear = false }: Routing = {}): void {
     if (this.#section === undefined) return;
     if (this.#hasRules) {
       this.#readSinks(nowMs);
@@ -349,7 +379,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
     const name = event.kind === "attribute" ? event.name : undefined;
     const passesFilter = ({ failuresOnly, outageEnds }: Sink): boolean =>
-      failuresOnly ? isFailureAlert(event) || (isSummary && outageEnds) : !isSummary;
+      failuresOnly ? isFailureAlert(event) || (isAllClear && outageEnds) : !isSummary;
     const wanted = this.#sinks.filter((sink) => isWanted(sink, event.kind, name) && passesFilter(sink));
     if (wanted.length === 0) return;
 

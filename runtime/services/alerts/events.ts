@@ -46,6 +46,11 @@ export function nodeLost({ id, name }: NamedNode, cause: DepartureCause, sender:
   return { kind: "node", node: name, nodeId: id, state: "lost", cause, primary, text };
 }
 
+export function nodeLostUnseen({ id, name }: NamedNode): AlertEvent {
+  const text = `${name} went down unseen, as in a power cut, and came back without its services. "${commandLine("incident")}" shows the outage.`;
+  return { kind: "node", node: name, nodeId: id, state: "lost", cause: "restarted", primary: true, text };
+}
+
 export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
   const { target, action, device, by, durationMs = 0, cause, text: reason = "" } = record;
   const is = action === "on" ? "on" : "off";

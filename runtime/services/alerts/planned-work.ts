@@ -66,8 +66,13 @@ export class PlannedWork {
     this.#followOngoing(cib, epochMs);
 
     for (const id of failures.flat()) this.#failed.set(id, epochMs);
-    this.#hasFailed ||= failures.length > 0;
-    if (this.#hasFailed) this.#affected.clear();
+    if (this.#hasFailed || failures.length > 0) this.failed();
+  }
+
+  /** Nothing is expected until the next request. Also for a loss that the CIB does not show, as in a power cut. */
+  failed(): void {
+    this.#hasFailed = true;
+    this.#affected.clear();
   }
 
   /** The change on which the cluster was acting. Undefined if there was none, as when a date rule applies. */

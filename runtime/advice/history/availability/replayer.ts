@@ -7,6 +7,7 @@ import { ITEMS_PER_STEP, runToCompletion, type Steps } from "../../../model/step
 import type { MarkSet } from "./mark-set.ts";
 import { isAboutPartitions, withoutOverruledLosses } from "./partitions.ts";
 import { Replay } from "./replay.ts";
+import { unseenLosses } from "./unseen-losses.ts";
 
 interface Progress {
   readonly replay: Replay;
@@ -63,6 +64,13 @@ export class Replayer {
   /** When the node was last counted as lost. */
   lostEpochMs(node: string): number {
     return this.#catchUp().replay.absences.get(node)?.noticedEpochMs ?? 0;
+  }
+
+  /** The nodes that went down unseen before a node started at this time. */
+  unseenLosses(startedEpochMs: number): string[] {
+    const { replay, marks } = this.#catchUp();
+    const faults = [...replay.incidents.values()].flatMap((incident) => incident.faults);
+    return unseenLosses(faults, marks, startedEpochMs);
   }
 
   /** Otherwise the next question may replay the whole record at once. */

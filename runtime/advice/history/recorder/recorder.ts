@@ -32,6 +32,8 @@ export interface RecorderDeps {
   readonly machine: Pick<NodeMachine, "pendingResources" | "fencingHistory">;
   /** When an earlier incarnation last wrote an event. */
   readonly lastEventEpochMs: number;
+  /** Whether this node was asked to stop between these times. */
+  readonly hasShutDown: (sinceEpochMs: number, untilEpochMs: number) => Promise<boolean>;
 }
 
 /** It outlasts the restarts of its observer, to account for the gaps between them. */
@@ -40,6 +42,7 @@ export class Recorder {
   #started: Mark | undefined;
   /** Since when this node's operations are missing from the record. */
   #gapEpochMs: number | undefined;
+  readonly #unseenLosses = new Set<string>();
 
   constructor(deps: RecorderDeps) {
     this.#deps = deps;
@@ -70,6 +73,9 @@ export class Recorder {
           this.#gapEpochMs = undefined;
         }
         write(witness.reconcile(now()));
+
+        if (!replica.isCompared) return reconcileAtRest();
+        for (const node of witness.newUnseenLosses(this.#unseenLosses)) await this.#announceLoss(node, replica.marks);
       });
     };
     const replica: Replica = new Replica(
@@ -117,6 +123,16 @@ export class Recorder {
     if (host.standing !== undefined) changed();
 
     return { read: () => this.#read(replica) };
+  }
+
+  /** Services that end after `stop --keep-services` are an outage, but their node has left cleanly. */
+  async #announceLoss(node: string, marks: readonly Mark[]): Promise<void> {
+    const { config, host, hasShutDown } = this.#deps;
+    const [previous, current] = marks.filter((mark) => mark.kind === "started" && mark.node === node).slice(-2);
+    const isOwn = node === config.self.name;
+    if (isOwn && previous && current && (await hasShutDown(previous.epochMs, current.epochMs))) return;
+
+    host.announce({ type: "unseen-loss", node });
   }
 
   async #read({ replayer }: Replica): Promise<AvailabilityRecord> {

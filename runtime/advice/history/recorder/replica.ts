@@ -30,6 +30,8 @@ export class Replica {
   #unsent: Mark[] = [];
   #isBatching = false;
   readonly #comparisons = new Set<NodeId>();
+  /** The peers whose first comparison in this view has not ended. */
+  #uncompared = new Set<NodeId>();
 
   constructor(deps: ReplicaDeps, stored: readonly Mark[]) {
     this.#deps = deps;
@@ -38,6 +40,11 @@ export class Replica {
 
   get marks(): readonly Mark[] {
     return this.#marks.retained.marks;
+  }
+
+  /** This copy has the marks of every member that responds. */
+  get isCompared(): boolean {
+    return this.#uncompared.size === 0;
   }
 
   /** Adds marks of this node. */
@@ -53,7 +60,8 @@ export class Replica {
   }
 
   viewChanged(): void {
-    for (const peer of this.#deps.peers()) this.#compareLater(peer);
+    this.#uncompared = new Set(this.#deps.peers());
+    for (const peer of this.#uncompared) this.#compareLater(peer);
   }
 
   #merge(marks: readonly Mark[]): Mark[] {
@@ -78,6 +86,7 @@ export class Replica {
     this.#deps.scope.timers.after(COMPARE_AFTER_MS, async () => {
       this.#comparisons.delete(peer);
       if (this.#deps.peers().includes(peer)) await this.#exchange(peer, { marks: [], digest: this.#marks.digest });
+      this.#uncompared.delete(peer);
     });
   }
 

@@ -8,6 +8,7 @@ import type { Element } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
 import { given } from "../../../kernel/objects.ts";
+import { runsServices } from "../../../kernel/quorum/unfenced.ts";
 import { REMOTE_AGENT } from "../../../model/agent-names.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -190,6 +191,17 @@ export class Witness {
       ...found,
       ...dropped.map((id): Mark => ({ kind: "disabled", resource: id, ...times, ...this.#leftOut(id) })),
     ];
+  }
+
+  /** The nodes that went down unseen, which it adds to the known ones. Call when the record has the marks of the members. */
+  newUnseenLosses(knownLosses: Set<string>): string[] {
+    if (!runsServices(this.#state.standing)) return [];
+    const { record, startedEpochMs } = this.#config;
+    const nodes = record.unseenLosses(startedEpochMs).filter((node) => !knownLosses.has(node));
+
+    for (const node of nodes) knownLosses.add(node);
+    if (nodes.length > 0) this.work.failed();
+    return nodes;
   }
 
   /**

@@ -21,7 +21,7 @@ export const alertCommand = commandGroup("alert", "manage alerts: notifications 
       new Option("--about <what...>", "only this kind of event; by default all but attributes").choices(ALERT_KINDS),
     )
     .option("--failures-only", "only failed operations, lost nodes, fences, lost quorum and services that are down")
-    .option("--outage-ends", "with --failures-only: also when a service is no longer down")
+    .option("--outage-ends", "with --failures-only: also when an outage, a degradation, a stray copy or a risk ends")
     .option("--param <name=value>", "a parameter; repeatable", collect)
     .option("--force", "create it even if the plugin is missing or rejects a parameter")
     .configure(withIfMissing)

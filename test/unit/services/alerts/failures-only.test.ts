@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { reportAttribute, reportText } from "../../../../runtime/model/records/resource-report.ts";
 import { OUTAGE_DELAY_MS } from "../../../../runtime/services/alerts/outage-tracker.ts";
 import type { Alert } from "../../../../sdk/mod.ts";
 import { quotedOutput } from "../../../../sdk/quoted-output.ts";
-import { Cluster } from "../cluster.ts";
+import { Cluster, EPOCH_MS } from "../cluster.ts";
 
 const LONG_MS = OUTAGE_DELAY_MS + 10_000;
 const meta = (id: string, name: string, value: string): string =>
@@ -23,8 +24,8 @@ function summary(alert: Alert): string {
 }
 
 /** Three nodes with the recipients `pager`, which has the filter, and `all`. */
-function started(resources: string, constraints = "", prepare: (cluster: Cluster) => void = () => {}) {
-  const alerts = `<alert id="pager" path="systole:webhook">${meta("pager", "failures-only", "true")}</alert><alert id="all" path="systole:webhook"/>`;
+function started(resources: string, constraints = "", prepare: (cluster: Cluster) => void = () => {}, settings = "") {
+  const alerts = `<alert id="pager" path="systole:webhook">${meta("pager", "failures-only", "true")}${settings}</alert><alert id="all" path="systole:webhook"/>`;
   const power = '<primitive id="power" class="stonith" type="systole:dummy"/>';
   const cluster = new Cluster(
     3,
@@ -106,6 +107,45 @@ test("a failover at risk is a failure, and the end of the risk is none", () => {
   for (const atRisk of [true, false]) cluster.input(1, { type: "risk", change: { atRisk, text: "" } });
   cluster.run(LONG_MS);
   assert.deepEqual([pager, all], [["n1 member"], ["n1 member", "n1 member"]]);
+});
+
+test("outage-ends sends the end of a risk and of a degradation, unless they were only planned", () => {
+  const settings = meta("ends", "outage-ends", "true");
+  const { cluster, pager } = started(service("db"), ban("db", "n2") + ban("db", "n3"), undefined, settings);
+  const pagesOfRisk = (...plans: boolean[]): number => {
+    for (const isPlanned of plans) cluster.input(1, { type: "risk", change: { atRisk: true, isPlanned, text: "" } });
+    cluster.input(1, { type: "risk", change: { atRisk: false, text: "" } });
+    cluster.run(LONG_MS);
+    return pager.splice(0).length;
+  };
+  assert.deepEqual([pagesOfRisk(false), pagesOfRisk(true), pagesOfRisk(false, true)], [2, 0, 2]);
+
+  const pagesOfDegradation = (): string[] => {
+    for (const value of [reportText({ degraded: "behind" }), null]) {
+      cluster.input(1, { type: "attribute", name: reportAttribute("db"), value });
+      cluster.run(3_000);
+    }
+    return pager.splice(0);
+  };
+  assert.deepEqual(pagesOfDegradation(), ["monitor db 190", "monitor db 0"]);
+  cluster.input(3, { type: "attribute", name: "standby", value: "on" });
+  cluster.run(2_000);
+  assert.deepEqual(pagesOfDegradation(), []);
+});
+
+test("an unseen loss is sent by one node, and ends the planned work of the start on all", () => {
+  for (const node of ["n2", "remote"]) {
+    const { cluster, pager, all } = started(service("db"));
+    const planned = () =>
+      cluster.nodes.map(({ machine }) => machine.plannedWork(EPOCH_MS + cluster.nowMs) !== undefined);
+    assert.deepEqual(planned(), [true, true, true]);
+
+    all.length = 0;
+    for (const id of [1, 2, 3]) cluster.input(id, { type: "unseen-loss", node });
+    cluster.run(1_000);
+    assert.deepEqual([pager, all], [[`${node} lost`], [`${node} lost`, `${node} member`]]);
+    assert.deepEqual(planned(), [false, false, false]);
+  }
 });
 
 test("an alert names the exit code of a service, but not its output", () => {

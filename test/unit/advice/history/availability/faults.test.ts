@@ -121,6 +121,32 @@ test("lost quorum blocks the recovery, and the loss of all nodes is an incident"
 });
 
 test(
+  "the nodes that form the cluster find an unseen loss once, and none finds a loss that was seen",
+  options,
+  async (t) => {
+    const { cluster, watch, unseenLosses } = await witnessedCluster(t, { resources: { web } });
+    const lossesAfterReboot = async (nodes: readonly string[], offMs: number, booted = nodes): Promise<string[]> => {
+      for (const node of nodes) cluster.kill(node);
+      await watch(offMs);
+      for (const node of booted) cluster.boot(node);
+      await watch(15_000);
+      return unseenLosses().sort();
+    };
+    const bootPair = ["n1", "n2"];
+    const onBoth = ["n1: n2", "n2: n2"];
+
+    assert.deepEqual(await lossesAfterReboot(cluster.nodes, 5_000, bootPair), onBoth);
+    assert.deepEqual(unseenLosses(), []);
+    assert.deepEqual(await lossesAfterReboot(["n3"], 5_000), [], "an old loss");
+    assert.deepEqual(await lossesAfterReboot(["n2"], 5_000), [], "a loss that was seen");
+    assert.deepEqual(await lossesAfterReboot(["n2"], 100), [], "a reboot before the loss was noticed");
+
+    assert.deepEqual(await lossesAfterReboot(cluster.nodes, 5_000, ["n2"]), [], "without quorum");
+    assert.deepEqual(await lossesAfterReboot(["n2"], 5_000, bootPair), onBoth, "after a second power cut");
+  },
+);
+
+test(
   "a failed start makes the rest of a move unplanned, until an operator gives the service up",
   options,
   async (t) => {

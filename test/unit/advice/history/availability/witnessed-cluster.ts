@@ -26,6 +26,7 @@ interface WitnessedNode {
   readonly machine: NodeMachine;
   readonly witness: Witness;
   readonly marks: MarkSet;
+  readonly knownLosses: Set<string>;
   lastEpochMs: number;
 }
 
@@ -41,6 +42,8 @@ export interface WitnessedCluster {
   /** The same without the record, from the events of all nodes. */
   incidentsOfEvents(node: string): Incident[];
   marks(node: string): number;
+  /** What the nodes have found since the last call, as "finder: node". */
+  unseenLosses(): string[];
   now(): number;
 }
 
@@ -127,6 +130,10 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
       cluster.crash(resource, node);
     },
     marks: (name) => nodeOf(name).marks.retained.marks.length,
+    unseenLosses: () =>
+      [...nodes].flatMap(([name, { witness, knownLosses }]) =>
+        witness.newUnseenLosses(knownLosses).map((node) => `${name}: ${node}`),
+      ),
     async watch(durationMs, resource = "web") {
       const wanted = setup.resources[resource]?.promotable ? "promoted" : "running";
       const down: number[] = [];
@@ -159,5 +166,5 @@ function startWitness(
 
   const identity = { self: Number(name.slice(1)), name, nameOf: (id: number) => `n${id}`, detectionTimeoutMs: 1_000 };
   const config = { ...identity, startedEpochMs: epochMs, lastRunEpochMs, record: new Replayer(marks) };
-  return { machine, marks, witness: new Witness(config, machine.cib), lastEpochMs: epochMs };
+  return { machine, marks, witness: new Witness(config, machine.cib), knownLosses: new Set(), lastEpochMs: epochMs };
 }
