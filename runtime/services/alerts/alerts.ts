@@ -228,7 +228,7 @@ export class Alerts implements Machine<AlertsInput, AlertsEffect> {
 
   /** The node's return was announced before, and is repeated for recipients that keep the last state of each node. */
   #onUnseenLoss(name: string, nowMs: number): void {
-    this.plannedWork.failed();
+    this.plannedWork.foundUnseenLoss(nowMs + this.#epochOffsetMs);
 
     const member = this.#config.nodes.find((node) => node.name === name);
     if (member === undefined ? !this.#isCoordinator : member.id !== this.#config.self) return;

@@ -32,6 +32,7 @@ export class PlannedWork {
   #activeEpochMs = 0;
   /** A resource has failed or a node was lost since the last request, so nothing is expected. */
   #hasFailed = false;
+  #unseenLossEpochMs = Number.NEGATIVE_INFINITY;
   /** The last planned operation of each primitive. `isInterrupted`: the service may be down because of it. */
   readonly #affected = new Map<string, { endEpochMs: number; isInterrupted: boolean; copyEpochMs?: number }>();
   #ongoing: ReturnType<typeof ongoingWork> = { slow: [], copying: [] };
@@ -47,7 +48,9 @@ export class PlannedWork {
     if (isLoss && trigger.isImprovement && current.node !== trigger.node) return;
 
     if (current === undefined) this.#beginEpochMs = trigger.epochMs;
-    if (trigger.isPlanned) this.#hasFailed = false;
+    // After a power cut, the nodes that boot more slowly belong to the same recovery.
+    const isLateBoot = trigger.isReturn && trigger.epochMs - this.#unseenLossEpochMs < SLOW_MS;
+    if (trigger.isPlanned && !isLateBoot) this.#hasFailed = false;
     this.#trigger = trigger;
     this.#activeEpochMs = trigger.epochMs;
   }
@@ -66,11 +69,13 @@ export class PlannedWork {
     this.#followOngoing(cib, epochMs);
 
     for (const id of failures.flat()) this.#failed.set(id, epochMs);
-    if (this.#hasFailed || failures.length > 0) this.failed();
+    this.#hasFailed ||= failures.length > 0;
+    if (this.#hasFailed) this.#affected.clear();
   }
 
-  /** Nothing is expected until the next request. Also for a loss that the CIB does not show, as in a power cut. */
-  failed(): void {
+  /** The CIB shows no loss before the start that follows a power cut. */
+  foundUnseenLoss(epochMs: number): void {
+    this.#unseenLossEpochMs = epochMs;
     this.#hasFailed = true;
     this.#affected.clear();
   }

@@ -28,6 +28,7 @@ export interface Trigger {
   readonly isImprovement?: boolean;
   /** A cleanup or the return of a node, which brings back what has failed. */
   readonly isRepair?: boolean;
+  readonly isReturn?: boolean;
   /** Completes "after ...". */
   readonly text: string;
 }
@@ -48,7 +49,7 @@ export interface CibChange {
   readonly operations: readonly Operation[];
 }
 
-export const NODE_RETURN = { isPlanned: true, isRepair: true, text: "the return of a node" };
+export const NODE_RETURN = { isPlanned: true, isRepair: true, isReturn: true, text: "the return of a node" };
 
 /** Cached, because the alerts and the availability record follow the same changes. */
 const changesFrom = memoize((before: Element) => memoize((cib: Element) => compare(before, cib)));

@@ -75,7 +75,8 @@ export class Recorder {
         write(witness.reconcile(now()));
 
         if (!replica.isCompared) return reconcileAtRest();
-        for (const node of witness.newUnseenLosses(this.#unseenLosses)) await this.#announceLoss(node, replica.marks);
+        for (const node of witness.newUnseenLosses(this.#unseenLosses, now()))
+          await this.#announceLoss(node, replica.marks);
       });
     };
     const replica: Replica = new Replica(

@@ -194,13 +194,13 @@ export class Witness {
   }
 
   /** The nodes that went down unseen, which it adds to the known ones. Call when the record has the marks of the members. */
-  newUnseenLosses(knownLosses: Set<string>): string[] {
+  newUnseenLosses(knownLosses: Set<string>, epochMs: number): string[] {
     if (!runsServices(this.#state.standing)) return [];
     const { record, startedEpochMs } = this.#config;
     const nodes = record.unseenLosses(startedEpochMs).filter((node) => !knownLosses.has(node));
 
     for (const node of nodes) knownLosses.add(node);
-    if (nodes.length > 0) this.work.failed();
+    if (nodes.length > 0) this.work.foundUnseenLoss(epochMs);
     return nodes;
   }
 

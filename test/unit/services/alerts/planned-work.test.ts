@@ -277,6 +277,22 @@ test("the slow start and the rewind of a lost node's replica page nobody, up to 
   }
 });
 
+test("a node that boots late after a power cut is no planned work, up to a limit", () => {
+  const pagesAfter = (delayMs: number) => {
+    const { cluster, report, pages } = settled();
+    cluster.kill(3);
+    cluster.view([1, 2]);
+    for (const id of [1, 2]) cluster.input(id, { type: "unseen-loss", node: "n1" });
+    cluster.run(delayMs);
+    cluster.start(3);
+    cluster.view([1, 2, 3]);
+    cluster.run(3_000);
+    report(BEHIND);
+    return pages();
+  };
+  assert.deepEqual([pagesAfter(30_000), pagesAfter(SLOW_MS)], [["n1"], []]);
+});
+
 test("the first primary may wait for its first replica", () => {
   const promotable = '<meta_attributes id="c"><nvpair id="c-1" name="promotable" value="true"/></meta_attributes>';
   const configuration = CONFIGURATION.replace("</clone>", `${promotable}</clone>`).replace("master-db", "unused");

@@ -132,7 +132,7 @@ export async function witnessedCluster(t: TestContext, setup: ClusterSetup): Pro
     marks: (name) => nodeOf(name).marks.retained.marks.length,
     unseenLosses: () =>
       [...nodes].flatMap(([name, { witness, knownLosses }]) =>
-        witness.newUnseenLosses(knownLosses).map((node) => `${name}: ${node}`),
+        witness.newUnseenLosses(knownLosses, now()).map((node) => `${name}: ${node}`),
       ),
     async watch(durationMs, resource = "web") {
       const wanted = setup.resources[resource]?.promotable ? "promoted" : "running";
