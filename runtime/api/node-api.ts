@@ -243,7 +243,7 @@ function readHandlers(deps: NodeApiDeps) {
       await redacted(given({ activity: await collectActivity(host.rpc, host.standing) }), caller),
     fencing: async (_, caller) => {
       const powers = await collectPowers(host.rpc);
-      deps.reporting.devicesRead();
+      await deps.reporting.devicesRead();
       return await redacted(fencingBoard(config.nodes, powers, host.cib), caller);
     },
     observations: async (_, caller) => {

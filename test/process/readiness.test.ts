@@ -53,6 +53,17 @@ test("every node shows the assessment, and follows its changes", async (t) => {
   assert.deepEqual(await whatIf(), [0, "survives"]);
   await shown("survives survives survives");
   await cluster.event("its end is announced", 0, { code: "failover-risk-ended" });
+
+  const doctorSeesDevice = async (): Promise<boolean> => {
+    const { problems } = JSON.parse((await cluster.systole(first, "doctor", "--json")).out);
+    return problems.some(({ code }: { code: string }) => code === "fence-device");
+  };
+  writeFileSync(join(marks, "n2.power"), "garbled");
+  assert.equal(await doctorSeesDevice(), true);
+  await shown("survives fails survives fence-device");
+  rmSync(join(marks, "n2.power"));
+  assert.equal(await doctorSeesDevice(), false, "the first run after the repair");
+
   const { coordinator = "", version: later } = await readStatus(cluster.client(first));
   assert.deepEqual(later, version, "the assessment writes nothing");
 

@@ -26,6 +26,7 @@ import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
 import { failedDrills } from "../standbys/evidence.ts";
 import { LocalData } from "../standbys/local-data.ts";
+import { unexaminedFaults } from "./assessment/unexamined.ts";
 import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
 import { outageCaveats } from "./fence-risks.ts";
@@ -34,7 +35,7 @@ import { lossText } from "./readiness.ts";
 import { connectedRemotes } from "./remote-nodes.ts";
 import { UNCHECKED } from "./starts.ts";
 import { membersOf } from "./survivors.ts";
-import { isFailure, type NodeLoss, overallVerdict, type WhatIfReport } from "./types.ts";
+import { isBusy, isFailure, type NodeLoss, overallVerdict, type WhatIfReport } from "./types.ts";
 import { reportSummary, someNames } from "./wording.ts";
 
 /** By the code of a reason for an outage. */
@@ -56,7 +57,8 @@ export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Read
     return { node: name, verdict: loss?.verdict ?? "unknown", text };
   });
 
-  const faults = yield* faultsOf(snapshot, predicted);
+  const found = yield* faultsOf(snapshot, predicted);
+  const faults = [...found, ...unexaminedFaults(snapshot, predicted, found)];
   const down = isBusy(predicted) ? [] : predicted.alreadyDown;
   const alreadyDown = down.length === 0 ? [] : [`Down already, and not counted: ${someNames(down)}.`];
   const isPartlyChecked = predicted.losses.some(({ warnings }) => warnings.some(({ code }) => code === UNCHECKED));
@@ -91,11 +93,6 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
     ...failoverFaults(predicted.losses.filter((loss) => loss.cause === "defect" && !isExplained(loss, ofQuorum))),
   ];
   return [...new Map(faults.map((fault) => [fault.text, fault])).values()];
-}
-
-/** While services start or stop, a lack of capacity or of replicas may be gone in a moment. */
-function isBusy({ notes }: WhatIfReport): boolean {
-  return notes.some(({ code }) => code === "busy");
 }
 
 function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {

@@ -55,7 +55,7 @@ export class Causes {
   }
 }
 
-function isAwayAsPlanned({ nodes, definitions }: Cluster, name: string): boolean {
+export function isAwayAsPlanned({ nodes, definitions }: Cluster, name: string): boolean {
   const { standby, maintenance } = nodes.find((node) => node.name === name) ?? {};
   return standby === "attribute" || maintenance === true || definitions.properties.maintenance;
 }

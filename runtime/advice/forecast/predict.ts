@@ -9,7 +9,7 @@ import { configSection } from "../../model/cib/sections.ts";
 import { preflightOf } from "../../model/records/preflight.ts";
 import { BLOT } from "../../model/secrets.ts";
 import { withMembers } from "../../model/status/kinds.ts";
-import type { Evidence } from "../../model/status/readiness-schema.ts";
+import type { Evidence, Fault } from "../../model/status/readiness-schema.ts";
 import type { StatusEvent } from "../../model/status/schema.ts";
 import { statusSteps } from "../../model/status.ts";
 import type { Steps } from "../../model/steps.ts";
@@ -62,6 +62,8 @@ export interface Snapshot extends Omit<FenceInput, "moment"> {
   readonly events: readonly StatusEvent[];
   /** See `renewChecks`. */
   readonly isRenewalLate?: boolean;
+  /** Those of the last assessment. */
+  readonly knownFaults?: readonly Fault[];
 }
 
 interface Baseline extends Situation {

@@ -155,6 +155,11 @@ export interface WhatIfReport {
   readonly problems?: readonly Problem[];
 }
 
+/** While services start or stop, a lack of capacity or of replicas may be gone in a moment. */
+export function isBusy({ notes }: WhatIfReport): boolean {
+  return notes.some(({ code }) => code === "busy");
+}
+
 export function isOutage({ kind }: Pick<Effect, "kind">): boolean {
   return kind === "down" || kind === "unpromoted" || kind === "stalled";
 }

@@ -49,7 +49,7 @@ export async function attachObservers(deps: ReportingDeps) {
     availability: (sinceEpochMs: number) =>
       availability.ask(async (opened) => recordSince(await (await opened).read(), sinceEpochMs)),
     readiness: () => readiness.run(({ current }) => current) ?? NOT_ASSESSED,
-    devicesRead: () => readiness.run((service) => service.devicesRead()),
+    devicesRead: () => readiness.ask((service) => service.devicesRead()).catch(() => undefined),
     preflightAgeMs: () => preflights.run(({ ageMs }) => ageMs()) ?? 0,
     refreshPreflights: (asksScripts: boolean) =>
       preflights.ask(({ refresh }) => refresh(asksScripts)).catch(() => undefined),

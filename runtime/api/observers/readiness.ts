@@ -39,7 +39,6 @@ export class ReadinessService {
   readonly #scope: ObserverScope;
   /** Only on the node that assesses. */
   #confirmations: Confirmations | undefined;
-  #publishedFaults: Readiness["faults"] = [];
 
   constructor(scope: ObserverScope, deps: ReadinessServiceDeps) {
     const { host, config } = deps;
@@ -62,8 +61,8 @@ export class ReadinessService {
     scope.onClose(() => this.#close());
 
     scope.serve(host.rpc, "readiness", (publication) => this.#receive(publication));
-    scope.serve(host.rpc, "reassess", () => {
-      this.#assessor.pollSoon();
+    scope.serve(host.rpc, "reassess", async () => {
+      await this.#assessor.pollSoon();
       return {};
     });
     scope.listen({
@@ -79,10 +78,10 @@ export class ReadinessService {
     return this.#board.readiness;
   }
 
-  /** Call when the members have read their fence devices. */
-  devicesRead(): void {
+  /** Call when the members have read their fence devices. Resolves when no older assessment is shown any more. */
+  async devicesRead(): Promise<void> {
     const node = this.#responsibleNode();
-    if (node !== undefined) this.#scope.run(() => this.#deps.host.rpc.call(node, "reassess", {}));
+    if (node !== undefined) await this.#deps.host.rpc.call(node, "reassess", {});
   }
 
   /** Withdraws the verdict from the other members, which would show it until it expires. */
@@ -116,6 +115,7 @@ export class ReadinessService {
       observations: members.map(({ observation }) => observation),
       board: fencingBoard(report.nodes, powers, report.cib),
       events: [],
+      knownFaults: this.#board.faults,
     };
   }
 
@@ -130,7 +130,7 @@ export class ReadinessService {
   #publish(assessed: Publication, { report, observations = [] }: Snapshot): void {
     const { host } = this.#deps;
     const { members } = report.standing.view;
-    const readiness = this.#confirmations?.sorted(assessed.readiness, this.#publishedFaults) ?? NOT_ASSESSED;
+    const readiness = this.#confirmations?.sorted(assessed.readiness, this.#board.faults) ?? NOT_ASSESSED;
     const publication = { ...assessed, readiness };
     for (const { id } of members) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
 
@@ -144,7 +144,6 @@ export class ReadinessService {
     const shown = (): string => JSON.stringify({ ...this.current, ageMs: undefined });
     const before = shown();
     this.#board.receive(publication);
-    if (publication.readiness.isCurrent) this.#publishedFaults = publication.readiness.faults;
     if (shown() !== before) this.#deps.onChange();
     return {};
   }

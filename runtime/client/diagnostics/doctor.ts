@@ -47,10 +47,12 @@ export async function checkup(connection: Connection, { readsDevices = true } = 
   const params = (connection.hello.featureLevel ?? 0) >= FEATURES.strayChecks ? { asksScripts: true } : {};
   const { nodes: machines } = await connection.call("checkup", params, { timeoutMs: CHECKUP_TIMEOUT_MS });
 
-  const { fencing } = await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
+  const { fencing } = await readStatus(connection, CHECKUP_TIMEOUT_MS);
   const hasDevices = fencing.enabled && fencing.devices > 0;
   const board = readsDevices && hasDevices ? await readFencingBoard(connection) : undefined;
 
+  // After the readings, because one that has changed outdates the assessment.
+  await withAssessment(connection, await readStatus(connection, CHECKUP_TIMEOUT_MS));
   const report = await connection.call("status", {}, { timeoutMs: CHECKUP_TIMEOUT_MS });
   const diagnostics = await diagnosticsOf(connection, report.cib);
   const devices = board && readinessOf(board, report);

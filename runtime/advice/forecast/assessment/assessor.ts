@@ -50,7 +50,9 @@ export class Assessor {
   #last: { readonly key: string; readonly readiness: Readiness } | undefined;
   /** The last round is over, and the next is a mere poll. */
   #isIdle = false;
-  #isPollWanted = false;
+  /** The callers of `pollSoon` for whom no round has begun yet. */
+  readonly #waiters: (() => void)[] = [];
+  #isPolling = false;
   #isStopped = false;
 
   constructor(deps: AssessorDeps) {
@@ -61,18 +63,34 @@ export class Assessor {
   outdated(): void {
     this.#last = undefined;
     this.#isIdle = false;
+    this.#isPolling = false;
+    this.#takeWaiters()();
     this.#schedule(this.#deps.isResponsible() && isLarge(this.#deps.cluster.cib) ? LARGE_QUIET_MS : QUIET_MS);
   }
 
-  /** The members have read their fence devices. */
-  pollSoon(): void {
+  /**
+   * Call when the members have read their fence devices. Resolves when the published assessment includes the readings,
+   * or is withdrawn. While actions run, it does not wait.
+   */
+  async pollSoon(): Promise<void> {
+    if (!this.#isIdle && !this.#isPolling) return;
+
     if (this.#isIdle) this.#schedule(0);
-    else this.#isPollWanted = true;
+    await new Promise<void>((resolve) => this.#waiters.push(resolve));
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancel();
+    this.#takeWaiters()();
+  }
+
+  /** The result releases them. */
+  #takeWaiters(): () => void {
+    const waiters = this.#waiters.splice(0);
+    return () => {
+      for (const resolve of waiters) resolve();
+    };
   }
 
   #schedule(delayMs: number): void {
@@ -83,21 +101,29 @@ export class Assessor {
 
   async #poll(): Promise<void> {
     const { isBusy, cluster, onError } = this.#deps;
-    if (isBusy()) return this.#schedule(QUIET_MS);
+    const release = this.#takeWaiters();
+    if (isBusy()) {
+      release();
+      return this.#schedule(QUIET_MS);
+    }
 
     const round = new AbortController();
     this.#cancel = () => round.abort();
     this.#isIdle = false;
-    this.#isPollWanted = false;
+    this.#isPolling = true;
     const pollMs = Math.max(POLL_MS, (cluster.standing?.view.members.length ?? 0) * POLL_MS_PER_MEMBER);
-    await this.#round(VALID_POLLS * pollMs, round.signal).catch((error) => round.signal.aborted || onError(error));
+    await this.#round(VALID_POLLS * pollMs, round.signal, release).catch(
+      (error) => round.signal.aborted || onError(error),
+    );
+    release();
     if (round.signal.aborted) return;
 
     this.#isIdle = true;
-    this.#schedule(this.#isPollWanted ? 0 : Math.min(pollMs, this.#deps.dueInMs?.() ?? pollMs));
+    this.#isPolling = false;
+    this.#schedule(this.#waiters.length > 0 ? 0 : Math.min(pollMs, this.#deps.dueInMs?.() ?? pollMs));
   }
 
-  async #round(validForMs: number, signal: AbortSignal): Promise<void> {
+  async #round(validForMs: number, signal: AbortSignal, onWithdrawn: () => void): Promise<void> {
     const { basis, assess, publish, timers } = this.#deps;
     const polledMs = timers.nowMs();
     const snapshot = await this.#deps.snapshot();
@@ -106,6 +132,7 @@ export class Assessor {
     const key = keyOf(snapshot, timers.nowMs());
     if (this.#last?.key !== key) {
       if (this.#last !== undefined) publish({ basis: basis(), validForMs, readiness: NOT_ASSESSED }, snapshot);
+      onWithdrawn();
       // If it throws, this stays until the next change, instead of failing again at every poll.
       this.#last = { key, readiness: NOT_ASSESSED };
       const readiness = await assess(snapshot, signal);

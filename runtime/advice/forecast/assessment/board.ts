@@ -1,10 +1,10 @@
 // The latest assessment on one node. Each node decides for itself whether that is still current, so a lost or slow
-// assessor leaves no stale verdict.
+// assessor leaves no stale verdict. The faults stay until the next assessment.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
 import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
-import type { Readiness } from "../../../model/status/readiness-schema.ts";
+import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
 import { NOT_ASSESSED } from "../readiness.ts";
 import { differsForAssessment, viewKey } from "./basis.ts";
@@ -26,6 +26,7 @@ export class ReadinessBoard {
   /** Of the last change that matters. */
   #since: CibVersion;
   #latest: (Publication & { readonly receivedMs: number }) | undefined;
+  #faults: readonly Fault[] = [];
 
   constructor(cluster: ClusterState, nowMs: () => number) {
     this.#cluster = cluster;
@@ -56,6 +57,12 @@ export class ReadinessBoard {
 
   receive(publication: Publication): void {
     this.#latest = { ...publication, receivedMs: this.#nowMs() };
+    if (publication.readiness.isCurrent) this.#faults = publication.readiness.faults;
+  }
+
+  /** Of the last assessment, even if that is outdated. */
+  get faults(): readonly Fault[] {
+    return this.#faults;
   }
 
   get readiness(): Readiness {
@@ -63,7 +70,10 @@ export class ReadinessBoard {
     const { basis, readiness, receivedMs, validForMs } = this.#latest;
     const elapsedMs = this.#nowMs() - receivedMs;
     const isCurrent =
-      basis.view === this.#view && compareVersions(basis.version, this.#since) >= 0 && elapsedMs <= validForMs;
-    return isCurrent ? aged(readiness, elapsedMs) : NOT_ASSESSED;
+      readiness.isCurrent &&
+      basis.view === this.#view &&
+      compareVersions(basis.version, this.#since) >= 0 &&
+      elapsedMs <= validForMs;
+    return isCurrent ? aged(readiness, elapsedMs) : { ...NOT_ASSESSED, faults: this.#faults };
   }
 }

@@ -43,10 +43,10 @@ export class Confirmations {
   sorted(readiness: Readiness, published: readonly Fault[]): Readiness {
     if (!readiness.isCurrent) return readiness;
 
-    const confirmed = new Set(published.map(keyOf));
-    const suspects = readiness.faults.filter((fault) => HELD_BACK.has(fault.code) && !confirmed.has(keyOf(fault)));
-    const dueMs = (fault: Fault): number => this.#dueMs.get(keyOf(fault)) ?? this.#nowMs() + ROLLOUT_MS;
-    this.#dueMs = new Map(suspects.map((fault) => [keyOf(fault), dueMs(fault)]));
+    const confirmed = new Set(published.map(faultKey));
+    const suspects = readiness.faults.filter((fault) => HELD_BACK.has(fault.code) && !confirmed.has(faultKey(fault)));
+    const dueMs = (fault: Fault): number => this.#dueMs.get(faultKey(fault)) ?? this.#nowMs() + ROLLOUT_MS;
+    this.#dueMs = new Map(suspects.map((fault) => [faultKey(fault), dueMs(fault)]));
 
     const unconfirmed = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
     if (unconfirmed.length === 0) return readiness;
@@ -55,6 +55,6 @@ export class Confirmations {
 }
 
 /** The command names the resource. */
-function keyOf({ code, node, command }: Fault): string {
+export function faultKey({ code, node, command }: Fault): string {
   return `${code} ${node} ${command}`;
 }

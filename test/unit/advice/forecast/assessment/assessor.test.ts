@@ -54,7 +54,7 @@ function started(t: TestContext) {
     await nextTurn();
     return board.readiness.verdict;
   };
-  return { cluster, assessor, state, signals, errors, changed, set, after };
+  return { cluster, board, assessor, state, signals, errors, changed, set, after };
 }
 
 test("an idle cluster is planned once, whatever its agents measure", async (t) => {
@@ -115,6 +115,30 @@ test("the verdict of an assessor that has fallen silent expires", async (t) => {
   await after(QUIET_MS);
   assessor.stop();
   assert.deepEqual([await after(3 * POLL_MS), await after(1)], ["survives", "unknown"]);
+});
+
+test("the faults outlast the verdict, until the next assessment", async (t) => {
+  const { board, state, set, after } = started(t);
+  const faults = [{ code: "preflight", text: "", command: "" }];
+  state.result = async () => ({ ...SURVIVES, faults });
+  await after(QUIET_MS);
+
+  state.result = async () => SURVIVES;
+  set("pingd", "0");
+  assert.deepEqual([await after(0), board.readiness.faults], ["unknown", faults]);
+  assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
+});
+
+test("who reports new readings waits until the older verdict is withdrawn, and no longer", async (t) => {
+  const { board, assessor, state, after } = started(t);
+  await assessor.pollSoon();
+  await after(QUIET_MS);
+
+  state.clockAheadMs = 5_000;
+  state.result = () => new Promise(() => undefined);
+  const shown = assessor.pollSoon().then(() => board.readiness.verdict);
+  await after(0);
+  assert.equal(await shown, "unknown");
 });
 
 test("a failed assessment is reported once, and leaves the verdict unknown", async (t) => {
