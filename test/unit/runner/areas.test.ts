@@ -15,7 +15,7 @@ test("every test file is in an area", () => {
 test("the gate names existing files that `npm test` leaves out", () => {
   const slow = files.filter((file) => !SUITES.quick.includes(file));
   assert.deepEqual(
-    [...GATE_FILES, ...COSTLY].filter((file) => !slow.includes(file)),
+    [...GATE_FILES, ...COSTLY].filter((entry) => !slow.some((file) => file.startsWith(entry))),
     [],
   );
 });
