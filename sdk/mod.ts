@@ -124,6 +124,7 @@ export {
   type ResourceState,
   type ResourceTraits,
   type Switchover,
+  type UnknownState,
 } from "./resource-agent.ts";
 export type * from "./streams.ts";
 export * from "./system-calls.ts";

@@ -12,6 +12,7 @@ const DEPTHS = {
   state: 0,
   failed: 0,
   final: 0,
+  unknown: 0,
   degraded: 0,
   unavailable: 0,
   warning: 0,
@@ -31,6 +32,7 @@ export type ReportContent = Omit<ResourceReport, "state">;
 /** `problems`: clauses about invalid parts of the report, which were dropped. They never change the state. */
 export type MonitorResult =
   | { readonly state: "stopped" }
+  | { readonly state: "unknown"; readonly reason: string }
   | { readonly state: "failed"; readonly reason: string; readonly final?: true }
   | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
 
@@ -141,6 +143,8 @@ export function parseMonitorResult(answer: unknown): MonitorResult | undefined {
     const failure = { state: "failed", reason: result.failed } as const;
     return "final" in result && result.final === true ? { ...failure, final: true } : failure;
   }
+  if ("unknown" in result && !("state" in result))
+    return typeof result.unknown === "string" ? { state: "unknown", reason: result.unknown } : undefined;
   if (!("state" in result) || (result.state !== "running" && result.state !== "promoted")) return undefined;
   const problems: string[] = [];
   return { state: result.state, report: readReport(result, problems), problems };

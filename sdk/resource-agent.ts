@@ -18,6 +18,15 @@ import type { Watch } from "./watch.ts";
 export type ResourceState = "running" | "promoted" | "stopped" | { readonly failed: string; readonly final?: boolean };
 
 /**
+ * The result of a `monitor` that cannot tell, as when a cloud's API is down, with a one-sentence reason. The cluster
+ * keeps the last state and role, and shows the resource as degraded. After the meta attribute `unknown-timeout`, by
+ * default 10 minutes, the monitor has failed. It confirms no start, stop or change of role.
+ */
+export interface UnknownState {
+  readonly unknown: string;
+}
+
+/**
  * A running service with details. `status`, alerts and metrics show the latest report of each instance. A report never
  * causes a restart or a move.
  */
@@ -194,7 +203,7 @@ export interface Notification {
 export interface ResourceAgentSpec<
   Schema extends TObject = TObject,
   P extends Permissions = Permissions,
-  Answer extends ResourceState | ResourceReport = ResourceState,
+  Answer extends ResourceState | ResourceReport | UnknownState = ResourceState,
 > {
   /** Also the file name: lower-case letters, digits and hyphens. In the CIB: `ocf:systole:NAME`. */
   readonly name: string;
@@ -302,18 +311,24 @@ export interface ResourceAgentSpec<
   notify?(ctx: Context<Static<Schema>, P>, notification: Notification): Promise<void>;
 }
 
-/** Any resource agent, with or without monitor reports. */
-export type AnyResourceAgentSpec = ResourceAgentSpec<TObject, Permissions, ResourceState | ResourceReport>;
+/** Any resource agent. Without an argument, one whose monitor can always tell. */
+export type AnyResourceAgentSpec<Unknown extends UnknownState = never> = ResourceAgentSpec<
+  TObject,
+  Permissions,
+  ResourceState | ResourceReport | Unknown
+>;
 
-/** Includes ResourceReport only if the monitor can return one. */
-type Widened<Answer> = [Answer] extends [ResourceState] ? ResourceState : ResourceState | ResourceReport;
+/** Includes ResourceReport and UnknownState only if the monitor can return them. */
+type Widened<Answer> =
+  | ResourceState
+  | (Answer extends ResourceState ? never : Answer extends ResourceReport ? ResourceReport : UnknownState);
 
 /** Defines a resource agent, without running anything. Make it the default export of a file of the same name. */
 export function defineResourceAgent<
   Schema extends TObject,
   const P extends Permissions = Record<never, never>,
-  Answer extends ResourceState | ResourceReport = ResourceState,
+  Answer extends ResourceState | ResourceReport | UnknownState = ResourceState,
 >(spec: ResourceAgentSpec<Schema, P, Answer>): Plugin<"resource-agent", ResourceAgentSpec<Schema, P, Widened<Answer>>>;
-export function defineResourceAgent(spec: AnyResourceAgentSpec): Plugin<"resource-agent", AnyResourceAgentSpec> {
+export function defineResourceAgent(spec: AnyResourceAgentSpec<UnknownState>): Plugin<"resource-agent"> {
   return brand("resource-agent", spec);
 }

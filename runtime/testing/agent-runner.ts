@@ -261,5 +261,6 @@ function outcomeOf({ verb, timeoutMs }: AgentCall, result: CallResult): AgentOut
   if (verb !== "monitor") return { outcome: "done" };
   const read = parseMonitorResult(respond);
   if (read === undefined) return { outcome: "unknown", reason: `monitor returned ${JSON.stringify(respond)}` };
+  if (read.state === "unknown") return { outcome: "unknown", reason: read.reason, isAnswer: true };
   return read.state === "failed" ? { outcome: "state", ...read } : { outcome: "state", state: read.state };
 }

@@ -9,12 +9,13 @@ import type {
   FenceDeviceSpec,
   Plugin,
   ResourceReport,
+  UnknownState,
 } from "../../sdk/mod.ts";
 import type { FakeWorld, TruthfulService, TruthfulWorld } from "../../sdk/testing/mod.ts";
 
 /** A service of the cluster. */
 export interface Service {
-  readonly agent: Plugin<"resource-agent", AnyResourceAgentSpec>;
+  readonly agent: Plugin<"resource-agent", AnyResourceAgentSpec<UnknownState>>;
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /**

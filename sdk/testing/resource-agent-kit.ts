@@ -1,7 +1,7 @@
 // Conformance kit for resource agents: `testResourceAgent(agent, { ... })`.
 
 import type { Plugin } from "../plugin.ts";
-import type { AnyResourceAgentSpec, Notification } from "../resource-agent.ts";
+import type { AnyResourceAgentSpec, Notification, UnknownState } from "../resource-agent.ts";
 import { declarationsOf } from "./conformance/agent/daemon-world.ts";
 import { DECLARATION_SCENARIOS } from "./conformance/agent/declarations.ts";
 import { DOUBLE_PRIMARY_SCENARIOS, DOUBLE_RUN_SCENARIOS } from "./conformance/agent/double-runs.ts";
@@ -31,7 +31,7 @@ import { type ConformanceReport, runChecks } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
-type Agent = Plugin<"resource-agent", AnyResourceAgentSpec>;
+type Agent = Plugin<"resource-agent", AnyResourceAgentSpec<UnknownState>>;
 
 /** Builds a notification for testing `notify`. Omitted lists are empty. */
 export function exampleNotification(
@@ -56,7 +56,7 @@ function notifications(): Notification[] {
 }
 
 /** The scenarios in their order, and whether they apply to the agent. Those of a later edition come last. */
-function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])[] {
+function featuresOf(spec: AnyResourceAgentSpec<UnknownState>): (readonly [Scenarios, boolean])[] {
   const { promotion, migration, reload, reloadable, notify, actions, watch, preflight } = spec;
   return [
     [AGENT_SCENARIOS, true],
@@ -78,18 +78,18 @@ function featuresOf(spec: AnyResourceAgentSpec): (readonly [Scenarios, boolean])
   ];
 }
 
-function scenariosOf(spec: AnyResourceAgentSpec): [string, Scenario][] {
+function scenariosOf(spec: AnyResourceAgentSpec<UnknownState>): [string, Scenario][] {
   return featuresOf(spec).flatMap(([scenarios, applies]) => (applies ? Object.entries(scenarios) : []));
 }
 
 /** Omits the rules for features that the agent lacks. */
-function rulesOf(spec: AnyResourceAgentSpec): Readonly<Record<string, Rule>> {
+function rulesOf(spec: AnyResourceAgentSpec<UnknownState>): Readonly<Record<string, Rule>> {
   const omitted = featuresOf(spec).flatMap(([scenarios, isPresent]) => (isPresent ? [] : Object.keys(scenarios)));
   return Object.fromEntries(Object.entries(AGENT_RULES).filter(([rule]) => !omitted.includes(rule)));
 }
 
 /** Only advice: an agent that also works without notifications may leave the choice to its users. */
-function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec): string[] {
+function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec<UnknownState>): string[] {
   if (notify === undefined || cloneMeta?.["notify"] !== undefined) return [];
   return [
     '`notify` is only called in a clone with notify=true. Declare `cloneMeta: { notify: "true" }`: commands then set it, and `status` flags a clone without it.',
@@ -102,7 +102,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const { spec } = loaded.plugin;
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
-  const load = async (): Promise<AnyResourceAgentSpec> => (await loaded.reload?.())?.spec ?? spec;
+  const load = async (): Promise<AnyResourceAgentSpec<UnknownState>> => (await loaded.reload?.())?.spec ?? spec;
   const context: ScenarioContext = {
     enter: async ({ state, reloaded = false } = {}) =>
       new AgentHarness({ spec: reloaded ? await load() : spec, original: spec, setup, params, state }),

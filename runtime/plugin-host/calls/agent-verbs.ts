@@ -86,6 +86,8 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const read = parseMonitorResult(response);
   if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
     return { outcome: invalidResult(agent, "monitor", formatMonitorResult(response), "a state") };
+  if (read.state === "unknown")
+    return { outcome: { outcome: "unknown", reason: redactedLine(agent, read.reason), isAnswer: true } };
   if (read.state === "failed")
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;

@@ -69,7 +69,7 @@ async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSig
 /** A failure proves no copy: it may be a leftover, such as a failed unit without processes. */
 function findingOfMonitor(answer: unknown): StrayFinding {
   const state = parseMonitorResult(answer)?.state;
-  if (state === undefined) return UNKNOWN;
+  if (state === undefined || state === "unknown") return UNKNOWN;
   return state === "running" || state === "promoted" ? RUNNING : ABSENT;
 }
 

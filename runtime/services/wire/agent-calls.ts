@@ -77,6 +77,10 @@ export const agentOutcomeSchema = Type.Union([
   }),
   outcome("timeout", { reason: text }),
   outcome("timeout", { reason: text, isStarting: Type.Literal(true) }),
-  /** The plugin crashed or broke the protocol. The state is unknown, and never counts as stopped. */
-  outcome("unknown", { reason: text }),
+  /** The state is unknown, and never counts as stopped. The plugin crashed, broke the protocol, or cannot tell. */
+  outcome("unknown", {
+    reason: text,
+    /** The monitor itself says that it cannot tell. */
+    isAnswer: onlyTrue,
+  }),
 ]);

@@ -1,7 +1,7 @@
 // Harness for resource agent scenarios: calls the agent's functions and asserts the state of its service.
 
 import { formatMonitorResult, parseMonitorResult } from "../../../monitor-result.ts";
-import type { AnyResourceAgentSpec, ResourceState } from "../../../resource-agent.ts";
+import type { AnyResourceAgentSpec, ResourceState, UnknownState } from "../../../resource-agent.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { recordEvidence } from "../evidence.ts";
@@ -52,7 +52,10 @@ export interface ResourceAgentSetup extends KitSetup {
 /** Agent functions whose only argument is the context. */
 export type Verb = "monitor" | "start" | "stop" | "promote" | "demote" | "reload" | "preflight";
 
-function functionOf(spec: AnyResourceAgentSpec, verb: Verb): ((ctx: KitContext) => Promise<unknown>) | undefined {
+function functionOf(
+  spec: AnyResourceAgentSpec<UnknownState>,
+  verb: Verb,
+): ((ctx: KitContext) => Promise<unknown>) | undefined {
   if (verb === "promote" || verb === "demote") return spec.promotion?.[verb];
   return verb === "reload" || verb === "preflight" ? spec[verb]?.bind(spec) : spec[verb];
 }
@@ -62,9 +65,9 @@ export function formatState(state: ResourceState): string {
 }
 
 export interface AgentHarnessOptions {
-  readonly spec: AnyResourceAgentSpec;
+  readonly spec: AnyResourceAgentSpec<UnknownState>;
   /** The definition as first loaded, for finding source locations. */
-  readonly original: AnyResourceAgentSpec;
+  readonly original: AnyResourceAgentSpec<UnknownState>;
   readonly setup: ResourceAgentSetup;
   readonly params: ParameterValues;
   /** Initial content of `ctx.state`. */
@@ -72,11 +75,11 @@ export interface AgentHarnessOptions {
 }
 
 export class AgentHarness {
-  readonly spec: AnyResourceAgentSpec;
+  readonly spec: AnyResourceAgentSpec<UnknownState>;
   readonly harness: Harness;
   readonly truth: TruthfulService | undefined;
   readonly setup: ResourceAgentSetup;
-  readonly #original: AnyResourceAgentSpec;
+  readonly #original: AnyResourceAgentSpec<UnknownState>;
 
   constructor({ spec, original, setup, params, state }: AgentHarnessOptions) {
     const fake = setup.world?.() ?? daemonWorld(spec, params) ?? createFakeWorld();
@@ -116,9 +119,9 @@ export class AgentHarness {
     recordEvidence("monitor-answers");
     const message = `\`monitor\` returned ${formatMonitorResult(outcome.answer)}`;
     const read = parseMonitorResult(outcome.answer);
-    if (read === undefined || (read.state === "failed" && read.reason.trim() === ""))
+    if (read === undefined || ("reason" in read && read.reason.trim() === ""))
       throw new Violation("monitor-answers", message, this.spec.monitor);
-    if (read.state === "failed") return { failed: read.reason };
+    if ("reason" in read) return { failed: read.reason };
     if (read.state !== "stopped" && read.problems.length > 0)
       throw new Violation("monitor-answers", `${message}: ${read.problems.join("; ")}`, this.spec.monitor);
     return read.state;
