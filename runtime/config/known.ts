@@ -613,7 +613,8 @@ export type MetaName =
   | "requires"
   | "resource-stickiness"
   | "stateless"
-  | "target-role";
+  | "target-role"
+  | "unknown-timeout";
 
 /** Properties of the cluster. */
 export type PropertyName =

@@ -187,6 +187,7 @@ export const EVENT_CODES = [
   "plugins-run-as-root",
   "secret-missing",
   "agent-uncallable",
+  "state-unknown",
   // Only in the log
   "access",
   "audit",

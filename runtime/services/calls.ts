@@ -56,6 +56,9 @@ export const FENCED_PROBE = "systole_fenced";
 /** Marks the stop of a copy that the cluster has neither started nor found. It is no operation. */
 export const STRAY_STOP = "systole_stray";
 
+/** Marks a call whose sender understands a monitor that cannot tell. A member of 0.3.0 does not. */
+export const TAKES_UNKNOWN = "systole_takes_unknown";
+
 /** A probe found the service running with other parameters or another agent than configured. */
 export type Outdated = NonNullable<AgentOutcome["outdated"]>;
 

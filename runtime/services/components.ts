@@ -8,6 +8,7 @@ import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { placementOn } from "../model/cib/placement.ts";
+import { unknownTimeoutMs } from "../model/history/unknown-state.ts";
 import { quorumRequestOf } from "../model/records/quorum.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";
@@ -145,6 +146,7 @@ export class Components {
       gatherMonitors,
       operationParameters: (resource) => operationParameterNames(this.kernel.cib, resource),
       placement: (node, resource) => placementOn(node, resource, this.kernel.cib, this.rules.momentAt(this.nowMs)),
+      unknownTimeoutMs: (resource) => unknownTimeoutMs(resource, this.kernel.cib, this.rules.momentAt(this.nowMs)),
     };
   }
 

@@ -3,7 +3,7 @@
 import { groupBy } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
-import { isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
+import { cannotTell, isConnection, isLeaf, promotablePrimitives, withMembers } from "../../model/status/kinds.ts";
 import { needsFence } from "../../model/status/nodes.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
 import { degradations, instanceWarnings } from "../../model/status/reports.ts";
@@ -38,10 +38,13 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
   const found: Problem[] = [];
   const stopped: Primitive[] = [];
   for (const primitive of primitives) {
-    const { id, failed, unprobedOn = "" } = primitive.resource;
+    const { id, failed, unprobedOn = "", activities } = primitive.resource;
+    const unknown = activities.filter(cannotTell);
+    if (unknown.length > 0)
+      found.push(problem(primitive.isDown ? "resource-unknown" : "instance-unknown", id, unknown));
     if (failed || failures.has(id) || (primitive.isDown && operations.has(id)))
       found.push(failureProblem(status, primitive, history(id), unfenced));
-    else if (primitive.isDown && !unfenced.includes(unprobedOn)) stopped.push(primitive);
+    else if (primitive.isDown && unknown.length === 0 && !unfenced.includes(unprobedOn)) stopped.push(primitive);
     failures.delete(id);
   }
 

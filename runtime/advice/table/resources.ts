@@ -4,7 +4,7 @@ import { commandLine } from "../../model/command-line.ts";
 import { describeLoop } from "../../model/records/transition-loop.ts";
 import { failCountText, named, sentence } from "../../model/status/format.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../../model/status/reports.ts";
-import type { LeftBehind, ResourceStatus } from "../../model/status/schema.ts";
+import type { Activity, LeftBehind, ResourceStatus } from "../../model/status/schema.ts";
 import type { Problem } from "../problem.ts";
 import * as phrases from "./phrases.ts";
 import { type Names, quoting, type Section, withFix } from "./row.ts";
@@ -37,6 +37,19 @@ const degraded =
     resource: id,
     node,
   });
+
+function unknownState(id: string, activities: readonly Activity[]) {
+  const [first] = activities;
+  const title = `The state of ${id} is unknown on ${named(activities.map(({ node }) => node))}`;
+  return {
+    title,
+    message: `${title}. ${first?.degraded}`,
+    cause: sentence(first?.degraded ?? ""),
+    fix: `Repair that. The probe is repeated, and until it can tell, ${id} is started and promoted nowhere.`,
+    resource: id,
+    node: first?.node,
+  };
+}
 
 export const RESOURCES = {
   "resource-blocked": {
@@ -102,6 +115,18 @@ export const RESOURCES = {
       title: `${phrases.subject(ids, "is", "are")} not probed on ${named(nodes)} yet`,
       cause: "A resource is started only when every node has checked whether it runs there already.",
     }),
+  },
+  "resource-unknown": {
+    severity: "critical",
+    blocks: ["patch"],
+    meaning: "A resource is not started, because its probe cannot tell whether it runs already.",
+    describe: unknownState,
+  },
+  "instance-unknown": {
+    severity: "warning",
+    blocks: ["patch"],
+    meaning: "The probe on a standby cannot tell whether the resource runs there, so it cannot fail over.",
+    describe: unknownState,
   },
   "planned-interruption": {
     severity: "expected",

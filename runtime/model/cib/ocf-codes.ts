@@ -13,6 +13,8 @@ export const OCF = {
   failedPromoted: 9,
   degraded: 190,
   degradedPromoted: 191,
+  /** Not of OCF: Pacemaker records it for a result that is not known yet. */
+  unknown: 193,
 } as const;
 
 /** A degraded service counts as running. */

@@ -29,6 +29,8 @@ export const ORPHAN_ON_FAIL = "systole-stop-on-fail";
 /** Attributes of an <lrm_resource> until its next result. Each names the other end of a live migration. */
 export const AWAITS_MIGRATION = "systole-awaits-migration";
 export const FAILED_MIGRATION = "systole-failed-migration";
+/** An attribute of an entry whose monitor could not tell, so that its result is only assumed. */
+export const ASSUMED = "systole-assumed";
 /** An attribute of <node_state>: the resources that may replace an orphan that the node leaves running. */
 export const SUCCESSORS = "systole-successors";
 /** An attribute of <node_state> while the node runs an orphan: its services, each after those that it depended on. */
@@ -131,6 +133,10 @@ export function isMigration(operation: string): boolean {
 /** Notifications and cancellations say nothing about the resource. */
 export function isTelling({ operation, status }: Entry): boolean {
   return operation !== "notify" && operation !== "cancel" && status !== STATUS.cancelled;
+}
+
+export function isAssumed({ element }: Pick<Entry, "element">): boolean {
+  return ASSUMED in element.attributes;
 }
 
 export function isFailureCopy({ element }: Entry): boolean {

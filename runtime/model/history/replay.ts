@@ -1,7 +1,7 @@
 // Folds a resource's operation history on one node into its state there.
 
 import { OCF } from "../cib/ocf-codes.ts";
-import { type Entry, isMigration, isProbe, isTelling, STATUS } from "./entries.ts";
+import { type Entry, isAssumed, isMigration, isProbe, isTelling, STATUS } from "./entries.ts";
 import { hasAnswered, isDegraded, plainResult, type Scope, scopeOf, verdictOf } from "./verdict.ts";
 
 export type Role = "Stopped" | "Started" | "Unpromoted" | "Promoted";
@@ -33,6 +33,8 @@ export interface Replay {
   pending: Entry | undefined;
   /** The last monitor, if it reported a degraded service. */
   degraded: Entry | undefined;
+  /** The last result, if its monitor could not tell. */
+  unknown: Entry | undefined;
   /** The failures that have not expired, recovered or not, and the probes that found the agent unusable. */
   readonly failures: Entry[];
   readonly expired: Entry[];
@@ -65,6 +67,7 @@ export function replay(entries: readonly Entry[], policy: Policy): Readonly<Repl
     excludes: undefined,
     pending: undefined,
     degraded: undefined,
+    unknown: undefined,
     failures: [],
     expired: [],
   };
@@ -73,7 +76,10 @@ export function replay(entries: readonly Entry[], policy: Policy): Readonly<Repl
     if (!isTelling(entry)) continue;
 
     const verdict = verdictOf(entry, policy.managed);
+    if (verdict !== "pending") state.unknown = isAssumed(entry) ? entry : undefined;
+
     if (verdict === "pending") applyPending(state, entry);
+    else if (verdict === "unknown") applyEffect(state, "Stopped");
     else if (verdict === "succeeded") applySuccess(state, entry);
     else if (policy.hasExpired(entry)) state.expired.push(entry);
     else if (verdict === "unusable") applyUnusable(state, entry);

@@ -1,10 +1,13 @@
 // The meaning of a single history entry.
 
 import { isPlainState, OCF, withoutDegradation } from "../cib/ocf-codes.ts";
-import { type Entry, isProbe, STATUS } from "./entries.ts";
+import { type Entry, isAssumed, isProbe, STATUS } from "./entries.ts";
 
-/** unusable: a probe found that the agent cannot work on the node, and so cannot have started anything. */
-export type Verdict = "pending" | "succeeded" | "unusable" | "failed";
+/**
+ * unusable: a probe found that the agent cannot work on the node, and so cannot have started anything.
+ * unknown: a probe could not tell, on a node that has not started the resource.
+ */
+export type Verdict = "pending" | "succeeded" | "unusable" | "unknown" | "failed";
 
 /** Where a retry is pointless. */
 export type Scope = "node" | "cluster";
@@ -44,6 +47,7 @@ export function verdictOf(entry: Entry, managed: boolean): Verdict {
   if (entry.status === STATUS.pending) return "pending";
 
   const result = plainResult(entry);
+  if (result === OCF.unknown && isAssumed(entry)) return "unknown";
   if (isProbe(entry) && isUnusable(entry)) return "unusable";
   if (!hasAnswered(entry)) return "failed";
   if (result === OCF.notRunning && !managed) return "succeeded";

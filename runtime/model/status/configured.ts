@@ -137,7 +137,7 @@ export class Configured {
     const { promotable = false, failureTimeoutMs = 0, onFail } = this.primitives.get(base) ?? {};
     if (before?.history.node === node && before.promotable === promotable) return before.history;
     const history = readHistory(element, node, { promotable, failureTimeoutMs, onFail, ...context });
-    if (history.hasFailures) return history;
+    if (history.hasFailures || history.activity.unknown) return history;
     const { role, pending } = history.activity;
     const isStopped = role === "Stopped" && pending === undefined;
     historyCache.set(element, isStopped ? "stopped" : { history, promotable });

@@ -81,13 +81,16 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
 
   const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
+  const unknown = seenRole === "Stopped" && !isStarting && !hasLeft ? state.unknown : undefined;
+  const degraded = unknown ?? state.degraded;
   const activity: Activity = {
     node,
     role: isStarting ? running(context) : seenRole,
     ...(id === base ? {} : { instance: id }),
     ...given({ pending: pending && PENDING[pending.operation] }),
     failed: state.failed !== undefined,
-    ...given({ degraded: state.degraded && (state.degraded.element.attributes["exit-reason"] ?? "") }),
+    ...given({ degraded: degraded && (degraded.element.attributes["exit-reason"] ?? "") }),
+    ...(unknown && { unknown: true }),
     blocked: isBlocked,
   };
 

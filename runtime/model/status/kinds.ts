@@ -52,3 +52,8 @@ export function withMembers(resource: ResourceStatus): ResourceStatus[] {
 export function activitiesIn({ activities, members }: ResourceStatus): readonly Activity[] {
   return [...activities, ...members.flatMap(activitiesIn)];
 }
+
+/** The probe cannot tell whether the instance runs on a node that has not started it. */
+export function cannotTell({ role, unknown, failed, pending }: Activity): boolean {
+  return unknown === true && role === "Stopped" && !failed && pending === undefined;
+}

@@ -2,7 +2,7 @@
 
 import { append } from "../../kernel/objects.ts";
 import type { StatusLabel } from "./format.ts";
-import { isLeaf } from "./kinds.ts";
+import { cannotTell, isLeaf } from "./kinds.ts";
 import { isDegraded } from "./reports.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -65,9 +65,11 @@ function whereText(activities: readonly Activity[]): string {
     .join("; ");
 }
 
-function roleText({ role, failed, unclean, leftRunning, unknown, pending }: Activity): string {
+function roleText(activity: Activity): string {
+  const { role, failed, unclean, leftRunning, unknown, pending } = activity;
   if (failed) return "FAILED";
   if (unclean && !leftRunning) return "UNCLEAN";
+  if (cannotTell(activity)) return "Unknown on";
   if (unknown) return role === "Promoted" ? "Unknown, last promoted on" : "Unknown, last on";
   return pending ?? role;
 }

@@ -81,11 +81,12 @@ export function stoppedStatus(resource: ConfiguredResource): ResourceStatus {
   };
 }
 
-/** The active, failed or pending instances, sorted by node. */
+/** The active, failed, pending or unknown instances, sorted by node. */
 function activitiesOf(histories: readonly ResourceOnNode[]): Activity[] {
   const activities: Activity[] = [];
   for (const { activity } of histories)
-    if (activity.role !== "Stopped" || activity.failed || activity.pending !== undefined) activities.push(activity);
+    if (activity.role !== "Stopped" || activity.failed || activity.unknown || activity.pending !== undefined)
+      activities.push(activity);
   if (activities.length < 2) return activities;
   return activities.sort((a, b) => compareText(a.node, b.node) || compareText(a.instance ?? "", b.instance ?? ""));
 }

@@ -120,7 +120,8 @@ const ActivitySchema = Type.Object({
   ),
   unknown: Type.Optional(
     Type.Boolean({
-      description: "True when no member observes its remote or guest node: the role is only the last known.",
+      description:
+        "True when no member observes its remote or guest node: the role is only the last known. With the role Stopped: its probe cannot tell, and `degraded` says why.",
     }),
   ),
   blocked: Type.Boolean({ description: "Recovery is blocked, as after a failed stop without fencing." }),
@@ -139,7 +140,7 @@ const ResourceBaseSchema = Type.Object({
   /** Running, but no longer in the configuration. */
   orphan: Type.Boolean(),
   failed: Type.Boolean(),
-  /** Where a primitive is active or failed, sorted by node. Empty if it is stopped everywhere. */
+  /** Where a primitive is active, failed or unknown, sorted by node. Empty if it is stopped everywhere. */
   activities: Type.Immutable(Type.Array(ActivitySchema)),
   /** The first node that has yet to probe a primitive without activities. It may be running there. */
   unprobedOn: Type.Optional(Type.String()),

@@ -3,6 +3,7 @@
 // `same` names the option that this one is an alias of. An option without a text is accepted for compatibility with
 // Pacemaker, and ignored.
 
+import { DEFAULT_UNKNOWN_TIMEOUT } from "../history/unknown-state.ts";
 import type { OperationMetaName, PropertyName, ResourceMetaName } from "./options.ts";
 
 export interface OptionDescription {
@@ -128,6 +129,10 @@ export const RESOURCE_META_DESCRIPTIONS: Readonly<Record<ResourceMetaName, Optio
   ),
   critical: option("When it fails, the resources grouped or colocated with it move too.", "true"),
   "failure-timeout": option("Failures expire after this time; 0: never.", "0"),
+  "unknown-timeout": option(
+    "A monitor that cannot tell has failed after this time; 0: never.",
+    DEFAULT_UNKNOWN_TIMEOUT,
+  ),
   "follow-carrier": option("For a virtual IP: it prefers the nodes on which its link has a carrier.", "false"),
   "globally-unique": option("For a clone: the instances are distinct, not interchangeable.", "false"),
   interleave: option("For a clone: an instance waits only for the instance of another clone on its own node.", "false"),

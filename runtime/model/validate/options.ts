@@ -140,6 +140,7 @@ const RESOURCE_OPTIONS = {
   "container-attribute-target": TEXT,
   critical: LOOSE_BOOLEAN,
   "failure-timeout": DURATION,
+  "unknown-timeout": DURATION,
   "follow-carrier": LOOSE_BOOLEAN,
   "globally-unique": LOOSE_BOOLEAN,
   interleave: LOOSE_BOOLEAN,

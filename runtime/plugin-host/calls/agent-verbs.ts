@@ -6,6 +6,7 @@ import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import { formatMonitorResult, parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
 import { renamesOf } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
+import { unknownText } from "../../model/history/unknown-state.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
@@ -86,8 +87,10 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const read = parseMonitorResult(response);
   if (read === undefined || (read.state === "promoted" && !functions.includes("promotion.promote")))
     return { outcome: invalidResult(agent, "monitor", formatMonitorResult(response), "a state") };
-  if (read.state === "unknown")
-    return { outcome: { outcome: "unknown", reason: redactedLine(agent, read.reason), isAnswer: true } };
+  if (read.state === "unknown") {
+    const reason = redactedLine(agent, read.reason, MAX_DEGRADED_LENGTH);
+    return { outcome: { outcome: "unknown", reason, isAnswer: true }, report: { degraded: unknownText(reason) } };
+  }
   if (read.state === "failed")
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
   const outcome = { outcome: "state", state: read.state } as const;

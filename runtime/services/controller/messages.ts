@@ -4,7 +4,7 @@ import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
-import { isFoundActive } from "../executor/history.ts";
+import { isFoundActive, isFoundUnknown } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
@@ -42,6 +42,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
     const done = VERBS[operation.action]?.done;
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
+  if (isFoundUnknown(result)) return `The state of ${subject} on ${node} is unknown. ${result.reason}`;
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
   if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;
@@ -53,6 +54,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
 /** The reason for a replan after an unexpected result. */
 export function formatReplanReason(result: OperationResult, node: string): string {
   const { action, resource } = result.operation;
+  if (isFoundUnknown(result)) return `a probe could not tell whether ${resource.id} runs on ${node}`;
   return isFoundActive(result) ? `a ${formatProbe(result, node)}` : `${action} of ${resource.id} on ${node} failed`;
 }
 

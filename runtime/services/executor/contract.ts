@@ -24,6 +24,8 @@ export interface ExecutorConfig {
   /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */
   readonly operationParameters?: (resource: string) => ReadonlySet<string>;
   readonly placement?: (node: NodeName, resource: string) => Placement;
+  /** How long the resource's monitor may be unable to tell, by the present configuration. 0 or absent: no limit. */
+  readonly unknownTimeoutMs?: (resource: string) => number;
 }
 
 /** Operations of a stonith resource check its device. */

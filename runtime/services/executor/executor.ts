@@ -12,7 +12,7 @@ import { compareText } from "../../model/values/text.ts";
 import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
 import { isActive } from "../controller/status/history.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import { type Operation, type OperationResult, sameParameters } from "../operation.ts";
+import { isProbeOperation, type Operation, type OperationResult, sameParameters } from "../operation.ts";
 import { isConnection } from "../remote/messages.ts";
 import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
@@ -45,7 +45,8 @@ import {
   TARGET_LOST,
 } from "./rules.ts";
 import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "./run.ts";
-import { Timetable } from "./timetable.ts";
+import { periodMs, Timetable } from "./timetable.ts";
+import { asAssumed, judgeOutcome } from "./unknown-states.ts";
 
 /** Per resource. */
 export const MAX_QUEUED = 64;
@@ -232,6 +233,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
     if (endsRecurring(operation)) this.#endRecurring(managed, nowMs);
+    else if (isProbeOperation(operation)) this.#endRecurring(managed, nowMs, operation.operationKey);
     if (operation.intervalMs > 0) {
       this.#acceptRecurring(managed, operation, nowMs);
       return;
@@ -279,6 +281,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
     managed.wasUnmanaged = true;
     managed.observed = undefined;
+    managed.unknownSinceMs = undefined;
   }
 
   #cancel(resource: string, operationKey: string, nowMs: number): void {
@@ -311,6 +314,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
     this.#endRecurring(managed, nowMs);
     managed.observed = undefined;
+    managed.unknownSinceMs = undefined;
     if (managed.history !== undefined && isActive(managed.history))
       this.#unobserved.set(resource, identityIn(managed.history));
     managed.history = undefined;
@@ -345,7 +349,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { running } = managed;
     if (running === undefined || running.callId !== id) return;
     running.callId = undefined;
-    this.#proceed(managed, running.run.outcome(outcome, nowMs), nowMs);
+    const judged = judgeOutcome(outcome, managed, nowMs, this.#config.unknownTimeoutMs);
+    this.#proceed(managed, running.run.outcome(judged, nowMs), nowMs);
   }
 
   /** Handles due timeouts, backoffs and monitors, and starts queued operations. */
@@ -367,7 +372,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     const { operation } = recurring;
     const managed = this.#managed(operation.resource.id);
     if (managed.queue.length >= MAX_QUEUED) {
-      this.#timetable.schedule(recurring, nowMs + operation.intervalMs);
+      this.#timetable.schedule(recurring, nowMs + periodMs(operation));
       return;
     }
     managed.queue.push({ operation, arrivedMs: nowMs, recurring: true });
@@ -483,23 +488,15 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (managed.wasUnmanaged && operation.action !== "notify")
       managed.wasUnmanaged = this.#placementOf(managed.id)?.isUnmanaged === true;
 
-    if (running.waiting.recurring) {
-      const recurring = managed.recurring.get(operation.operationKey);
-      // Cancelled or replaced while it ran.
-      if (recurring?.operation.transitionKey !== operation.transitionKey) return;
-      this.#timetable.schedule(recurring, nowMs + operation.intervalMs);
-      this.#timetable.recheck(managed, nowMs);
-      const { last } = recurring;
-      recurring.last = exit;
-      if (last !== undefined && last.rc === exit.rc && last.status === exit.status) return;
-    }
+    if (!this.#timetable.follow(managed, running, exit, nowMs)) return;
 
     const { startedMs, outdated } = running.run;
     const reported =
       outdated === undefined
         ? operation
         : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id));
-    this.#report(managed, reported, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
+    const noted = running.isAssumed ? asAssumed(reported) : reported;
+    this.#report(managed, noted, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
   }
 
   #report(

@@ -6,6 +6,7 @@ import { given } from "../../kernel/objects.ts";
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { operationKey, parseTransitionKey } from "../../model/cib/operation-key.ts";
 import {
+  ASSUMED,
   isLastFailure,
   isLastOperation,
   isMigration,
@@ -59,6 +60,11 @@ export function isFoundActive({ operation, status, rc }: OperationResult): boole
   return isProbeOperation(operation) && status === "done" && (code === OCF.ok || code === OCF.promoted);
 }
 
+/** A probe could not tell, and nothing else is known. That is unexpected too, but no failure of the resource. */
+export function isFoundUnknown({ operation, rc }: OperationResult): boolean {
+  return rc === OCF.unknown && UNKNOWN_NOTE in operation.meta;
+}
+
 /** Recurring monitors end with any deliberate state change. */
 export function endsRecurring(operation: Operation): boolean {
   return operation.intervalMs === 0 && operation.action !== "monitor" && operation.action !== "notify";
@@ -75,6 +81,7 @@ export type OperationDigest = (operation: Operation) => string;
 const RESTART_NOTE = "restart_parameters";
 const SECRET_NOTE = "secret_parameters";
 export const PROGRESS_NOTE = "systole_progress";
+export const UNKNOWN_NOTE = "systole_assumed";
 
 /** Attaches the agent's parameter metadata, because only the executing node may have the agent. */
 export function withNotes(operation: Operation, notes: ParameterNotes | undefined): Operation {
@@ -96,6 +103,7 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
     return digest({ ...operation, parameters: Object.fromEntries(parameters) });
   };
   const attributes: Record<string, string> = progress === undefined ? {} : { [PROGRESS]: progress };
+  if (UNKNOWN_NOTE in operation.meta) attributes[ASSUMED] = "true";
   if (restart !== undefined && operation.intervalMs === 0) {
     const names = restart.split(" ");
     attributes["op-force-restart"] = ` ${restart} `;
@@ -191,7 +199,6 @@ export function recordResult(
 
 /** Pacemaker's call-id and rc-code for a pending operation. */
 export const PENDING_CALL_ID = -1;
-const PENDING_RC = 193;
 
 export function isPending(attributes: Element["attributes"]): boolean {
   return attributes["op-status"] === `${STATUS.pending}`;
@@ -211,10 +218,10 @@ export function recordPending(
   if (!ACTIVATING.has(operation.action)) return previous;
   const { resource, transitionKey } = operation;
   const id = operation.action === "migrate_from" ? operation.operationKey : lastOperationId(resource.id);
-  const noResult = { rc: PENDING_RC, status: "cancelled", reason: "", callId: PENDING_CALL_ID } as const;
+  const noResult = { rc: OCF.unknown, status: "cancelled", reason: "", callId: PENDING_CALL_ID } as const;
   const entry = withAttributes(
     entryOf(id, { ...pending, ...noResult, execTimeMs: 0, queueTimeMs: 0 }, nodeName, digest),
-    { "op-status": `${STATUS.pending}`, "transition-magic": `${STATUS.pending}:${PENDING_RC};${transitionKey}` },
+    { "op-status": `${STATUS.pending}`, "transition-magic": `${STATUS.pending}:${OCF.unknown};${transitionKey}` },
   );
   const attributes = { id: resource.id, class: resource.class, provider: resource.provider, type: resource.type };
   const others = previous?.children.filter((candidate) => candidate.attributes["id"] !== id) ?? [];
@@ -248,7 +255,7 @@ export function entryIds(result: OperationResult): string[] {
   const resource = operation.resource.id;
   const { key } = historyName(result);
   if (operation.action === "migrate_to" || operation.action === "migrate_from") return [key];
-  if (isFailure(result)) {
+  if (isFailure(result) && !isFoundUnknown(result)) {
     const failure = lastFailureId(resource);
     return operation.intervalMs === 0 ? [failure, lastOperationId(resource)] : [failure];
   }

@@ -16,22 +16,27 @@ interface QueuedOperation {
   readonly recurring: boolean;
 }
 
+/** A recurring monitor, or a probe that is repeated until it can tell. */
 export interface Recurring {
   readonly operation: Operation;
   /** Set by the timetable, like `isRecheck`. */
   dueMs: number;
   last: ExitStatus | undefined;
+  /** That result was assumed. */
+  wasAssumed?: boolean;
   /** The agent requested this time. */
   isRecheck?: boolean;
 }
 
 /** An operation in progress: in a call, in a backoff, or held. */
-interface Running {
+export interface Running {
   readonly run: OperationRun;
   readonly waiting: QueuedOperation;
   callId: number | undefined;
   pauseUntilMs: number | undefined;
   held: Next | undefined;
+  /** Its monitor could not tell. */
+  isAssumed?: boolean;
 }
 
 export interface ResourceState {
@@ -47,6 +52,8 @@ export interface ResourceState {
   eventAtMs: number | undefined;
   latest: Operation | undefined;
   observed: Observation | undefined;
+  /** The first of the answers in a row with which its monitor could not tell. */
+  unknownSinceMs: number | undefined;
   promoted: boolean;
   /** It may be running here. */
   active: boolean;
@@ -67,6 +74,7 @@ export function newResourceState(id: string): ResourceState {
     eventAtMs: undefined,
     latest: undefined,
     observed: undefined,
+    unknownSinceMs: undefined,
     promoted: false,
     active: false,
     wasUnmanaged: false,

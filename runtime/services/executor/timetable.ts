@@ -1,9 +1,10 @@
 // Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so
 // monitors that are due at nearly the same time start together, and stay aligned from then on.
 
-import type { Recheck } from "../operation.ts";
-import { isNative } from "./ocf.ts";
-import type { Recurring, ResourceState } from "./resource-state.ts";
+import { isProbeOperation, type Operation, type Recheck } from "../operation.ts";
+import { endsRecurring } from "./history.ts";
+import { type ExitStatus, isNative } from "./ocf.ts";
+import type { Recurring, ResourceState, Running } from "./resource-state.ts";
 
 /** A monitor may start early or late by this share of its interval, up to `MAX_SLACK_MS`. */
 export const SLACK_SHARE = 0.05;
@@ -16,6 +17,13 @@ export const MAX_PER_STEP = 100;
 
 /** Minimum delay of a monitor that the agent requested. */
 export const MIN_RECHECK_PAUSE_MS = 100;
+
+/** For a probe that could not tell: the default interval of a monitor. */
+export const REPROBE_MS = 10_000;
+
+export function periodMs({ intervalMs }: Operation): number {
+  return intervalMs > 0 ? intervalMs : REPROBE_MS;
+}
 
 /** No slack for a first result or a recheck, which are awaited, nor for scripts, which spawn a process anyway. */
 function slackMs({ operation, last, isRecheck }: Recurring): number {
@@ -41,6 +49,32 @@ export class Timetable {
     recurring.dueMs = dueMs;
     recurring.isRecheck = false;
     this.#waiting.splice(this.#dueBy(dueMs), 0, recurring);
+  }
+
+  /** Schedules the next run after one that has ended. Returns whether its result is to be reported. */
+  follow(managed: ResourceState, { waiting, isAssumed }: Running, exit: ExitStatus, nowMs: number): boolean {
+    const { operation } = waiting;
+    const { operationKey, transitionKey } = operation;
+    const isProbe = isProbeOperation(operation);
+    if (!waiting.recurring) {
+      const isSuperseded = managed.queue.some(
+        (next) => endsRecurring(next.operation) || isProbeOperation(next.operation),
+      );
+      if (!isProbe || !isAssumed || isSuperseded) return true;
+      managed.recurring.set(operationKey, { operation, dueMs: nowMs, last: undefined });
+    }
+
+    const recurring = managed.recurring.get(operationKey);
+    // Cancelled or replaced while it ran.
+    if (recurring?.operation.transitionKey !== transitionKey) return false;
+
+    if (isProbe && !isAssumed) managed.recurring.delete(operationKey);
+    else this.schedule(recurring, nowMs + periodMs(operation));
+    this.recheck(managed, nowMs);
+
+    const { last, wasAssumed } = recurring;
+    Object.assign(recurring, { last: exit, wasAssumed: isAssumed });
+    return last?.rc !== exit.rc || last.status !== exit.status || wasAssumed !== isAssumed;
   }
 
   /** Also applies to a monitor that is running now, or is not scheduled yet. */

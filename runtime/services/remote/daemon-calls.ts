@@ -1,8 +1,9 @@
 // The agent calls of a remote node's daemon. Each runs once, whether its owner repeats it after a broken link or the
 // next owner replays its operation.
 
-import type { AgentCall, AgentOutcome, PluginAbort, PluginCall } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, TAKES_UNKNOWN } from "../calls.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
+import { isUnknownAnswer } from "../executor/unknown-states.ts";
 import type { Diagnosis, Operation } from "../operation.ts";
 import type { DaemonMessage, OwnerMessage } from "./contract.ts";
 
@@ -173,7 +174,9 @@ export class DaemonCalls {
 
     ended.pingsBefore = this.#pings;
     this.#ended.set(ended.call.resource.id, ended);
-    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome });
+    const isTooNew = isUnknownAnswer(outcome) && !(TAKES_UNKNOWN in ended.call.meta);
+    const sent = isTooNew ? ({ outcome: "unknown", reason: outcome.reason } as const) : outcome;
+    this.#deps.send({ type: "outcome", id: ended.ownerId, outcome: sent });
   }
 
   #abort(running: Call, why: string): void {

@@ -14,7 +14,7 @@ import type { RemoteOrder, RemoteReport, Session } from "./messages.ts";
 export interface ConnectionsConfig
   extends Pick<
     ExecutorConfig,
-    "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters" | "placement"
+    "name" | "digest" | "nextCallId" | "gatherMonitors" | "operationParameters" | "placement" | "unknownTimeoutMs"
   > {
   readonly self: NodeId;
 }

@@ -10,10 +10,11 @@ import { given } from "../../kernel/objects.ts";
 import { compareBoots } from "../../model/fencing/boots.ts";
 import { promiseOfNode } from "../../model/watchdog.ts";
 import { transientAttribute } from "../attributes/edits.ts";
-import type { AgentCall } from "../calls.ts";
+import { type AgentCall, TAKES_UNKNOWN } from "../calls.ts";
 import { historyOf } from "../controller/status/history.ts";
 import type { ExecutorEffect, ExecutorInput } from "../executor/executor.ts";
 import { endsRecurring, isPending } from "../executor/history.ts";
+import { isNative } from "../executor/ocf.ts";
 import { ACTIVATIONS } from "../executor/rules.ts";
 import type { ExecutorOrder, Operation } from "../operation.ts";
 import type { Attached, DaemonMessage, LinkId, LinkInput, OwnerMessage } from "./contract.ts";
@@ -389,7 +390,8 @@ export class RemoteSession {
   #call(call: AgentCall): void {
     const running = call.verb === "monitor" ? undefined : this.#executor.operationOf(call.id);
     const operation = running !== undefined && endsRecurring(running) ? running : undefined;
-    const message = { type: "call", call, ...given({ operation }) } as const;
+    const meta = isNative(call.resource) ? { ...call.meta, [TAKES_UNKNOWN]: "true" } : call.meta;
+    const message = { type: "call", call: { ...call, meta }, ...given({ operation }) } as const;
     const open: OpenCall = { message, isSent: false };
     this.#calls.set(call.id, open);
     this.#sendCall(open);

@@ -6,10 +6,11 @@ import { withFailedReload } from "../../model/history/failed-reload.ts";
 import { isPasswordName } from "../../model/secrets.ts";
 import { DELETED_PROBE, FENCED_PROBE } from "../calls.ts";
 import { exitStatusOf, isPermanentError } from "../executor/ocf.ts";
+import { isUnknownAnswer } from "../executor/unknown-states.ts";
 import { sameParameters } from "../operation.ts";
 import type { Attempt, Steps } from "./invocation.ts";
 import type { Invoked, Job } from "./job.ts";
-import { asUnmonitored } from "./obstacles.ts";
+import { asUnmonitored, withLastState } from "./obstacles.ts";
 import { readingOf, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
@@ -77,8 +78,9 @@ function* monitorRecorded(job: Job, as: StartRecord): Steps {
 
   const compared = mayDiffer && isSameAgent ? { configured: call.parameters } : {};
   const attempt = yield* observe(job, as, compared);
-  if (attempt.obstacle !== undefined) {
-    const assumed = call.isPartOfStart ? attempt : asUnmonitored(attempt, call, as);
+  if (attempt.obstacle !== undefined || isUnknownAnswer(attempt.outcome)) {
+    const assume = attempt.obstacle === undefined ? withLastState : asUnmonitored;
+    const assumed = call.isPartOfStart ? attempt : assume(attempt, call, as);
     return isProbe && !isSame(as, configured) ? withStartParameters(assumed, as) : assumed;
   }
 

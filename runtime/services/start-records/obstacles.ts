@@ -11,8 +11,9 @@
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { UNCALLABLE } from "../../model/history/stop-rules.ts";
-import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, FENCED_PROBE } from "../calls.ts";
 import { exitStatusOf } from "../executor/ocf.ts";
+import { isUnknownAnswer } from "../executor/unknown-states.ts";
 import type { Attempt } from "./invocation.ts";
 import { withOutcome } from "./readings.ts";
 import type { StartRecord } from "./records.ts";
@@ -35,6 +36,15 @@ export function asUnmonitored(attempt: Attempt, call: AgentCall, record: StartRe
   return withOutcome(attempt, { outcome: "exit", code, reason });
 }
 
+/** The state to assume while the agent cannot tell. A fence has ended whatever the record says. */
+export function withLastState(attempt: Attempt, call: AgentCall, record: StartRecord): Attempt {
+  const { outcome } = attempt;
+  if (!isUnknownAnswer(outcome) || FENCED_PROBE in call.meta) return attempt;
+
+  const state = record.state ?? (hasRoles(call, record) ? "failed" : "unpromoted");
+  return { ...attempt, outcome: { ...outcome, lastState: state === "unpromoted" ? "running" : state } };
+}
+
 function reasonOf({ outcome }: Attempt): string {
   return `${UNCALLABLE} ${outcome.reason ?? "no reason given"}`;
 }
@@ -48,7 +58,7 @@ export function stateAfter(call: AgentCall, outcome: AgentOutcome, record: Start
   const { verb, isPartOfStart } = call;
   if (verb === "notify" || verb === "action" || verb === "veto" || verb === "reload") return record.state;
   if (verb === "stop" || verb === "migrateTo") return "failed";
-  // It was cancelled, or has lost its sandbox.
+  // It was cancelled, has lost its sandbox, or cannot tell.
   if (verb === "monitor" && outcome.outcome === "unknown") return record.state;
 
   const seen = outcome.outdated?.state;

@@ -82,5 +82,7 @@ export const agentOutcomeSchema = Type.Union([
     reason: text,
     /** The monitor itself says that it cannot tell. */
     isAnswer: onlyTrue,
+    /** With that answer: the state by the start record. */
+    lastState: Type.Optional(Type.Enum(["running", "promoted", "failed"])),
   }),
 ]);

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { parseXml } from "../../../runtime/formats/xml.ts";
+import { given } from "../../../runtime/kernel/objects.ts";
 import { ticketEdits } from "../../../runtime/model/edits/ticket.ts";
 import { clusterStatus } from "../../../runtime/model/status.ts";
 import { md5Hex } from "../../../runtime/os/md5.ts";
@@ -25,6 +26,7 @@ export interface Settings {
   home?: string;
   size?: string;
   onFail?: string | undefined;
+  unknownTimeout?: string;
 }
 
 function pairs(element: string, id: string, values: object): string {
@@ -43,11 +45,12 @@ function configuration({
   home = "n3",
   size = "1",
   onFail,
+  unknownTimeout,
 }: Settings) {
   const plain = (id: string) => `<primitive id="${id}" class="ocf" provider="lab" type="${id}"/>`;
   const db = `<primitive id="db" class="ocf" provider="${agent === "plugin" ? "systole" : "lab"}" type="db">
     ${pairs("instance_attributes", "db-a", { port: 1, size })}
-    ${pairs("meta_attributes", "db-m", isDisabled ? { "target-role": "Stopped" } : {})}
+    ${pairs("meta_attributes", "db-m", given({ "target-role": isDisabled ? "Stopped" : undefined, "unknown-timeout": unknownTimeout }))}
     <operations><op id="db-monitor" name="monitor" interval="${MONITOR_MS}ms"/>
     <op id="db-stop" name="stop" interval="0" ${onFail ? `on-fail="${onFail}"` : ""}/></operations></primitive>`;
   const constraints = `<rsc_location id="db-n3" rsc="db" node="n3" score="${score}"/>

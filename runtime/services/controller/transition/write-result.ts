@@ -2,7 +2,7 @@
 
 import { parseTransitionKey } from "../../../model/cib/operation-key.ts";
 import { isUncallable } from "../../../model/history/stop-rules.ts";
-import { isFailure, isFoundActive } from "../../executor/history.ts";
+import { isFailure, isFoundActive, isFoundUnknown } from "../../executor/history.ts";
 import { isSurvivedReload } from "../../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../../operation.ts";
 import { type ControllerContext, configurationOf, nodeName } from "../effects.ts";
@@ -21,7 +21,7 @@ export function writeResult(
   const { writer, config } = context;
   const node = { id: result.node, name: nodeName(config, result.node) };
   const ignored = pending?.operation.meta["on_fail"] === "ignore" || result.operation.action === "notify";
-  const failed = isFailure(result) && !ignored;
+  const failed = isFoundUnknown(result) || (isFailure(result) && !ignored);
 
   const before = writer.working;
   const history = historyEdits(writer.working, node, result, config.digest, configurationOf(context));
@@ -43,6 +43,8 @@ export function writeResult(
   const isUnmonitored = !isBad && isUncallable(result.reason);
   if (text !== undefined && isUnmonitored)
     context.report({ kind: "plugin", code: "agent-uncallable", text, severity: "error", ...about });
+  else if (text !== undefined && isFoundUnknown(result))
+    context.report({ kind: "operation", code: "state-unknown", text, severity: "warning", ...about });
   else if (text !== undefined) context.reportOperation({ code, text, severity, ...about });
 
   context.onResult(result, severity === "warning", before);

@@ -63,6 +63,7 @@ export function readFact(
   const active = isActive(state);
   const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
 
+  const isAssumed = state.unknown !== undefined && (node.presence !== "offline" || survey.distrusted.has(node));
   const isComparable = node.presence === "online" && !service.orphan;
   const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
   const drift = driftOf(definitions, primitive, history, state.expired);
@@ -74,11 +75,13 @@ export function readFact(
     node,
     role,
     historyId: history.id,
-    known: state.known,
+    // A correction of its parameters may let the probe tell.
+    known: state.known && !(isAssumed && !active && drift.changed !== undefined),
     failed: failed && needsRecovery ? { failure: failureOf(failed.entry), recovery: failed.recovery } : undefined,
     spared: isMoot ? undefined : spared,
     fence: failed && !spared ? fenceFor(definitions, primitive, node, failed.entry) : undefined,
     uncallable,
+    isAssumed,
     failures: state.failures.length === 0 ? NONE : state.failures.map(failureOf),
     ignored: state.ignored && failureOf(state.ignored),
     unusable: unusable && failureOf(unusable),

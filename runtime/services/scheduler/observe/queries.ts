@@ -3,7 +3,7 @@
 import { flatMap, NONE, sortInPlace } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
-import type { Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
+import type { Blindness, Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
 
 export function factOn<Kind extends Fact>(instance: { readonly facts: readonly Kind[] }, node: Node): Kind | undefined {
   for (const fact of instance.facts) if (fact.node === node) return fact;
@@ -126,4 +126,10 @@ export function isHalted({ definitions, canFence }: Observation): boolean {
 /** no-quorum-policy=freeze is in force: what runs is kept and recovered, and nothing else starts or is promoted. */
 export function isFrozenPartition({ quorate, definitions }: Observation): boolean {
   return !quorate && definitions.properties.noQuorumPolicy === "freeze";
+}
+
+/** Why no monitor could confirm an action on an active instance. */
+export function blindnessOf(fact: Fact | undefined): Blindness | undefined {
+  if (fact?.uncallable) return "uncallable";
+  return fact?.isAssumed && fact.role !== "Stopped" ? "unknown-state" : undefined;
 }

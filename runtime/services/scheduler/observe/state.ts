@@ -85,6 +85,9 @@ export interface Exclusion {
   readonly shared: boolean;
 }
 
+/** The agent cannot be called, or its monitor cannot tell. */
+export type Blindness = "uncallable" | "unknown-state";
+
 /**
  * What is known of one instance on one node. The copies of an anonymous clone have one history on a node, which only
  * one of them has as a fact: see `sharedFactOn`.
@@ -105,6 +108,8 @@ export interface Fact {
   readonly fence?: "may-wait" | "waits" | undefined;
   /** It is taken to run on, but its agent cannot be called. */
   readonly uncallable?: boolean | undefined;
+  /** Its monitor cannot tell, so the role is only assumed. */
+  readonly isAssumed?: boolean | undefined;
   /** The failures that have not expired, recovered from or not. */
   readonly failures: readonly Failure[];
   /** A failure that on-fail=ignore disregards. */

@@ -4,7 +4,7 @@ import type { CarrierState } from "../../../model/records/carrier.ts";
 import type { FencingLoss } from "../../../model/records/unfenceable.ts";
 import type { Colocation, Location, TicketDependency } from "../compile/cluster.ts";
 import type { Role } from "../define/definitions.ts";
-import type { Fact, Instance, Node, Service } from "../observe/state.ts";
+import type { Blindness, Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { PlanRemark } from "../result.ts";
 
 /** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
@@ -41,7 +41,7 @@ export type Source =
   /** The preferences of a resource that follows this one, directly or through others; `attachment` is the last link. */
   | { readonly kind: "dependent"; readonly dependent: Instance | Service; readonly attachment: Attachment }
   | {
-      readonly kind: "stickiness" | "rollout" | "target-role" | "removed" | "frozen" | "uncallable";
+      readonly kind: "stickiness" | "rollout" | "target-role" | "removed" | "frozen" | Blindness;
       readonly instance: Instance;
     }
   /** It is active on several nodes, and multiple-active is stop_only. */

@@ -9,7 +9,7 @@ import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { machineGuests, outsidersOf } from "../compile/guests.ts";
 import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
-import { copiesOf, needsMember } from "../observe/queries.ts";
+import { blindnessOf, copiesOf, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
@@ -195,8 +195,9 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
   }
 
   // A mere preference is not worth the fence that a move would take.
-  if (current?.uncallable)
-    append(terms, instance, termOn(nodes, { kind: "uncallable", instance }, current.node, INFINITY));
+  const blindness = blindnessOf(current);
+  if (current !== undefined && blindness !== undefined)
+    append(terms, instance, termOn(nodes, { kind: blindness, instance }, current.node, INFINITY));
 
   // It starts nowhere, so its failures must not drive its prerequisites away.
   const isSpared = instance.frozen === "failed" && instance.facts.some(({ spared }) => spared);

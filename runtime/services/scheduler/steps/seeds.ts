@@ -33,6 +33,7 @@ export function seedsOf(situation: Situation): Ground[] {
     awaitedProbes(situation),
     awaitedKeys(situation),
     unknownRoles(situation),
+    unknownStates(situation),
   );
 }
 
@@ -207,6 +208,18 @@ function unknownRoles({ cluster }: Situation): Ground[] {
 
     const premise: Premise = { kind: "failure", instance: holder, fact };
     return instancesIn(holder.service).map((instance): Ground => ({ instance, claim: "no new promote", premise }));
+  });
+}
+
+/** The resource may run, in any role, on a node whose probe cannot tell. */
+function unknownStates({ cluster }: Situation): Ground[] {
+  return flatMap(cluster.instances, (holder) => {
+    const fact = holder.facts.find(({ isAssumed, role }) => isAssumed && role === "Stopped");
+    if (fact === undefined) return NONE;
+
+    const premise: Premise = { kind: "unknown-state", instance: holder, node: fact.node };
+    const claims = ["no new start", "no new promote"] as const;
+    return flatMap(copiesOf(holder), (instance) => claims.map((claim): Ground => ({ instance, claim, premise })));
   });
 }
 

@@ -55,8 +55,12 @@ export type Premise =
   | { readonly kind: "missing"; readonly tie: Tie }
   /** Its step would wait for a cycle of mandatory orderings, by way of this one. */
   | { readonly kind: "cycle"; readonly instance: Instance; readonly ordering: Ordering | undefined }
-  /** The instance's agent cannot be called on the node, or its live migration to the node has failed. */
-  | { readonly kind: "uncallable" | "failed-migration"; readonly instance: Instance; readonly node: Node }
+  /** On the node, the instance's agent cannot be called, or cannot tell; its live migration to the node has failed. */
+  | {
+      readonly kind: "uncallable" | "unknown-state" | "failed-migration";
+      readonly instance: Instance;
+      readonly node: Node;
+    }
   /** Whether the instance runs on this joining node is unknown, and cannot be probed yet. */
   | { readonly kind: "unprobed"; readonly instance: Instance; readonly node: Node }
   /**

@@ -31,6 +31,8 @@ function causeText(premise: Premise, placement: Placement, node: Node): string {
       return frozenText(premise.instance);
     case "uncallable":
       return `the unusable agent of ${premise.instance.id}`;
+    case "unknown-state":
+      return `the unknown state of ${premise.instance.id} on ${premise.node.name}`;
     case "stuck-orphan":
       return `${premise.instance.frozen === "failed" ? "failed" : "impossible"} stop of ${premise.instance.id}`;
     case "distrust":

@@ -70,6 +70,8 @@ const PREMISES: { readonly [K in Kind]: (context: Context, premise: Of<K>) => Re
   derived: derivedReasons,
   uncallable: (_, { instance: { id }, node }) =>
     cause("agent-uncallable", `the agent of ${id} cannot be called on ${node.name}`, { resource: id, node }),
+  "unknown-state": (_, { instance: { id }, node }) =>
+    cause("state-unknown", `the monitor of ${id} cannot tell whether it runs on ${node.name}`, { resource: id, node }),
   "stuck-orphan": (_, { instance: { id, frozen, active } }) => {
     const where = active.map(({ node }) => node.name).join(", ");
     const state = frozen === "failed" ? "has failed to stop" : `is left running on ${where}`;

@@ -1,0 +1,65 @@
+// Monitors that cannot tell. Such an answer counts as the last known state, until it has lasted for `unknown-timeout`.
+//
+//   operation          last known state   result
+//   any monitor        running, promoted  that state, degraded
+//   any monitor        failed             failed
+//   recurring monitor  none               what the plan expects
+//   probe              none               unknown: the scheduler starts and promotes no copy
+//
+// The history marks these results, and the executor repeats such a probe. A read-back is no monitor operation: it goes
+// on until it gets a state.
+
+import { OCF } from "../../model/cib/ocf-codes.ts";
+import { UNKNOWN_TIMEOUT, unknownText } from "../../model/history/unknown-state.ts";
+import type { AgentOutcome } from "../calls.ts";
+import { isProbeOperation, type Operation } from "../operation.ts";
+import type { ExecutorConfig } from "./contract.ts";
+import { expectedRc, UNKNOWN_NOTE } from "./history.ts";
+import { stateCode } from "./ocf.ts";
+import type { ResourceState } from "./resource-state.ts";
+
+type UnknownAnswer = Extract<AgentOutcome, { outcome: "unknown" }>;
+
+export function isUnknownAnswer(outcome: AgentOutcome): outcome is UnknownAnswer {
+  return outcome.outcome === "unknown" && outcome.isAnswer === true;
+}
+
+/** The outcome by which the running operation goes on. Notes in the resource's state what it has assumed. */
+export function judgeOutcome(
+  outcome: AgentOutcome,
+  resource: ResourceState,
+  nowMs: number,
+  timeoutOf: ExecutorConfig["unknownTimeoutMs"],
+): AgentOutcome {
+  const { running } = resource;
+  if (outcome.outcome === "state") resource.unknownSinceMs = undefined;
+  if (!isUnknownAnswer(outcome) || running?.run.operation.action !== "monitor") return outcome;
+
+  resource.unknownSinceMs ??= nowMs;
+  const elapsedMs = nowMs - resource.unknownSinceMs;
+  const timeoutMs = timeoutOf?.(resource.id) ?? 0;
+  const hasExpired = timeoutMs > 0 && elapsedMs >= timeoutMs;
+
+  const { reason, lastState, isAnswer: _, ...notes } = outcome;
+  if (hasExpired || lastState === "failed") {
+    const expiry = `Its monitor could not tell for ${Math.round(elapsedMs / 1000)} s (${UNKNOWN_TIMEOUT}): ${reason}`;
+    const code = stateCode("failed", resource.promoted || lastState === "promoted");
+    return { ...notes, outcome: "exit", code, reason: hasExpired ? expiry : unknownText(reason) };
+  }
+
+  running.isAssumed = true;
+  const code = assumedCode(lastState, running.run.operation);
+  return { ...notes, outcome: "exit", code, reason: unknownText(reason) };
+}
+
+function assumedCode(lastState: "running" | "promoted" | undefined, operation: Operation): number {
+  if (lastState === undefined && isProbeOperation(operation)) return OCF.unknown;
+
+  const code = lastState === undefined ? expectedRc(operation) : stateCode(lastState, false);
+  if (code === OCF.promoted) return OCF.degradedPromoted;
+  return code === OCF.ok ? OCF.degraded : code;
+}
+
+export function asAssumed(operation: Operation): Operation {
+  return { ...operation, meta: { ...operation.meta, [UNKNOWN_NOTE]: "true" } };
+}

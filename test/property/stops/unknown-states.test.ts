@@ -1,0 +1,165 @@
+// A monitor that cannot tell, as when a cloud's API is down.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
+import { Site } from "./site.ts";
+
+const UNKNOWN = { outcome: { outcome: "unknown", reason: "The API answers 503.", isAnswer: true } };
+const LIMIT_MS = 600_000;
+
+const problems = (site: Site) => resourceProblems(site.status).map(({ resource, code }) => `${code} ${resource}`);
+const places = (site: Site) => ["disk", "db", "app", "bystander"].map((service) => site.hosts(service).join());
+const running = (more = {}) => new Site({ agent: "plugin", hasDb: true, ...more });
+
+/** The monitors of db cannot tell on these nodes, and can on the others. */
+function blind(site: Site, nodes = [1, 2, 3], affects = (_call) => true): void {
+  for (const [at, machine] of site.machines.entries())
+    machine.override = (call) =>
+      nodes.includes(at + 1) && call.verb === "monitor" && call.resource.id === "db" && affects(call)
+        ? UNKNOWN
+        : undefined;
+}
+
+test("the service stays, degraded, and leaves no trace when its monitor can tell again", () => {
+  const site = running();
+  for (const _outage of [1, 2]) {
+    blind(site);
+    site.run(LIMIT_MS - 10_000);
+    assert.deepEqual(problems(site), ["resource-degraded db"]);
+
+    blind(site, []);
+    site.run(5_000);
+    assert.deepEqual([problems(site), site.done, site.fenced], [[], [], []]);
+  }
+});
+
+test("after the limit it has failed, and no stop is confirmed", () => {
+  const site = running();
+  blind(site, [3]);
+  site.run(LIMIT_MS + 5_000);
+  assert.deepEqual([site.done, site.fenced], [["stop app n3", "stop db n3"], []]);
+
+  site.settle();
+  assert.deepEqual(site.fenced, [3]);
+  assert.equal(site.hosts("db").length, 1);
+});
+
+test("a change of the limit applies at once, and 0 is none", () => {
+  const site = running();
+  blind(site);
+  site.run(LIMIT_MS / 2);
+  site.configure({ unknownTimeout: "0" });
+  site.run(LIMIT_MS);
+  assert.deepEqual(site.done, []);
+
+  site.configure({ unknownTimeout: "1min" });
+  site.run(5_000);
+  assert.ok(site.done.includes("stop db n3"));
+});
+
+test("it confirms no start", () => {
+  const site = running({ isDisabled: true });
+  blind(site, [3], ({ isPartOfStart }) => isPartOfStart);
+  site.configure({ isDisabled: false });
+  site.settle();
+  assert.ok(site.done.includes("start db n3") && !site.done.includes("start app n3"));
+  assert.deepEqual(site.fenced, []);
+});
+
+test("a preference and a restart wait until it can tell", () => {
+  for (const change of [{ home: "n2" }, { size: "2" }]) {
+    const site = running();
+    blind(site);
+    site.run(5_000);
+    site.configure({ ...change, score: "0" });
+    site.settle();
+    assert.deepEqual([site.done, site.fenced], [[], []]);
+
+    blind(site, []);
+    site.settle();
+    assert.ok(site.done.includes("stop db n3"));
+    assert.deepEqual(problems(site), []);
+  }
+});
+
+test("a probe holds only its resource and those that need it, until it can tell", () => {
+  const site = new Site({ agent: "plugin" });
+  blind(site, [2]);
+  site.configure({ hasDb: true, home: "n1" });
+  site.settle();
+  assert.deepEqual(places(site), ["1", "", "", "1"]);
+  assert.deepEqual(problems(site), ["resource-unknown db", "resource-stopped app"]);
+
+  blind(site, []);
+  site.run(11_000);
+  assert.deepEqual([places(site), problems(site), site.status.failedOperations], [["1", "1", "1", "1"], [], []]);
+});
+
+test("a probe that can tell at last may find the service", () => {
+  const site = new Site({ agent: "plugin" });
+  site.machines[1].services.add("db:1");
+  blind(site, [2]);
+  site.configure({ hasDb: true });
+  site.settle();
+  blind(site, []);
+  site.settle();
+  assert.deepEqual(site.done, ["stop db n2", "start db n3", "start app n3"]);
+});
+
+test("a correction of the parameters is probed at once", () => {
+  const site = new Site({ agent: "plugin" });
+  blind(site, [1, 2, 3], ({ parameters }) => parameters["size"] === "1");
+  site.configure({ hasDb: true });
+  site.settle();
+  site.configure({ size: "2" });
+  site.run(1_000);
+  assert.deepEqual([site.hosts("app"), problems(site)], [[3], []]);
+});
+
+test("a new resource that can never tell is blocked after the limit, and can be deleted before", () => {
+  for (const isDeleted of [false, true]) {
+    const site = new Site({ agent: "plugin" });
+    blind(site);
+    site.configure({ hasDb: true });
+    site.settle();
+    if (isDeleted) site.configure({ hasDb: false });
+    site.run(LIMIT_MS);
+    site.settle();
+    assert.deepEqual(site.fenced, []);
+    assert.equal(problems(site)[0], isDeleted ? undefined : "resource-blocked db");
+  }
+});
+
+test("a cleanup keeps the service and what runs on it, and the standbys hold a failover", () => {
+  const site = running();
+  site.settle();
+  blind(site);
+  site.cleanUp();
+  site.settle();
+  assert.deepEqual([site.done, problems(site)], [[], ["instance-unknown db", "resource-degraded db"]]);
+
+  site.powerOff(3);
+  site.settle();
+  assert.deepEqual(site.hosts("db"), []);
+
+  blind(site, []);
+  site.run(11_000);
+  assert.equal(site.hosts("app").length, 1);
+});
+
+test("a standby that returns meanwhile disturbs nothing, and its loss ends its hold", () => {
+  const site = running();
+  site.powerOff(2);
+  site.settle();
+  blind(site, [2]);
+  site.powerOn();
+  site.settle();
+  assert.deepEqual([site.done, problems(site)], [[], ["instance-unknown db"]]);
+
+  site.powerOff(2);
+  site.settle();
+  site.configure({ isStandby: true });
+  site.settle();
+  assert.deepEqual([site.hosts("app"), problems(site)], [[1], []]);
+});
