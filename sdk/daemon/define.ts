@@ -6,8 +6,9 @@ import { brand, type Plugin } from "../plugin.ts";
 import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
 import { definitionProblem, permissionsOf, reloadableOf } from "./declarations.ts";
 import { daemonPaths } from "./paths.ts";
+import { withRoleNotes } from "./role.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
-import { reloadBySignal, standardVerbs, startDaemon, strayCheck, withCommandWarning } from "./verbs.ts";
+import { monitorDaemon, reloadBySignal, standardVerbs, startDaemon, strayCheck } from "./verbs.ts";
 
 type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Exclude<Name, "" | `${string}${'"' | " " | ":" | "," | "{"}${string}`> | Placeholders<Rest>
@@ -47,7 +48,7 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
   if (problem !== undefined)
     throw Object.assign(new Error(`The daemon ${spec.name} is invalid: ${problem}`), { code: "plugin-manifest" });
 
-  const { reload } = spec;
+  const { reload, promotion } = spec;
   const starting = new Set<string>();
   const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
   const verb = (name: "preflight" | "stop") => (ctx: DaemonContext) =>
@@ -62,11 +63,11 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
     paths: (ctx: DaemonContext) => daemonPaths(spec, ctx),
     permissions: permissionsOf(spec),
     timeouts: { monitor: "10s", start: "30s", stop: "30s", ...spec.timeouts },
-    monitor: async (ctx: DaemonContext) =>
-      withCommandWarning(spec, ctx, await (spec.monitor?.(ctx, standard(ctx)) ?? standard(ctx).monitor())),
+    monitor: (ctx: DaemonContext) => monitorDaemon(spec, ctx, standard(ctx)),
     preflight: verb("preflight"),
     start: (ctx: DaemonContext) => startDaemon(spec, ctx, standard(ctx)),
     stop: verb("stop"),
+    ...(promotion !== undefined && { promotion: withRoleNotes(promotion) }),
     ...(reload !== undefined && {
       reloadable: spec.reloadable ?? reloadableOf(spec),
       reload: (ctx: DaemonContext) =>

@@ -65,22 +65,30 @@ export function whyNotServing(finding: Finding): string | undefined {
   return "failed" in finding ? finding.failed : finding.unavailable;
 }
 
-/** A busy service is degraded, because a restart would only interrupt its clients. */
+/**
+ * A busy service is degraded, because a restart would only interrupt its clients. `roleOf` gives its role, with or
+ * without an answer to the check.
+ */
 export async function assess<State extends Exclude<Finding, HealthProblem>>(
   subject: string,
   check: () => Promise<State | HealthProblem>,
   isFull: (symptom: Symptom) => Promise<boolean>,
+  roleOf: (hasAnswered: boolean) => Promise<ResourceReport["state"]> = async () => "running",
 ): Promise<State | ResourceReport | { readonly failed: string }> {
   const beganMs = performance.now();
   const finding = await check();
-  const degraded = (why: string): ResourceReport => ({ state: "running", detail: "busy", degraded: why });
+  const degraded = async (why: string): Promise<ResourceReport> => ({
+    state: await roleOf(finding === "running"),
+    detail: "busy",
+    degraded: why,
+  });
   if (finding === "running" && performance.now() - beganMs >= SLOW_MS)
-    return degraded(`${subject} takes over ${SLOW_MS / 1_000} s to answer.`);
+    return await degraded(`${subject} takes over ${SLOW_MS / 1_000} s to answer.`);
   if (!isProblem(finding)) return finding;
 
   const { reason, symptom } = finding;
-  if (symptom === "busy") return degraded(`${reason.replace(/\.$/, "")}, so its health is unknown.`);
+  if (symptom === "busy") return await degraded(`${reason.replace(/\.$/, "")}, so its health is unknown.`);
   if (symptom !== undefined && (await isFull(symptom)))
-    return degraded(`It is out of connections: ${reason} Raise its limit, or lower the load.`);
+    return await degraded(`It is out of connections: ${reason} Raise its limit, or lower the load.`);
   return { failed: reason };
 }

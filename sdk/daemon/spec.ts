@@ -5,7 +5,7 @@ import type { Context, DaemonOptions, DaemonStop } from "../context.ts";
 import type { Permissions } from "../permissions.ts";
 import type { PreflightResult } from "../preflight-result.ts";
 import type { CopyCriteria } from "../processes/types.ts";
-import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
+import type { ResourceAgentSpec, ResourceReport, ResourceState, UnknownState } from "../resource-agent.ts";
 
 /** A computed command, with its options. */
 export interface DaemonCommand extends DaemonOptions {
@@ -91,7 +91,7 @@ export interface DaemonSpec<
   readonly unit?: string;
   /** Further conditions for a copy. Undefined if nothing identifies one, so that none is searched. */
   copies?(ctx: Ctx): CopyCriteria | undefined;
-  monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport>;
+  monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport | UnknownState>;
   preflight?(ctx: Ctx, standard: StandardVerbs): Promise<PreflightResult>;
   start?(ctx: Ctx, standard: StandardVerbs): Promise<void>;
   stop?(ctx: Ctx, standard: StandardVerbs): Promise<void>;

@@ -4,12 +4,13 @@ import { isAgentError } from "../errors.ts";
 import { backoff, pollUntil } from "../poll.ts";
 import { checkAll, checkDaemon, checkFile, requireReady } from "../preflight.ts";
 import type { PreflightResult } from "../preflight-result.ts";
-import type { ResourceReport, ResourceState } from "../resource-agent.ts";
+import type { ResourceReport, ResourceState, UnknownState } from "../resource-agent.ts";
 import { checkPossibleCopies, checkVacancy, describeProvenCopy, stateOfCopies, stopCopies } from "./copies.ts";
 import { commandDigest, commandOf, fill } from "./declarations.ts";
 import { assess, checkTimeMs } from "./findings.ts";
 import { healthCheckOf } from "./health.ts";
 import { untilReady } from "./readiness.ts";
+import { lastRole, noteRole } from "./role.ts";
 import type { AnyDaemonSpec, DaemonContext, StandardVerbs } from "./spec.ts";
 
 type Observation = ResourceState | ResourceReport;
@@ -36,10 +37,13 @@ async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: bo
 
   const check = healthCheckOf(spec, ctx);
   if (check === undefined) return "running";
+
+  const tellsRole = typeof spec.health === "function" && spec.monitor === undefined;
   return await assess(
     check.subject,
     () => check.run(timeoutMs),
     async (symptom) => (await spec.isFull?.(ctx, symptom)) ?? symptom === "dropped",
+    async (hasAnswered) => (hasAnswered && tellsRole ? "running" : await lastRole(spec, ctx)),
   );
 }
 
@@ -116,7 +120,7 @@ export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promi
   if (spec.monitor === undefined) return await describeProvenCopy(spec, ctx);
 
   const seen = await spec.monitor(ctx, standardVerbs(spec, ctx, new Set()));
-  if (seen === "stopped") return undefined;
+  if (seen === "stopped" || isUnknown(seen)) return undefined;
   return typeof seen === "object" && "failed" in seen ? await describeProvenCopy(spec, ctx) : "Its monitor finds it.";
 }
 
@@ -138,12 +142,24 @@ export async function reloadBySignal(
   await untilReady(spec, ctx);
 }
 
-/** The update of a plugin stops no service, so the operator chooses the time of that restart. */
-export async function withCommandWarning(
+function isUnknown(seen: Observation | UnknownState): seen is UnknownState {
+  return typeof seen === "object" && "unknown" in seen;
+}
+
+export async function monitorDaemon(
   spec: AnyDaemonSpec,
   ctx: DaemonContext,
-  seen: Observation,
-): Promise<Observation> {
+  standard: StandardVerbs,
+): Promise<Observation | UnknownState> {
+  const seen = await (spec.monitor?.(ctx, standard) ?? standard.monitor());
+  if (typeof seen === "object" && ("failed" in seen || isUnknown(seen))) return seen;
+
+  if (spec.promotion !== undefined) await noteRole(ctx, typeof seen === "object" ? seen.state : seen);
+  return await withCommandWarning(spec, ctx, seen);
+}
+
+/** The update of a plugin stops no service, so the operator chooses the time of that restart. */
+async function withCommandWarning(spec: AnyDaemonSpec, ctx: DaemonContext, seen: Observation): Promise<Observation> {
   if (seen === "stopped" || typeof spec.command === "function") return seen;
   const report = typeof seen === "string" ? { state: seen } : seen;
   if (!("state" in report)) return seen;

@@ -66,6 +66,7 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
     ...degradations(status.resources).map((facts) => {
       const id = baseId(facts.resource);
       if (isUncallable(facts.reason)) return problem("agent-uncallable", id, facts);
+      if (facts.isAssumed) return problem("monitor-unknown", id, facts);
       return problem(facts.isOutage && !planned.has(id) ? "resource-unavailable" : "resource-degraded", id, facts);
     }),
     ...instanceWarnings(status.resources).map((facts) => problem("resource-warning", baseId(facts.resource), facts)),

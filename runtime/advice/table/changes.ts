@@ -14,7 +14,7 @@ export const CHANGES = {
   "not-running": { ...row("A resource would run nowhere."), blocks: ["patch"] },
   "not-promoted": { ...row("A primary would be demoted, and no other instance promoted."), blocks: ["patch"] },
   "primary-reelected": row("A primary would restart, so another instance may be promoted."),
-  "stop-fails": row("A stop would fail, because its agent cannot be called."),
+  "stop-fails": row("A stop would fail, because its agent cannot be called, or cannot confirm it."),
   "start-doubtful": { ...row("A service would start on a node that may lack its watchdog lease."), blocks: ["patch"] },
   "parameters-unusable": row("With its new parameters, a service fails its preflight check."),
   "unmanaged-ends": row("An unmanaged service would end with its machine or container."),

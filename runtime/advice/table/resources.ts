@@ -1,6 +1,7 @@
 // The problems of resources.
 
 import { commandLine } from "../../model/command-line.ts";
+import { UNKNOWN_TIMEOUT } from "../../model/history/unknown-state.ts";
 import { describeLoop } from "../../model/records/transition-loop.ts";
 import { failCountText, named, sentence } from "../../model/status/format.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../../model/status/reports.ts";
@@ -205,6 +206,17 @@ export const RESOURCES = {
     blocks: ["patch"],
     meaning: "An instance works, but its agent reports that it needs attention.",
     describe: degraded("is degraded"),
+  },
+  "monitor-unknown": {
+    severity: "warning",
+    code: "resource-degraded",
+    blocks: ["patch", "upgrade"],
+    meaning: "The monitor of a running service cannot tell its state.",
+    describe: (id: string, facts: Degradation) => ({
+      ...degraded("is degraded")(id, facts),
+      cause: sentence(facts.reason),
+      fix: `Repair that. The service is left alone until its ${UNKNOWN_TIMEOUT} has passed. Then, or if it has to leave ${facts.node} before, a stop that cannot be confirmed gets the node fenced. To wait longer, raise that meta attribute.`,
+    }),
   },
   "resource-unavailable": {
     severity: "critical",

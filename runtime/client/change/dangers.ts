@@ -10,7 +10,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { historyPlaces, nodeStates } from "../../model/cib/status-section.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
 import { fenceObstacleIn, isHeldByMaintenance } from "../../model/fencing/waits.ts";
-import { isLastFailure } from "../../model/history/entries.ts";
+import { isAssumed, isLastFailure } from "../../model/history/entries.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { degradations } from "../../model/status/reports.ts";
 import type { ResourceStatus } from "../../model/status/schema.ts";
@@ -101,17 +101,19 @@ async function endedInGuests({ before, after }: CibPair): Promise<Problem[]> {
   });
 }
 
-/** The stops that will fail, because their agent cannot be called. */
+/** The stops that will fail, because their agent cannot be called or cannot confirm them. */
 async function futileStops({ before, after }: CibPair): Promise<Problem[]> {
   const isPossible = [...historyPlaces(after)].some(({ history }) =>
-    history.children.some((entry) => isUncallable(entry.attributes["exit-reason"])),
+    history.children.some((element) => isUncallable(element.attributes["exit-reason"]) || isAssumed({ element })),
   );
   if (!isPossible) return [];
 
   const { planChange } = await import("./plan.ts");
   const stops = planChange(before, after).actions.filter(({ kind, blocked }) => !blocked && kind !== "start");
-  const uncallable = degradations(clusterStatus(before).resources).filter(({ reason }) => isUncallable(reason));
-  return uncallable
+  const blind = degradations(clusterStatus(before).resources).filter(
+    ({ reason, isAssumed }) => isAssumed || isUncallable(reason),
+  );
+  return blind
     .filter(({ resource, node }) =>
       stops.some(({ subject, nodes }) => baseId(subject) === baseId(resource) && nodes.includes(node)),
     )

@@ -91,6 +91,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
     failed: state.failed !== undefined,
     ...given({ degraded: degraded && (degraded.element.attributes["exit-reason"] ?? "") }),
     ...(unknown && { unknown: true }),
+    ...(state.unknown && seenRole !== "Stopped" && { assumed: true }),
     blocked: isBlocked,
   };
 

@@ -37,15 +37,18 @@ export interface Degradation {
   readonly reason: string;
   /** It does not serve, and no other instance in its role does. */
   readonly isOutage: boolean;
+  /** Its monitor cannot tell. */
+  readonly isAssumed?: boolean | undefined;
 }
 
 /** All degraded instances, by report or by OCF exit code. */
 export function degradations(resources: readonly ResourceStatus[]): Degradation[] {
   return resources.flatMap(({ id, activities, members }) => [
-    ...activities.filter(isDegraded).map(({ instance = id, node, role, degraded = "" }) => ({
+    ...activities.filter(isDegraded).map(({ instance = id, node, role, degraded = "", assumed }) => ({
       resource: instance,
       node,
       reason: degraded,
+      ...(assumed && { isAssumed: true }),
       isOutage:
         role !== "Unpromoted" &&
         activities.every((other) => other.role !== role || other.unavailable !== undefined || !isReporting(other)),

@@ -112,6 +112,11 @@ const ActivitySchema = Type.Object({
   figures: Type.Optional(
     Type.Record(Type.String(), Type.Number(), { description: "From its latest monitor; units last, as in lagBytes." }),
   ),
+  assumed: Type.Optional(
+    Type.Boolean({
+      description: "True when its monitor cannot tell: the role is the last known, and `degraded` says why.",
+    }),
+  ),
   unclean: Type.Optional(
     Type.Boolean({ description: "True when the node has to be fenced: the role is only the last that was known." }),
   ),

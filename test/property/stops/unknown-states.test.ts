@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
+import { dangersOf } from "../../../runtime/client/change/dangers.ts";
 import { Site } from "./site.ts";
 
 const UNKNOWN = { outcome: { outcome: "unknown", reason: "The API answers 503.", isAnswer: true } };
@@ -162,4 +163,18 @@ test("a standby that returns meanwhile disturbs nothing, and its loss ends its h
   site.configure({ isStandby: true });
   site.settle();
   assert.deepEqual([site.hosts("app"), problems(site)], [[1], []]);
+});
+
+test("a change that needs a stop is warned of", async () => {
+  const site = running();
+  blind(site);
+  site.run(5_000);
+  const before = site.node(1).machine.cib;
+  site.configure({ isStandby: true });
+
+  const dangers = await dangersOf({ before, after: site.node(1).machine.cib });
+  assert.deepEqual(
+    dangers.map(({ code }) => code),
+    ["stop-fails"],
+  );
 });
