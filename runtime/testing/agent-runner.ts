@@ -5,7 +5,7 @@ import { AgentError, isAgentError } from "../../sdk/mod.ts";
 import { parseMonitorResult } from "../../sdk/monitor-result.ts";
 import { createFakeWorld, type FakeWorld, type TruthfulService } from "../../sdk/testing/mod.ts";
 import { withFailedReload } from "../model/history/failed-reload.ts";
-import { unknownText } from "../model/history/unknown-state.ts";
+import { unknownReport } from "../model/history/unknown-state.ts";
 import { reportAttribute, reportText } from "../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome, AgentVerb, ResourceIdentity } from "../services/calls.ts";
 import { placementOf } from "../services/executor/placement-meta.ts";
@@ -156,7 +156,7 @@ export class AgentRunner implements AgentHost {
   /** As on a node, a report lasts until the next monitor or stop. */
   #report(resource: string, verb: "monitor" | "stop", result: CallResult): void {
     const read = verb === "monitor" && "answer" in result ? parseMonitorResult(result.answer) : undefined;
-    const unknown = read?.state === "unknown" ? { degraded: unknownText(read.reason) } : undefined;
+    const unknown = read?.state === "unknown" ? unknownReport(read.reason) : undefined;
     const own = read !== undefined && "report" in read ? read.report : unknown;
     const runs = read?.state === "running" || read?.state === "promoted";
     const failure = runs ? this.#install(resource).failedReload : undefined;

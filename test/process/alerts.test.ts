@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -386,4 +386,47 @@ test("a power cut of all nodes pages once, and a later stop with --keep-services
   await recordHas(2);
   await sleep(QUIET_MS);
   assert.deepEqual(losses(), ["n2"]);
+});
+
+test("a monitor that cannot tell pages even just after a start, and its end is the all-clear", async (t) => {
+  const receiver = new Receiver(t);
+  await receiver.start();
+  const cluster = await Cluster.create(t, { config: { plugins: ["../cloud.ts"] } });
+  const [one] = cluster.nodes;
+  assert.ok(one);
+  const outage = join(cluster.directory, "outage");
+  writeFileSync(
+    join(cluster.directory, "cloud.ts"),
+    `import { defineResourceAgent, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "cloud",
+  summary: "Its API may be down",
+  parameters: Type.Object({}),
+  permissions: { read: [${JSON.stringify(outage)}] },
+  async monitor({ fs, state }) {
+    if ((await fs.readText(${JSON.stringify(outage)})) !== undefined) return { unknown: "The API is down." };
+    return (await state.get("runs")) === undefined ? "stopped" : "running";
+  },
+  start: ({ state }) => state.set("runs", "yes"),
+  stop: ({ state }) => state.remove("runs"),
+});
+`,
+  );
+  await cluster.startAll();
+
+  const run = (...args: readonly string[]) => command(cluster, one, ...args);
+  const pager = ["--to", `http://127.0.0.1:${receiver.port}/pager`, "--failures-only", "--outage-ends"];
+  await run("property", "set", "stonith-enabled", "false");
+  await run("alert", "add", "pager", "systole:webhook", ...pager, "--param", `key=${KEY}`);
+  await run("resource", "create", "address", "cloud", "--op", "monitor interval=1s", "--wait");
+  const codes = () => receiver.at("/pager").map((alert) => alert.kind === "resource" && alert.rc);
+
+  writeFileSync(outage, "");
+  await eventually(() => codes().length > 0, "the pager is told");
+  const whatIf = () => cluster.systole(one, "what-if", "--json");
+  await eventually(async () => (await whatIf()).out.includes('"preflight-unknown"'), "the failover is in doubt");
+
+  rmSync(outage);
+  await eventually(() => codes().length > 1, "the all-clear is sent");
+  assert.deepEqual(codes(), [190, 0]);
 });

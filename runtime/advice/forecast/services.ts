@@ -10,6 +10,8 @@ export interface Service {
   /** The nodes with a healthy instance, promoted or not. */
   readonly running: Set<string>;
   readonly promoted: Set<string>;
+  /** A node on which its monitor cannot tell. */
+  unknownOn?: string;
   /** The role that its target-role asks for. */
   readonly wanted: "stopped" | "running" | "promoted";
 }
@@ -27,7 +29,7 @@ export function readServices({ instances, distrusted }: Cluster): Services {
     if (primitive.isFenceDevice || primitive.connectsTo !== undefined || instance.removed) continue;
 
     const id = instance.service.pool?.unique === true ? instance.id : primitive.id;
-    const service = services.get(id) ?? {
+    const service: Service = services.get(id) ?? {
       id,
       running: new Set(),
       promoted: new Set(),
@@ -35,11 +37,12 @@ export function readServices({ instances, distrusted }: Cluster): Services {
     };
     services.set(id, service);
 
-    for (const { node, role, failed } of active) {
+    for (const { node, role, failed, isAssumed } of active) {
       // A node that has left its services running is unclean only to the scheduler.
       if (distrusted.has(node) && !node.maintenance) continue;
       if (failed !== undefined && failed.recovery !== "ignore") continue;
       service.running.add(node.name);
+      if (isAssumed) service.unknownOn = node.name;
       if (role === "Promoted") service.promoted.add(node.name);
     }
   }

@@ -57,10 +57,12 @@ export function startRisk(
   if (kind !== "resource" || operation !== "start" || primitive === undefined || node === undefined) return undefined;
   const service = serviceId(services, primitive.longId ?? primitive.id);
   // A service that is down already is not counted, and a fence device is no service.
-  if ((services.get(service)?.running.size ?? 0) === 0) return undefined;
+  const { running, unknownOn } = services.get(service) ?? {};
+  if ((running?.size ?? 0) === 0) return undefined;
 
   const result = preflightOf(cib, primitive.id, node, moment);
-  const doubt = result.state === "not-ready" ? undefined : leaseDoubt(cib, node);
+  const blindness = unknownOn && `Its monitor cannot tell on ${unknownOn}, and so may confirm no start.`;
+  const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? blindness);
   if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
 
   if (result.state === "ready")

@@ -1,7 +1,7 @@
 // The problems of resources.
 
 import { commandLine } from "../../model/command-line.ts";
-import { UNKNOWN_TIMEOUT } from "../../model/history/unknown-state.ts";
+import { UNKNOWN_TIMEOUT, unknownStateText } from "../../model/history/unknown-state.ts";
 import { describeLoop } from "../../model/records/transition-loop.ts";
 import { failCountText, named, sentence } from "../../model/status/format.ts";
 import { type Degradation, degradationText, type InstanceWarning, warningText } from "../../model/status/reports.ts";
@@ -40,15 +40,16 @@ const degraded =
   });
 
 function unknownState(id: string, activities: readonly Activity[]) {
-  const [first] = activities;
-  const title = `The state of ${id} is unknown on ${named(activities.map(({ node }) => node))}`;
+  const { node, degraded: why = "" } = activities[0] ?? {};
+  const nodes = named(activities.map((activity) => activity.node));
   return {
-    title,
-    message: `${title}. ${first?.degraded}`,
-    cause: sentence(first?.degraded ?? ""),
+    title: `The state of ${id} on ${nodes} is unknown`,
+    message: unknownStateText(id, nodes, why),
+    cause: sentence(why),
     fix: `Repair that. The probe is repeated, and until it can tell, ${id} is started and promoted nowhere.`,
     resource: id,
-    node: first?.node,
+    node,
+    command: commandLine("resource", "logs", id),
   };
 }
 

@@ -27,6 +27,7 @@ import {
   degradationText,
   instanceText,
   instanceWarnings,
+  unknownStateTexts,
   warningText,
 } from "../../model/status/reports.ts";
 import { resourceKind, resourceLabel } from "../../model/status/resource-label.ts";
@@ -200,7 +201,8 @@ export function renderResources(status: ClusterStatus, options: RenderOptions): 
     "   ",
     options,
   );
-  const reasons = degradations(status.resources).flatMap((one) => wrap(degradationText(one), "  ", options, "warn"));
+  const texts = [...degradations(status.resources).map(degradationText), ...unknownStateTexts(status.resources)];
+  const reasons = texts.flatMap((text) => wrap(text, "  ", options, "warn"));
   const warnings = instanceWarnings(status.resources).flatMap((facts) =>
     wrap(warningText(facts), "  ", options, "warn"),
   );

@@ -2,6 +2,7 @@
 
 import { hostOf } from "../../model/edits/move.ts";
 import { isRestartDue } from "../../model/edits/restart.ts";
+import { unknownStateText } from "../../model/history/unknown-state.ts";
 import { cannotTell, isObserved } from "../../model/status/kinds.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import { listed } from "../../model/values/wording.ts";
@@ -88,9 +89,8 @@ export function notRunning(now: Snapshot, resource: string): Shortfall[] {
   const unknown = now.activities(resource).find((activity) => !isObserved(activity));
   if (unknown === undefined) return [{ resource, text: `${resource} does not run.` }];
 
-  const { node, unclean, leftRunning, degraded } = unknown;
-  if (cannotTell(unknown))
-    return [{ resource, text: `The state of ${resource} on ${node} is unknown. ${degraded}`, isExplained: true }];
+  const { node, unclean, leftRunning, degraded = "" } = unknown;
+  if (cannotTell(unknown)) return [{ resource, text: unknownStateText(resource, node, degraded), isExplained: true }];
   if (!unclean) {
     const text = `The state of ${resource} on ${node} is unknown, because a connection is down. "systole status" says why.`;
     return [{ resource, text, isExplained: true }];

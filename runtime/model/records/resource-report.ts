@@ -17,6 +17,8 @@ export interface Report {
   readonly detail?: string;
   readonly figures?: Readonly<Record<string, number>>;
   readonly failover?: FailoverReport;
+  /** The monitor cannot tell, and `degraded` says why. */
+  readonly assumed?: true;
 }
 
 /** Begins the `degraded` of an instance that runs, but would not survive a restart. Agents use it too. */
@@ -30,8 +32,9 @@ export function reportAttribute(resource: string): string {
 }
 
 /** Null for an empty report, which removes the attribute. */
-export function reportText({ degraded, unavailable, warning, detail, figures, failover }: Report): string | null {
-  const text = JSON.stringify({ degraded, unavailable, warning, detail, figures, failover });
+export function reportText(report: Report): string | null {
+  const { degraded, unavailable, warning, detail, figures, failover, assumed } = report;
+  const text = JSON.stringify({ degraded, unavailable, warning, detail, figures, failover, assumed });
   return text === "{}" ? null : text;
 }
 
@@ -43,7 +46,7 @@ const FIGURE_NAME = /^[a-z][A-Za-z0-9]{0,63}$/;
 export function readReport(text: string | undefined): Omit<Report, "failover"> {
   const parsed = text === undefined ? undefined : tryParseJson(text);
   if (!isRecord(parsed)) return {};
-  const { degraded, unavailable, warning, detail, figures } = parsed;
+  const { degraded, unavailable, warning, detail, figures, assumed } = parsed;
   const numbers = Object.entries(isRecord(figures) ? figures : {})
     .filter((entry): entry is [string, number] => FIGURE_NAME.test(entry[0]) && Number.isFinite(entry[1]))
     .slice(0, MAX_FIGURES);
@@ -53,5 +56,6 @@ export function readReport(text: string | undefined): Omit<Report, "failover"> {
     warning: typeof warning === "string" ? oneLine(warning) : undefined,
     detail: typeof detail === "string" ? oneLine(detail, MAX_DETAIL_CHARACTERS) || undefined : undefined,
     figures: numbers.length === 0 ? undefined : Object.fromEntries(numbers),
+    assumed: assumed === true || undefined,
   });
 }

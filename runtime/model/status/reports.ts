@@ -1,8 +1,9 @@
 // Adds monitor reports (records/resource-report.ts) to the status, and formats them.
 
+import { unknownStateText } from "../history/unknown-state.ts";
 import { readReport, reportAttribute } from "../records/resource-report.ts";
 import type { ResourceOnNode } from "./history.ts";
-import { isObserved } from "./kinds.ts";
+import { cannotTell, isObserved } from "./kinds.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { Activity, ResourceStatus } from "./schema.ts";
 
@@ -60,6 +61,14 @@ export function degradations(resources: readonly ResourceStatus[]): Degradation[
 /** "db is degraded on n2: it does not stream from n1" */
 export function degradationText({ resource, node, reason }: Omit<Degradation, "isOutage">): string {
   return `${resource} is degraded on ${node}${reason === "" ? "" : `: ${reason}`}`;
+}
+
+/** "The state of db on n2 is unknown. Its monitor cannot tell: …", for each probe that cannot tell. */
+export function unknownStateTexts(resources: readonly ResourceStatus[]): string[] {
+  return resources.flatMap(({ id, activities, members }) => [
+    ...activities.filter(cannotTell).map(({ node, degraded = "" }) => unknownStateText(id, node, degraded)),
+    ...unknownStateTexts(members),
+  ]);
 }
 
 export interface InstanceWarning {

@@ -3,12 +3,13 @@
 
 import { actionPath } from "../../../sdk/agent-traits.ts";
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
-import { formatMonitorResult, parseMonitorResult, type ReportContent } from "../../../sdk/monitor-result.ts";
+import { formatMonitorResult, parseMonitorResult } from "../../../sdk/monitor-result.ts";
 import { renamesOf } from "../../../sdk/parameters.ts";
 import { given } from "../../kernel/objects.ts";
-import { unknownText } from "../../model/history/unknown-state.ts";
+import { unknownReport } from "../../model/history/unknown-state.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
+import type { Report } from "../../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 import { notificationOf } from "../../services/notifications.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
@@ -20,7 +21,7 @@ const MAX_DETAIL_LENGTH = 100;
 export interface VerbResult {
   readonly outcome: AgentOutcome;
   /** Monitors only. Truncated and redacted. */
-  readonly report?: ReportContent;
+  readonly report?: Report;
   /** A sentence for the agent's author if the report was invalid. */
   readonly reportProblem?: string;
 }
@@ -89,7 +90,7 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
     return { outcome: invalidResult(agent, "monitor", formatMonitorResult(response), "a state") };
   if (read.state === "unknown") {
     const reason = redactedLine(agent, read.reason, MAX_DEGRADED_LENGTH);
-    return { outcome: { outcome: "unknown", reason, isAnswer: true }, report: { degraded: unknownText(reason) } };
+    return { outcome: { outcome: "unknown", reason, isAnswer: true }, report: unknownReport(reason) };
   }
   if (read.state === "failed")
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };

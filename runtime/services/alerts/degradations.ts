@@ -78,8 +78,9 @@ export class Degradations {
       const report = reportOf(resource);
       if (report.unavailable !== undefined) return work.expectsOutage(resource, epochMs);
 
-      // Planned work causes no refused write, and no agent that cannot be called.
+      // Planned work causes no refused write, no agent that cannot be called, and no monitor that cannot tell.
       if (report.degraded !== reasons.get(baseId(resource)) || isUncallable(report.degraded ?? "")) return false;
+      if (report.assumed) return false;
       return work.expectsDegradation({ resource, promoted, node: state.attributes["uname"] ?? "" }, epochMs);
     };
 

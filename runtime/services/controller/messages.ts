@@ -3,6 +3,7 @@
 import type { CibPath } from "../../kernel/messages.ts";
 import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { isUncallable } from "../../model/history/stop-rules.ts";
+import { unknownStateText } from "../../model/history/unknown-state.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
 import { isFoundActive, isFoundUnknown } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
@@ -42,7 +43,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
     const done = VERBS[operation.action]?.done;
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
-  if (isFoundUnknown(result)) return `The state of ${subject} on ${node} is unknown. ${result.reason}`;
+  if (isFoundUnknown(result)) return unknownStateText(subject, node, result.reason);
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
   if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;

@@ -100,6 +100,7 @@ export const REASON_CODES: Readonly<Record<string, string>> = {
   "shutdown-lock": "it waits for the node that was shut down cleanly",
   "shutdown-requested": "a node leaves",
   "start-pending": "its start was not finished",
+  "state-unknown": "its monitor cannot tell whether it runs there",
   stickiness: "it is there already (resource-stickiness)",
   "stop-all": "stop-all-resources is true",
   "stop-impossible": "a required stop is blocked",

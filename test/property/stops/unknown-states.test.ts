@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { resourceProblems } from "../../../runtime/advice/checks/resources.ts";
 import { dangersOf } from "../../../runtime/client/change/dangers.ts";
+import { Random } from "../../../runtime/sim/random.ts";
+import { runs } from "../../runs.ts";
 import { Site } from "./site.ts";
 
 const UNKNOWN = { outcome: { outcome: "unknown", reason: "The API answers 503.", isAnswer: true } };
@@ -177,4 +179,39 @@ test("a change that needs a stop is warned of", async () => {
     dangers.map(({ code }) => code),
     ["stop-fails"],
   );
+});
+
+test("whatever happens meanwhile, nothing runs twice, and no hold outlasts the outage", () => {
+  for (let seed = 0; seed < runs(60); seed += 1) {
+    const random = new Random(`unknown ${seed}`);
+    const site = running();
+    const steps = [
+      () =>
+        blind(
+          site,
+          [1, 2, 3].filter(() => random.chance(0.5)),
+        ),
+      () => blind(site),
+      () => site.node(1).up && site.cleanUp({ resource: "db" }),
+      () =>
+        site.nodes.every(({ up }) => up) &&
+        site.configure({ home: random.pick(["n2", "n3"]), size: random.pick(["1", "2"]) }),
+      () => site.nodes.every(({ up }) => up) && site.powerOff(random.pick([2, 3])),
+      () => site.powerOn(),
+    ];
+    for (let step = 0; step < 10; step += 1) {
+      random.pick(steps)();
+      site.run(random.pick([200, 3_000, 15_000]));
+    }
+
+    blind(site, []);
+    for (const _boot of [1, 2]) {
+      site.powerOn();
+      site.settle();
+    }
+    const open = problems(site).filter((problem) => !problem.startsWith("resource-failures"));
+    // An operation that was not confirmed has failed, and may need a cleanup.
+    if (site.status.failures.length > 0) assert.doesNotMatch(open.join(), /unknown|degraded/, `seed ${seed}`);
+    else assert.deepEqual([site.hosts("app").length, open], [1, []], `seed ${seed}`);
+  }
 });

@@ -71,3 +71,21 @@ for (const [name, functions] of Object.entries(AGENTS))
     await cluster.advance(60_000);
     assert.equal(primaries.size, 1, "a lost role is still noticed");
   });
+
+test("on a remote node, the service is left alone too", async () => {
+  isTroubled = false;
+  const agent = defineDaemon({
+    name: "shop",
+    summary: "A shop",
+    parameters: Type.Object({}),
+    command: "shop-server",
+    monitor: async (_ctx, standard) => (isTroubled ? { unknown: "The API is down." } : await standard.monitor()),
+  });
+  const cluster = await testCluster({ remoteNodes: ["r1"], resources: { shop: { agent, prefers: "r1" } } });
+  const daemon = cluster.world("shop", "r1").daemon();
+
+  isTroubled = true;
+  await cluster.advance(120_000);
+  assert.ok(cluster.report("shop", "r1").degraded);
+  assert.deepEqual([cluster.where("shop"), cluster.world("shop", "r1").daemon()], ["r1", daemon]);
+});
