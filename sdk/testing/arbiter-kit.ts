@@ -6,7 +6,7 @@ import type { ArbiterSpec, RegisterContent, RegisterReplacement } from "../arbit
 import type { Plugin } from "../plugin.ts";
 import { type CapabilityCall, channelOf, formatCall } from "./conformance/capability-call.ts";
 import { checkDefinition } from "./conformance/definition.ts";
-import { sinceEdition2 } from "./conformance/edition.ts";
+import { sinceEdition } from "./conformance/edition.ts";
 import { recordEvidence } from "./conformance/evidence.ts";
 import { Violation } from "./conformance/finding.ts";
 import { Harness as CallBench, type CallOptions, type KitContext } from "./conformance/harness.ts";
@@ -210,8 +210,8 @@ export async function conformArbiter(
       ["is-well-defined", async () => checkDefinition(loaded.plugin, "arbiter", { read, replace })],
       ...loaded.checks,
       ...checks,
-      sinceEdition2(["one-replaces-it", () => checkRace(enter())]),
-      sinceEdition2(["unreached-is-no-answer", () => checkFaults(enter)]),
+      sinceEdition(2, ["one-replaces-it", () => checkRace(enter())]),
+      sinceEdition(2, ["unreached-is-no-answer", () => checkFaults(enter)]),
     ],
     setup,
     replace,

@@ -7,7 +7,7 @@ import type { TransportConnection, TransportPeer, TransportSpec, TransportView }
 import { checkDefinition } from "./conformance/definition.ts";
 import { registerReport } from "./conformance/register.ts";
 import { type ConformanceReport, type KitSetup, runChecks } from "./conformance/report.ts";
-import { CALL_RULES } from "./conformance/rules.ts";
+import { CALL_RULES, DEFINITION_RULES } from "./conformance/rules.ts";
 import {
   type Arrival,
   COMMON_CHECKS,
@@ -298,14 +298,14 @@ function checksOf({ spec: { provides, permissions } }: Transport): typeof CHECKS
 /** Runs the conformance scenarios of a transport and returns the report. */
 export async function conformTransport(transport: Transport, setup: TransportSetup): Promise<ConformanceReport> {
   const { open, name } = transport.spec;
-  const define = async (): Promise<void> => {
-    checkDefinition(transport, "transport", { open });
-    assert.ok(transport.spec.provides.maxBytes >= 512, "`provides.maxBytes` is less than 512");
-  };
+  const definition = [
+    async () => checkDefinition(transport, "transport", { open }),
+    async () => assert.ok(transport.spec.provides.maxBytes >= 512, "`provides.maxBytes` is less than 512"),
+  ].map((runCheck) => ["is-well-defined", runCheck] as const);
   const checks = Object.entries(checksOf(transport)).map(
     ([rule, runCheck]) => [rule, async () => await observed(transport, setup, runCheck)] as const,
   );
-  const report = await runChecks(`transport ${name}`, RULES, [["is-well-defined", define], ...checks], setup, open);
+  const report = await runChecks(`transport ${name}`, RULES, [...definition, ...checks], setup, open);
 
   const because = "the kit does not record the calls of a transport";
   const verdicts = report.verdicts.map((verdict) =>
@@ -317,7 +317,7 @@ export async function conformTransport(transport: Transport, setup: TransportSet
 /** Registers one test per conformance rule that applies to the transport. */
 export function testTransport(transport: Transport, setup: TransportSetup): void {
   const checks = checksOf(transport);
-  const rules = Object.entries(RULES).filter(([rule]) => rule in checks || rule === "is-well-defined");
+  const rules = Object.entries(RULES).filter(([rule]) => rule in checks || rule in DEFINITION_RULES);
   registerReport(`transport ${transport.spec.name}`, Object.fromEntries(rules), (overrides) =>
     conformTransport(transport, { ...setup, ...overrides }),
   );

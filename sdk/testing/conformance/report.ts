@@ -13,19 +13,19 @@ import {
   type Rule,
   Violation,
 } from "./finding.ts";
-import { CALL_RULES } from "./rules.ts";
+import { CALL_RULES, DEFINITION_RULES } from "./rules.ts";
 import { formatLocation, locationOfFunction, locationOfTrace, type SourceLocation } from "./source-location.ts";
 
 /** What the setups of all kits have in common. */
 export interface KitSetup {
   /**
    * The edition of the rules to enforce. A violation of a later rule is only a warning, so that an upgrade fails no
-   * test. Default 1. `systole conform` enforces the latest, which is 2.
+   * test. Default 1. `systole conform` enforces the latest, which is 3.
    */
   readonly edition?: number;
 }
 
-export const LATEST_EDITION = { edition: 2 } as const satisfies KitSetup;
+export const LATEST_EDITION = { edition: 3 } as const satisfies KitSetup;
 
 /** The result for one rule: passed, failed or not checked. It passes only if its fault has reached the plugin. */
 export type Verdict =
@@ -109,8 +109,13 @@ export async function runChecks(
   const advice: string[] = [];
   const warnings: Finding[] = [];
 
-  const judge = (rule: string, error: unknown): void => {
-    const since = Math.max(all[rule]?.since ?? 1, error instanceof Violation ? error.since : 1);
+  const sinceOf = (rule: string): number => all[rule]?.since ?? 1;
+  const judge = (scenario: string, error: unknown): void => {
+    const violated = error instanceof Violation ? error.rule : scenario;
+    const since = Math.max(sinceOf(scenario), sinceOf(violated), error instanceof Violation ? error.since : 1);
+    // One check covers the rules of the definition, in their order.
+    const rule = scenario in DEFINITION_RULES && violated in DEFINITION_RULES ? violated : scenario;
+
     if (error instanceof NotChecked || error instanceof Advice) {
       unchecked.set(rule, error.message);
       if (since <= edition)
@@ -118,6 +123,7 @@ export async function runChecks(
     } else if (since > edition) {
       // Whatever a later scenario finds, or breaks in an older fake world, must fail no test.
       unchecked.set(rule, notEnforced(since));
+      if (sinceOf(violated) > edition) unchecked.set(violated, notEnforced(since));
       warnings.push(findingOf(error instanceof Violation ? error : new Violation(rule, String(error)), all));
     } else {
       const found = toViolation(error, rule, work);
@@ -132,7 +138,10 @@ export async function runChecks(
     else await evidence.collect(rule, runCheck).catch((error: unknown) => judge(rule, error));
   }
 
-  const ids = [...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES), ...evidence.rules, ...broken.keys()];
+  if (broken.has("is-well-defined")) unchecked.set("knows-its-members", "is-well-defined");
+
+  const listed = [...Object.keys(DEFINITION_RULES), ...checks.map(([rule]) => rule), ...Object.keys(CALL_RULES)];
+  const ids = [...listed, ...evidence.rules, ...broken.keys()];
   const fatal = FATAL_RULES.find((rule) => broken.has(rule));
   const verdicts = [...new Set(ids.filter((rule) => rule in all))].map((rule): Verdict => {
     const finding = broken.get(rule);

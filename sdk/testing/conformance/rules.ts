@@ -39,6 +39,12 @@ export const DEFINITION_RULES = {
     why: "A node refuses any other plugin.",
     faultless: true,
   },
+  "knows-its-members": {
+    law: "The definition must have no unknown member, such as a misspelled one.",
+    why: "A node ignores it. With `usr` for `user`, the service would run as root.",
+    since: 3,
+    faultless: true,
+  },
 } as const satisfies Readonly<Record<string, KitRule>>;
 
 export const AGENT_RULES = {

@@ -3,7 +3,7 @@
 import type { Alert, AlertSinkSpec } from "../../../alert.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, serializeRequest } from "../capability-call.ts";
-import { sinceEdition2 } from "../edition.ts";
+import { sinceEdition } from "../edition.ts";
 import { recordEvidence } from "../evidence.ts";
 import { Violation } from "../finding.ts";
 import type { CallOptions, Harness } from "../harness.ts";
@@ -114,9 +114,9 @@ export function sinkChecks(sink: Sink, examples: readonly Alert[], further: read
     ["takes-it-again", forSent(examples.slice(0, 1), repeat)],
     [UNDELIVERED, forSent(examples, failEverything)],
     ["nothing-after-the-signal", forSent(examples.slice(0, 1), abort)],
-    sinceEdition2(["takes-every-kind", accept(further)]),
-    sinceEdition2(["takes-it-again", forSent(all.slice(1), repeat)]),
-    sinceEdition2([UNDELIVERED, forSent(all, failMessage, retry)]),
-    sinceEdition2(["nothing-after-the-signal", forSent(all.slice(1), abort)]),
+    sinceEdition(2, ["takes-every-kind", accept(further)]),
+    sinceEdition(2, ["takes-it-again", forSent(all.slice(1), repeat)]),
+    sinceEdition(2, [UNDELIVERED, forSent(all, failMessage, retry)]),
+    sinceEdition(2, ["nothing-after-the-signal", forSent(all.slice(1), abort)]),
   ];
 }

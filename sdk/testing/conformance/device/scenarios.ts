@@ -4,7 +4,7 @@ import { isAgentError } from "../../../errors.ts";
 import type { FenceDeviceSpec } from "../../../fence-device.ts";
 import { createFakeWorld } from "../../fakes.ts";
 import { type CapabilityCall, channelOf, formatCall, hasReplyCode } from "../capability-call.ts";
-import { sinceEdition2 } from "../edition.ts";
+import { sinceEdition } from "../edition.ts";
 import { recordEvidence, violation, withoutEvidence } from "../evidence.ts";
 import { Advice } from "../finding.ts";
 import { type KitContext, messageOf, withEachFault } from "../harness.ts";
@@ -226,5 +226,5 @@ export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check
     ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
   );
   const second = checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS, ...(spec.identity && IDENTITY_SCENARIOS) });
-  return [...first, ...second.map(sinceEdition2)];
+  return [...first, ...second.map((check) => sinceEdition(2, check))];
 }
