@@ -1,7 +1,7 @@
 // Implements `systole new KIND NAME`: creates a project, with its test, from a template.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { errorText, SystoleError } from "../os/errors.ts";
 import { linkPackages, writeSettings } from "./project/settings.ts";
 import { MINIMAL_TEMPLATE, PROJECT_KINDS, TEMPLATES, templatesOf } from "./project/templates.ts";
@@ -42,32 +42,33 @@ function checkTarget(name: string, target: string): void {
 }
 
 /** Substitutes `name` for the name of the template's plugin. */
-function copyTemplate(source: string, target: string, name: string): void {
+function templateFiles(source: string, name: string): Map<string, string> {
   const files = readdirSync(source);
   const placeholder = files.find((file) => file.endsWith(TEST))?.slice(0, -TEST.length);
   if (placeholder === undefined) throw new Error(`${source} has no test`);
-  mkdirSync(target, { recursive: true });
-  for (const file of files) {
-    const text = readFileSync(join(source, file), "utf8").replaceAll(placeholder, name);
-    writeFileSync(join(target, file.replace(placeholder, name)), text);
-  }
+
+  const textOf = (file: string): string => readFileSync(join(source, file), "utf8").replaceAll(placeholder, name);
+  return new Map(files.map((file) => [file.replace(placeholder, name), textOf(file)]));
 }
 
 /**
- * Creates the project in `directory`/`name` and returns that path.
- * @throws SystoleError `request-invalid` (kind, name, template) or `directory-unwritable`
+ * Writes `files`, by their paths, and the settings of a project into `directory`/`name`, and returns that path.
+ * @throws SystoleError `request-invalid` (name) or `directory-unwritable`
  */
-export async function createProject(
+export async function writeProject(
   kind: string,
   name: string,
   directory: string,
-  template = MINIMAL_TEMPLATE,
+  files: ReadonlyMap<string, string>,
 ): Promise<string> {
   const target = resolve(directory, name);
-  const source = templateDirectory(kind, template);
   checkTarget(name, target);
+
   try {
-    copyTemplate(source, target, name);
+    for (const [path, text] of files) {
+      mkdirSync(dirname(join(target, path)), { recursive: true });
+      writeFileSync(join(target, path), text);
+    }
     writeSettings(target, name, kind !== "cluster");
     await vendorRelease(target);
     linkPackages(target);
@@ -79,4 +80,14 @@ export async function createProject(
     );
   }
   return target;
+}
+
+/** Creates a project from a template. Throws like writeProject, and `request-invalid` for the kind or the template. */
+export async function createProject(
+  kind: string,
+  name: string,
+  directory: string,
+  template = MINIMAL_TEMPLATE,
+): Promise<string> {
+  return await writeProject(kind, name, directory, templateFiles(templateDirectory(kind, template), name));
 }

@@ -45,7 +45,7 @@ export const AREAS = {
   },
   plugins: {
     paths: /plugin|drop-ins|conform|template|kit|real-service|testing\/|cli\/(agent|dev|pack)/,
-    gate: ["process/plugins", "process/drop-ins", "process/conform"],
+    gate: ["process/plugins", "process/drop-ins", "process/conform", "conformance/forks"],
   },
   agents: {
     paths: /agent|ocf|recipe|-address|filesystem|nginx|interop\/web-|systemd|container|virtual-machine|busy-servers/,

@@ -72,6 +72,7 @@ const SLOW = [
   ...COSTLY,
   "conformance/templates.test.ts",
   "conformance/ec2.test.ts",
+  "conformance/forks.test.ts",
   "conformance/from-ocf.test.ts",
   "conformance/planted.test.ts",
   "conformance/rules/",

@@ -2,15 +2,21 @@
 
 import { resolve } from "node:path";
 import { Option } from "commander";
+import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
-import { PROJECT_KINDS, templatesOf } from "../project/templates.ts";
+import { bundledNames, PROJECT_KINDS, templatesOf } from "../project/templates.ts";
 
 interface NewOptions {
   readonly directory: string;
   readonly template?: string;
   readonly from?: string;
   readonly json?: true;
+}
+
+interface Project {
+  readonly path: string;
+  readonly notes?: readonly string[];
 }
 
 async function warnOfMissingTypes(io: CliIo): Promise<void> {
@@ -21,14 +27,25 @@ async function warnOfMissingTypes(io: CliIo): Promise<void> {
 
 function templatesText(): string {
   const lines = PROJECT_KINDS.map((kind) => `  ${kind}: ${templatesOf(kind).join(", ")}`);
-  return `\nTemplates:\n${lines.join("\n")}`;
+  const bundled = PLUGIN_KINDS.map((kind) => `  ${kind}: ${bundledNames(kind).join(", ")}`);
+  return `\nTemplates:\n${lines.join("\n")}\n\nBundled plugins, for --from systole:NAME:\n${bundled.join("\n")}`;
 }
 
-export const newCommand = verb("new", "create a plugin or cluster project from a template", [
+async function create(kind: string, name: string, { directory, template, from }: NewOptions): Promise<Project> {
+  if (from === undefined)
+    return { path: await (await import("../new.ts")).createProject(kind, name, directory, template) };
+
+  const { createFork, isBundledReference } = await import("../fork/create.ts");
+  if (isBundledReference(from)) return await createFork(kind, name, directory, from);
+  return { path: await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from) };
+}
+
+export const newCommand = verb("new", "create a plugin or cluster project from a template or a bundled plugin", [
   "systole new resource-agent my-agent",
   "systole new resource-agent my-pool --template command",
   "systole new resource-agent my-database --template promotable",
   "systole new fence-device my-cloud --template rest",
+  "systole new resource-agent my-nginx --from systole:nginx",
   "systole new resource-agent my-redis --from ocf:heartbeat:redis",
   "cd my-agent && npm test",
   "systole new cluster my-cluster",
@@ -38,16 +55,19 @@ export const newCommand = verb("new", "create a plugin or cluster project from a
   .argument("<name>", "its name: lower-case words joined by hyphens")
   .option("--directory <path>", "where to put it", ".")
   .addOption(new Option("--template <name>", "begin with a realistic example, not the minimal one").conflicts("from"))
-  .option("--from <agent>", "for a resource-agent: take the parameters of an OCF agent that is installed here")
+  .option(
+    "--from <origin>",
+    "copy the source of a bundled plugin (systole:NAME), or wrap an OCF agent that is installed here (ocf:PROVIDER:TYPE)",
+  )
   .epilogue(templatesText)
-  .action(async (io, { directory, template, from, json }: NewOptions, kind, name) => {
-    const path =
-      from === undefined
-        ? await (await import("../new.ts")).createProject(kind, name, directory, template)
-        : await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from);
+  .action(async (io, options: NewOptions, kind, name) => {
+    const project = await create(kind, name, options);
     await warnOfMissingTypes(io);
-    if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);
-    else io.out(`The ${kind} in ${path} works already. Try it: cd ${path} && npm test\n`);
+    if (options.json) return io.out(`${JSON.stringify({ ok: true, ...project })}\n`);
+
+    const { path, notes = [] } = project;
+    io.out(`The ${kind} in ${path} works already. Try it: cd ${path} && npm test\n`);
+    for (const note of notes) io.out(`Note: ${note}\n`);
   });
 
 export const vendorCommand = verb("vendor", "copy this release into a project, for its tests and types", [

@@ -36,6 +36,8 @@ export async function namesFor(
   if (what === "meta") return Object.keys((await knownOptions()).RESOURCE_META).map((name) => `${name}=`);
   if (what === "value" && at.command === "property set")
     return (await knownOptions()).CLUSTER_PROPERTIES[at.args[0] ?? ""]?.words ?? [];
+  if (what === "origin" && at.command === "new")
+    return (await import("../project/templates.ts")).bundledNames(at.args[0] ?? "").map((name) => `systole:${name}`);
   if (what === "operation...") return OPERATION_NAMES;
   if (what === "on|off") return ["on", "off"];
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))

@@ -1,12 +1,12 @@
 // `systole new resource-agent NAME --from ocf:PROVIDER:TYPE`: creates a project that wraps an installed OCF agent. It
 // works at once, and its author replaces one function at a time.
 
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type AgentMetadata, readAgentMetadata } from "../../formats/agent-metadata.ts";
 import { errorText, SystoleError } from "../../os/errors.ts";
 import { runTool } from "../../os/programs/run.ts";
-import { createProject } from "../new.ts";
+import { writeProject } from "../new.ts";
 import { agentText, type OcfOrigin, readmeText, testText } from "./templates.ts";
 
 const NAME = /^ocf:([A-Za-z0-9][\w.-]*):([A-Za-z0-9][\w.-]*)$/;
@@ -39,7 +39,7 @@ async function metadataOf(reference: string, path: string, root: string): Promis
   throw new SystoleError("request-invalid", `${reference} (${path}) has no readable metadata.`);
 }
 
-/** Creates the project in `directory`/`name`, and returns its path. Throws like createProject. */
+/** Creates the project in `directory`/`name`, and returns its path. Throws like writeProject. */
 export async function createFromOcf(
   kind: string,
   name: string,
@@ -51,7 +51,7 @@ export async function createFromOcf(
   if (kind !== "resource-agent" || provider === undefined || type === undefined)
     throw new SystoleError(
       "request-invalid",
-      `--from takes an OCF agent for a new resource-agent, such as ocf:heartbeat:Dummy, not ${reference} for a ${kind}.`,
+      `Cannot create the ${kind} ${name} from ${reference}. --from takes a bundled plugin, such as systole:nginx, or, for a resource-agent, an OCF agent, such as ocf:heartbeat:Dummy.`,
     );
 
   const path = join(root, "resource.d", provider, type);
@@ -70,9 +70,10 @@ export async function createFromOcf(
     metadata: await metadataOf(reference, path, root),
   };
 
-  const target = await createProject(kind, name, directory);
-  writeFileSync(join(target, `${name}.ts`), agentText(name, origin));
-  writeFileSync(join(target, `${name}.test.ts`), testText(name, origin));
-  writeFileSync(join(target, "README.md"), readmeText(name, origin));
-  return target;
+  const files = new Map([
+    [`${name}.ts`, agentText(name, origin)],
+    [`${name}.test.ts`, testText(name, origin)],
+    ["README.md", readmeText(name, origin)],
+  ]);
+  return await writeProject(kind, name, directory, files);
 }

@@ -6,7 +6,6 @@ import {
   reloadAction,
   restartParameters,
 } from "../../formats/agent-metadata.ts";
-import { README_END } from "../project/settings.ts";
 import { becomesSecret, parameterSchema } from "./parameters.ts";
 
 /** An installed OCF agent. */
@@ -202,7 +201,7 @@ function fakeOcfAgent(): ScriptedRun {
 }
 
 testResourceAgent(agent, {
-  edition: 2,
+  edition: 3,
   parameters: ${JSON.stringify(parameters)},
   world: () => createFakeWorld({ commands: { ${JSON.stringify(path)}: fakeOcfAgent() } }),
 });
@@ -224,5 +223,5 @@ systole docs .                              its pages, from its schema
 systole plugin add .                        all nodes of the cluster get it
 systole resource create mine ${name}${required.map((one) => ` --param ${one.name}=VALUE`).join("")}
 \`\`\`
-${README_END}`;
+`;
 }

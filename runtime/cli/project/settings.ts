@@ -49,7 +49,7 @@ const SANDBOX_CONFIGS = {
 };
 
 /** The end of every project's README. */
-export const README_END = `
+const README_END = `
 ## This project
 
 - \`npm test\` needs no cluster. \`npm run types\` checks the types; run \`npm install\` first.

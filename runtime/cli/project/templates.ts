@@ -1,7 +1,8 @@
 // The kinds of project that `systole new` creates, and their templates.
 
 import { readdirSync } from "node:fs";
-import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { isPluginKind, PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
+import { bundledFiles } from "../../plugin-host/describing.ts";
 import { releaseFile } from "../../plugin-host/release.ts";
 
 export const PROJECT_KINDS = [...PLUGIN_KINDS, "cluster"] as const;
@@ -14,4 +15,9 @@ export const TEMPLATES = releaseFile("templates", "../templates");
 export function templatesOf(kind: string): string[] {
   const others = readdirSync(TEMPLATES).filter((directory) => directory.startsWith(`${kind}-`));
   return [MINIMAL_TEMPLATE, ...others.map((directory) => directory.slice(kind.length + 1)).sort()];
+}
+
+/** The bundled plugins of a kind. Each is a template too, for `--from systole:NAME`. */
+export function bundledNames(kind: string): string[] {
+  return isPluginKind(kind) ? [...bundledFiles(kind).keys()].sort() : [];
 }

@@ -10,7 +10,7 @@ import { releaseVersion } from "../../os/version.ts";
 import { archiveOf, type PackageFile } from "./archive.ts";
 import { jsonText, RELEASE_ROOT, readManifest } from "./release.ts";
 
-const DIRECTORIES = ["dist", "templates", "docs"];
+const DIRECTORIES = ["dist", "plugins", "templates", "docs"];
 const LEGAL_FILES = ["LICENSE", "NOTICE"];
 /** Source maps, code caches (each is for one Node.js), man pages, the build stamp and the internal documentation. */
 const LEFT_OUT = /\.map$|^dist\/(man\/|[^/]+\.cache$|\.built$)|^docs\/internals\//;

@@ -38,6 +38,11 @@ describe("completion", () => {
     assert.deepEqual(await after("constraint", "add", "web", "never-on", "n"), ["n1", "n2", "n3"]);
   });
 
+  test("completes the bundled plugins of a kind for a new project", async () => {
+    assert.deepEqual(await after("new", "alert", "mine", "--from", ""), ["systole:syslog", "systole:webhook"]);
+    assert.deepEqual(await afterLine("systole new fence-device mine --from systole:red"), ["redfish"]);
+  });
+
   test("gives bash only the part after a colon or an equals sign", async () => {
     assert.deepEqual(await afterLine("systole resource create new 'process' --param pro"), ["program="]);
     assert.deepEqual(await afterLine("systole  resource why we"), ["web"]);
