@@ -6,6 +6,7 @@ import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
 import { bundledNames, PROJECT_KINDS, templatesOf } from "../project/templates.ts";
+import { wrap } from "../render/text.ts";
 
 interface NewOptions {
   readonly directory: string;
@@ -25,9 +26,14 @@ async function warnOfMissingTypes(io: CliIo): Promise<void> {
   if (warning !== undefined) io.err(`${warning}\n`);
 }
 
+const HELP_LAYOUT = { width: 80, colour: false, unicode: false };
+
 function templatesText(): string {
   const lines = PROJECT_KINDS.map((kind) => `  ${kind}: ${templatesOf(kind).join(", ")}`);
-  const bundled = PLUGIN_KINDS.map((kind) => `  ${kind}: ${bundledNames(kind).join(", ")}`);
+  const bundled = PLUGIN_KINDS.flatMap((kind) => [
+    `  ${kind}:`,
+    ...wrap(bundledNames(kind).join(", "), "    ", HELP_LAYOUT),
+  ]);
   return `\nTemplates:\n${lines.join("\n")}\n\nBundled plugins, for --from systole:NAME:\n${bundled.join("\n")}`;
 }
 

@@ -8,7 +8,9 @@ import { RELEASE_ROOT } from "../project/release.ts";
 
 /** Also finds imports of types, which a bundler would drop. */
 const RELATIVE_IMPORT = /(?<=^(?:import|export|\}).*[ (]")\.\.?\/[^"]+\.ts(?=";$)/gm;
-const DECLARED_NAME = /(?<=^export default define\w+\(\{\n {2}name: ")[^"]+/m;
+
+/** The start of a plugin's definition. The name may occur elsewhere too, as that of a program. */
+const definitionOf = (name: string): string => `({\n  name: "${name}",`;
 
 /**
  * The entry file as `name`.ts, and the modules that it imports, by their paths in the project. The modules keep their
@@ -20,7 +22,7 @@ export function forkedSources(kind: PluginKind, original: string, name: string):
   const read = (path: string): string => readFileSync(join(directory, path), "utf8");
 
   const entryText = read(entry)
-    .replace(DECLARED_NAME, name)
+    .replace(definitionOf(original), definitionOf(name))
     .replace(RELATIVE_IMPORT, (specifier) => `./${join(dirname(entry), specifier)}`);
 
   const sources = new Map([[`${name}.ts`, entryText]]);
