@@ -89,7 +89,10 @@ async function reportsOf(file: string): Promise<ConformResponse> {
     makers.push((setup) => conformResourceAgent(plugin, setup));
   }
 
-  if (makers.length === 0) return { problem: `${test} calls no kit such as ${KITS["resource-agent"]}.` };
+  if (makers.length === 0) {
+    const remedy = `Call the kit for the plugin's kind there, with a fake world of the programs and servers that it uses`;
+    return { problem: `${test} calls no kit such as ${KITS["resource-agent"]}, so nothing was checked. ${remedy}.` };
+  }
   const reports: ConformanceReport[] = [];
   for (const make of makers) reports.push(await make(LATEST_EDITION));
   const note = `There is no test beside ${file}, so the plugin was tested on a machine without programs and servers.`;
