@@ -35,6 +35,8 @@ export interface RunOptions extends ProgramOptions {
 }
 
 /**
+ * `ctx.run`, for a plugin that must save the memory of `ctx.$`.
+ *
  * Runs a command without a shell, in its own process group, and waits for its exit. Rejects with AgentError:
  * `not-installed` (no such program), `privileges` (not executable), `generic` (non-zero exit code without
  * `allowFailure`, or over 1 MiB of output), `denied`.
@@ -98,8 +100,8 @@ export interface Daemon {
   /** Starts the daemon, or returns the running one. Rejects like `run`. Does not wait for readiness. */
   start(program: string, args?: readonly string[], options?: DaemonOptions): Promise<ProcessIdentity>;
   /**
-   * Whether `start` would find what it needs. Always present on a node; optional in fakes, so call it through
-   * `checkDaemon`.
+   * Whether `start` would find what it needs.
+   * @deprecated Use `checkDaemon`, which also works with a fake that lacks this member.
    */
   check?(program: string, args?: readonly string[], options?: DaemonOptions): Promise<PreflightResult>;
   /** Finds the recorded daemon, also after a restart of Systole. Costs one read below /proc while it is alive. */
@@ -111,14 +113,14 @@ export interface Daemon {
   signal(signal: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | "SIGWINCH"): Promise<void>;
   /** Terminates the daemon and all its remaining processes. Resolves when they are gone. Idempotent. */
   stop(options?: DaemonStop): Promise<void>;
-  /** Optional in fakes, so call it through `findCopies`. */
+  /** @deprecated Use the function `findCopies`, which also works with a fake that lacks this member. */
   findCopies?(
     program: string,
     args: readonly string[],
     addresses: readonly ListenAddress[],
     options?: CopyOptions,
   ): Promise<readonly DaemonCopy[]>;
-  /** Optional in fakes, so call it through `stopCopy`. */
+  /** @deprecated Use the function `stopCopy`, which also handles a fake that lacks this member. */
   stopCopy?(identity: ProcessIdentity, options?: Omit<DaemonStop, "to">): Promise<void>;
 }
 
@@ -148,7 +150,11 @@ export interface FetchResult {
   readonly text: string;
 }
 
-/** Sends an HTTP or HTTPS request. Rejects with AgentError `generic` (unreachable, malformed, over 1 MiB), `denied`. */
+/**
+ * `ctx.fetch`, for a request through a proxy. Otherwise use the global `fetch`.
+ *
+ * Sends an HTTP or HTTPS request. Rejects with AgentError `generic` (unreachable, malformed, over 1 MiB), `denied`.
+ */
 export type Fetch = (url: string, options?: FetchOptions) => Promise<FetchResult>;
 
 /** Selects processes. */
@@ -171,7 +177,7 @@ export interface Processes {
   kill(identities: readonly ProcessIdentity[]): Promise<void>;
   /** Like `kill`, with another signal. Always present on a node; optional in fakes. */
   signal?(identity: ProcessIdentity, signal: "SIGTERM" | "SIGINT" | "SIGQUIT" | "SIGHUP" | "SIGCONT"): Promise<void>;
-  /** Optional in fakes, so call it through `inspectProcess`. */
+  /** @deprecated Use `inspectProcess`, which also checks the pid. */
   inspect?(pid: number): Promise<LiveProcess | undefined>;
   /** This machine's boot id. Two nodes with the same one share a machine. */
   bootId(): Promise<string>;
@@ -382,9 +388,26 @@ type If<Condition, Members> = Condition extends true ? Members : unknown;
 
 /** The capabilities that these permissions grant. */
 export type Capabilities<P> = If<Has<P, "run">, { readonly run: Run; readonly spawn: Spawn; readonly $: Dollar }> &
-  If<Has<P, "shell">, { readonly shell: Shell; readonly spawn: Spawn; readonly $: Dollar }> &
+  If<
+    Has<P, "shell">,
+    {
+      /** @deprecated Use `ctx.$`, which runs any script with `permissions.shell`. */
+      readonly shell: Shell;
+      readonly spawn: Spawn;
+      readonly $: Dollar;
+    }
+  > &
   If<Has<P, "daemon">, { readonly daemon: Daemon }> &
-  If<Has<P, "net">, { readonly fetch: Fetch; readonly http: Http; readonly udp: Udp; readonly tcp: TcpClient }> &
+  If<
+    Has<P, "net">,
+    {
+      readonly fetch: Fetch;
+      /** @deprecated Use the global `fetch`, which streams too. `ctx.http` stays for Unix sockets. */
+      readonly http: Http;
+      readonly udp: Udp;
+      readonly tcp: TcpClient;
+    }
+  > &
   If<Has<P, "listen">, { readonly tcp: TcpServer }> &
   If<Has<P, "unix">, { readonly unix: UnixClient; readonly http: Http }> &
   If<Has<P, "read">, { readonly fs: FileReader }> &

@@ -2,17 +2,12 @@
 
 import type { FileType, SystemChanges, SystemFlushes, SystemReads } from "./system-calls.ts";
 
-/** Reads files. A missing file is `undefined`; any other error rejects with AgentError. */
-export interface ReadFiles {
-  /** The file as UTF-8 text, at most 1 MiB. */
-  readText(path: string): Promise<string | undefined>;
-}
+/** @deprecated Use `FileReader`. */
+export interface ReadFiles extends Pick<FileReader, "readText"> {}
 
-/** Writes and removes files. */
+/** @deprecated Use `FileWriter`. */
 export interface WriteFiles {
-  /** Replaces the file atomically, with mode 0600. */
   writeText(path: string, text: string): Promise<void>;
-  /** Removes the file; a missing one is no error. */
   remove(path: string): Promise<void>;
 }
 
@@ -50,8 +45,10 @@ export interface FileStatus {
   readonly details?: FileDetails;
 }
 
-/** Under `permissions.read`. A missing file or directory is `undefined`. */
-export interface FileReader extends ReadFiles, Partial<SystemReads> {
+/** Under `permissions.read`. A missing file or directory is `undefined`; any other error rejects with AgentError. */
+export interface FileReader extends Partial<SystemReads> {
+  /** The file as UTF-8 text, at most 1 MiB. */
+  readText(path: string): Promise<string | undefined>;
   /** At most 1 MiB. */
   readBytes(path: string): Promise<Uint8Array | undefined>;
   /**
@@ -87,9 +84,12 @@ export interface WriteOptions {
 }
 
 /** Under `permissions.write`. */
-export interface FileWriter extends WriteFiles, Partial<SystemFlushes>, Partial<SystemChanges> {
+export interface FileWriter extends Partial<SystemFlushes>, Partial<SystemChanges> {
+  /** By default, replaces the file atomically, with mode 0600. */
   writeText(path: string, text: string, options?: WriteOptions): Promise<void>;
   writeBytes(path: string, bytes: Uint8Array, options?: WriteOptions): Promise<void>;
+  /** Removes the file; a missing one is no error. */
+  remove(path: string): Promise<void>;
   /** Default mode 0o700. With `recursive`, creates missing parents and accepts an existing directory. */
   makeDirectory(path: string, options?: { readonly mode?: number; readonly recursive?: boolean }): Promise<void>;
   /** Removes an empty directory; a missing one is no error. */

@@ -42,7 +42,10 @@ export interface SubprocessOptions extends ProgramOptions {
   readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
 }
 
-/** Options of `ctx.shell`. */
+/**
+ * Options of `ctx.shell`.
+ * @deprecated Use `ctx.$` with `CommandOptions`.
+ */
 export interface ShellOptions extends SubprocessOptions {
   /** Runs the script in `/bin/sh`. */
   readonly posix?: boolean;
@@ -76,10 +79,17 @@ export interface Subprocess {
   kill(signal?: string): Promise<void>;
 }
 
-/** Starts a program without a shell, under `permissions.run`. Rejects like `run` when it cannot be started. */
+/**
+ * `ctx.spawn`, for a program whose output is binary. Otherwise use `ctx.$`.
+ *
+ * Starts a program without a shell, under `permissions.run`. Rejects like `run` when it cannot be started.
+ */
 export type Spawn = (program: string, args?: readonly string[], options?: SpawnOptions) => Promise<Subprocess>;
 
-/** Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything. */
+/**
+ * Runs a script in bash, or in sh where there is no bash. Needs `permissions.shell`, which allows anything.
+ * @deprecated Use `ctx.$`, which runs any script with that permission.
+ */
 export type Shell = (script: string, options?: ShellOptions) => Promise<Subprocess>;
 
 /** A version of TLS. Those before 1.2 need `permissions.legacyTls`. */
@@ -152,19 +162,11 @@ export interface TcpPeer extends TcpRoute {
   readonly timeoutMs?: number;
 }
 
-/** A connection. It is closed when the call ends. */
-export interface TcpSocket {
-  /** Resolves with the next available bytes, or undefined at the end of the stream. */
-  read(): Promise<Uint8Array | undefined>;
-  /** Resolves when the system has accepted the bytes. */
-  write(bytes: Uint8Array): Promise<void>;
-  /** Idempotent. */
-  close(): Promise<void>;
-}
+/** @deprecated Use `Connection`. */
+export interface TcpSocket extends Pick<Connection, "read" | "write" | "close"> {}
 
-/** Opens TCP connections. */
+/** @deprecated Use `TcpClient`. */
 export interface Tcp {
-  /** Rejects with AgentError `generic` (unreachable, wrong certificate), `denied`. */
   connect(peer: TcpPeer): Promise<TcpSocket>;
 }
 
@@ -203,8 +205,8 @@ export interface TlsHandshake {
   readonly peerFinished?: string;
 }
 
-/** A connection over TCP or a Unix socket. */
-export interface Connection extends TcpSocket, ByteReader, ByteWriter {
+/** A connection over TCP or a Unix socket. It is closed when the call ends. */
+export interface Connection extends ByteReader, ByteWriter {
   /** Absent on a Unix socket. */
   readonly local?: Endpoint | undefined;
   readonly remote?: Endpoint | undefined;
@@ -212,6 +214,8 @@ export interface Connection extends TcpSocket, ByteReader, ByteWriter {
   readonly tls?: TlsSession | undefined;
   /** STARTTLS: continues as a TLS client. A `read` that is waiting gets the first decrypted bytes. */
   startTls(options?: TlsOptions): Promise<TlsSession>;
+  /** Idempotent. */
+  close(): Promise<void>;
 }
 
 /** A listening TCP socket. */
@@ -223,7 +227,8 @@ export interface Listener extends Endpoint {
 }
 
 /** Outgoing TCP, under `permissions.net`. */
-export interface TcpClient extends Tcp {
+export interface TcpClient {
+  /** Rejects with AgentError `generic` (unreachable, wrong certificate), `denied`. */
   connect(peer: TcpPeer): Promise<Connection>;
 }
 
@@ -279,7 +284,7 @@ export interface HttpResponse extends ByteReader {
   close(): Promise<void>;
 }
 
-/** HTTP with streamed bodies, under the grants of `ctx.fetch`. */
+/** `ctx.http`, for HTTP over a Unix socket, with streamed bodies. Otherwise use the global `fetch`. */
 export interface Http {
   request(url: string, options?: HttpRequestOptions): Promise<HttpResponse>;
 }

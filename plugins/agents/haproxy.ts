@@ -9,7 +9,6 @@ import {
   defineDaemon,
   type FileReader,
   type PreflightResult,
-  type ReadFiles,
   type Run,
   type Static,
   Type,
@@ -87,7 +86,7 @@ async function readBinds(fs: FileReader, params: Parameters): Promise<readonly B
  * HAProxy's own check binds nothing. Only IPv4 is checked, and a listener may be transparent, so a missing address
  * proves no failure.
  */
-async function checkAddresses(fs: ReadFiles, binds: readonly Bind[]): Promise<PreflightResult> {
+async function checkAddresses(fs: FileReader, binds: readonly Bind[]): Promise<PreflightResult> {
   const hosts = binds.flatMap(({ host = "" }) => (/^(?!0\.|127\.)[\d.]+$/.test(host) ? host : []));
   if (hosts.length === 0 || (await fs.readText(NONLOCAL_BIND))?.trim() === "1") return "ready";
 

@@ -1,7 +1,7 @@
 // Alert sink for syslog (RFC 5424). Over TCP or TLS (RFC 6587 and 5425, octet counting) a failed delivery is retried;
 // over UDP (RFC 5426) it goes unnoticed.
 
-import { AgentError, type Alert, defineAlertSink, type Static, type Tcp, Type } from "systole/sdk";
+import { AgentError, type Alert, defineAlertSink, type Static, type TcpClient, Type } from "systole/sdk";
 
 /** Codes of RFC 5424, table 1. */
 const FACILITIES: Readonly<Record<string, number>> = {
@@ -70,7 +70,7 @@ function messageOf(alert: Alert, facility: string): Uint8Array {
   return new TextEncoder().encode(`${header} ${mark}${text}`);
 }
 
-async function sendStream(message: Uint8Array, params: Static<typeof parameters>, tcp: Tcp): Promise<void> {
+async function sendStream(message: Uint8Array, params: Static<typeof parameters>, tcp: TcpClient): Promise<void> {
   const { address: host, port, transport, ca, pinSha256 } = params;
   const tls = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
   const socket = await tcp.connect({ host, port, ...(transport === "tls" ? { tls } : {}) });

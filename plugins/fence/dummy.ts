@@ -1,11 +1,11 @@
 // Dummy fence device for trials and tests: it only writes a file, and can inject faults. Never use it with real data.
 
-import { AgentError, defineFenceDevice, type ReadFiles, Type } from "systole/sdk";
+import { AgentError, defineFenceDevice, type FileReader, Type } from "systole/sdk";
 
 const modes = ["ok", "fail", "lie", "hang", "unknown"] as const;
 
 /** A target without a file has never been switched, so it is on. */
-async function readPower(files: ReadFiles, path: string): Promise<"on" | "off" | "unknown"> {
+async function readPower(files: FileReader, path: string): Promise<"on" | "off" | "unknown"> {
   const text = (await files.readText(path))?.trim();
   if (text === undefined) return "on";
   return text === "on" || text === "off" ? text : "unknown";

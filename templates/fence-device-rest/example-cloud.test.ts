@@ -28,7 +28,7 @@ function provider(names = ["victim-2", "victim", "bystander"]) {
   return { world: createFakeWorld({ urls }), power, unsafeStates, servers };
 }
 
-testFenceDevice(device, { edition: 2, parameters, world: provider });
+testFenceDevice(device, { edition: 3, parameters, world: provider });
 
 test("a paused machine is not off", async () => {
   const { world, servers } = provider();

@@ -1,12 +1,15 @@
-// The manual and the templates teach `ctx.$`, `ctx.daemon`, `ctx.fs` and `fetch`. One page has the other ways.
+// The manual and the templates teach the SDK's core names, `ctx.$`, `ctx.daemon`, `ctx.fs` and `fetch`. One page has the
+// other ways.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import * as sdk from "../../sdk/mod.ts";
 import { CLIENT_AGENTS } from "../interop/libraries/agents.ts";
 import { LIBRARY_AGENTS } from "../interop/library-agents.ts";
 import { allPages, ROOT, readPage } from "./pages.ts";
+import { CORE_NAMES } from "./sdk-core.ts";
 import { EXAMPLES, OTHER_WAYS } from "./sdk-page.ts";
 
 const REFERENCE = readPage("docs/standard-apis.md");
@@ -18,16 +21,65 @@ const PATTERNS = [
   new RegExp(`\\b(ctx|context)\\.${MEMBER}\\b`),
   // Destructured from a context.
   new RegExp(`\\{ ([\\w$]+, )*${MEMBER}(, [\\w$]+)* \\}(?! from)`),
-  /["`]node:(child_process|fs|https?)\b/,
+  // A server is no part of a plugin.
+  /(?<!\{ createServer \} from )["`]node:(child_process|fs|https?)\b/,
   /from "(zx|execa|undici)\b/,
 ];
 
 const otherWaysIn = (text: string): string[] => PATTERNS.flatMap((pattern) => pattern.exec(text)?.[0] ?? []);
 
+const MAX_CORE_NAMES = 25;
+const MAX_HTTP_AGENT_LINES = 60;
+
+const templates = readdirSync(join(ROOT, "templates"), { recursive: true, encoding: "utf8" })
+  .filter((name) => /\.(ts|md)$/.test(name))
+  .map((name) => ({ path: `templates/${name}`, text: readFileSync(join(ROOT, "templates", name), "utf8") }));
+
+/** The names that a text imports from the SDK. Any other form of import gives a name that does not exist. */
+function importsIn(text: string): string[] {
+  return [...text.matchAll(/(?:\{([^{}]*)\} from )?"systole\/sdk"/g)].flatMap(([, list = "*"]) =>
+    list.split(",").flatMap((specifier) => /^\s*(?:type )?(\S+)/.exec(specifier)?.[1] ?? []),
+  );
+}
+
+/** The values of the SDK that a text names as code. */
+function mentionsIn(text: string): string[] {
+  return Object.keys(sdk).filter((name) => new RegExp(`\`${name}[\`(]`).test(text));
+}
+
+test("the core of the SDK is small", () => {
+  assert.ok(Object.keys(CORE_NAMES).length <= MAX_CORE_NAMES);
+});
+
+test("the templates and the pages import only core names, and the authors' pages teach no other", () => {
+  const [index = ""] = /^## Write plugins$.*?^## /ms.exec(readPage("docs/README.md").text) ?? [];
+  const pages = allPages().filter(({ path }) => path !== "docs/sdk.md");
+  const forAuthors = pages.filter(({ path }) => index.includes(`(${path.replace("docs/", "")})`));
+  assert.ok(forAuthors.some(({ path }) => path === "docs/write-a-plugin.md"));
+
+  const used = [
+    ...[...templates, ...pages].flatMap(({ path, text }) => importsIn(text).map((name) => ({ path, name }))),
+    ...[...templates, ...forAuthors].flatMap(({ path, text }) => mentionsIn(text).map((name) => ({ path, name }))),
+  ];
+  assert.deepEqual(
+    used.filter(({ name }) => !Object.hasOwn(CORE_NAMES, name)),
+    [],
+  );
+  assert.deepEqual(new Set(used.map(({ name }) => name)), new Set(Object.keys(CORE_NAMES)));
+});
+
+test("the agent for an HTTP API is short", () => {
+  const agent = readFileSync(join(ROOT, "templates/resource-agent-http/example-address.ts"), "utf8");
+  assert.ok(agent.trimEnd().split("\n").length <= MAX_HTTP_AGENT_LINES);
+});
+
+test("the guide to fence drivers quotes its template", () => {
+  const { text = "" } = readPage("docs/write-a-fence-driver.md").blocks.find(({ language }) => language === "ts") ?? {};
+  const template = readFileSync(join(ROOT, "templates/fence-device-rest/example-cloud.ts"), "utf8");
+  for (const quote of text.split("\n\n")) assert.ok(template.includes(quote.replace(/^/gm, "  ")), quote);
+});
+
 test("no other page, example or template shows another way", () => {
-  const templates = readdirSync(join(ROOT, "templates"), { recursive: true, encoding: "utf8" })
-    .filter((name) => /\.(ts|md)$/.test(name))
-    .map((name) => ({ path: `templates/${name}`, text: readFileSync(join(ROOT, "templates", name), "utf8") }));
   const examples = [...EXAMPLES].map(([path, text]) => ({ path, text }));
 
   const found = [...allPages(), ...examples, ...templates]

@@ -3,6 +3,7 @@
 // A hidden comment on the line above a block may hold one of these directives:
 //   not run: REASON     a command that a test machine cannot run, or that another test runs
 //   plan only: REASON   commands that are run with --plan, so that their parameters are checked and nothing happens
+//   keeps running: TEXT a server, which is ready when it prints that text, and runs until the end of the page
 //   file: NAME          the block is a file of that name for the commands below it
 //   with: PATH ...      these project files are in the working directory of the commands below it
 
@@ -32,7 +33,7 @@ export interface Page {
   readonly blocks: readonly Block[];
 }
 
-const WORDS = ["not run", "plan only", "file", "with"];
+const WORDS = ["not run", "plan only", "keeps running", "file", "with"];
 
 /** Every page that users and developers read. */
 export function allPages(): readonly Page[] {

@@ -18,10 +18,16 @@ import {
 } from "../../sdk/testing/conformance/rules.ts";
 import { TRANSPORT_RULES } from "../../sdk/testing/conformance/transport/rules.ts";
 import { ROOT } from "./pages.ts";
+import { CORE_NAMES } from "./sdk-core.ts";
 import { type Exported, exportsOf } from "./sdk-declarations.ts";
 
 const MODULES = [
-  { name: "systole/sdk", file: "mod.d.ts", summary: "What a plugin imports." },
+  {
+    name: "systole/sdk",
+    file: "mod.d.ts",
+    summary:
+      "What a plugin imports. The [core names](#core-names) come first. The table has the others, which serve special needs.",
+  },
   { name: "systole/sdk/testing", file: "testing/mod.d.ts", summary: "The kits and the fake world, for tests." },
   {
     name: "systole/testing",
@@ -29,6 +35,8 @@ const MODULES = [
     summary: "A cluster in virtual time and fake devices, for tests.",
   },
 ];
+
+type Module = (typeof MODULES)[number];
 
 /** The members of `ctx` that only docs/standard-apis.md presents. */
 export const OTHER_WAYS = ["run", "spawn", "shell", "fetch", "http"];
@@ -46,6 +54,32 @@ export const EXAMPLES: ReadonlyMap<string, string> = new Map(
 const fenced = (source: string): string => `\`\`\`ts\n${source}\`\`\``;
 
 const listed = (names: Iterable<string>): string => [...names].map((name) => `\`${name}\``).join(", ");
+
+const linked = (name: string): string => `[${name}](#${name.toLowerCase()})`;
+
+const exportsOfModule = ({ file }: Module): Exported[] => exportsOf(join(ROOT, "dist/types", file));
+
+function coreSection(): string {
+  const rows = Object.entries(CORE_NAMES).map(([name, line]) => `| ${linked(name)} | ${line} |`);
+  return `## Core names
+
+The templates and the guides import only these ${rows.length} names from \`systole/sdk\`.
+
+| name | purpose |
+|---|---|
+${rows.join("\n")}`;
+}
+
+const ONE_WAY = `## One way
+
+Run a command with [\`ctx.$\`](zx.md), make a request with the global [\`fetch\`](zx.md#requests), and use a file with [\`ctx.fs\`](#ctxfs). Choose another way only in these cases:
+
+| choose | if |
+|---|---|
+| [\`ctx.run\`](#run) | you must catch a denied command, which with \`$\` fails the whole call; or memory is scarce: \`$\` adds about 10 MiB to the plugin's process, which is why the bundled plugins avoid it |
+| [\`ctx.spawn\`](#spawn) | a program's output is binary, or you need it as a stream without the memory of \`$\` |
+| [\`ctx.fetch\`](#fetch) | the request must go through a [proxy](permissions.md#proxies), or you pass it to a helper such as [\`urlHealth\`](#urlhealth) |
+| [\`ctx.http\`](#http) | the server listens on a Unix socket |`;
 
 function modulesSection(): string {
   const names = builtinModules.filter((name) => !/^(_|node:)/.test(name)).sort();
@@ -84,7 +118,7 @@ function globalsSection(): string {
 function capabilitiesSection(): string {
   const examples = [...EXAMPLES].filter(([name]) => name.startsWith("ctx."));
   const opening =
-    "An example for each member of [`ctx`](#context), with the `permissions` that the plugin declares for it. The [other ways](standard-apis.md) to run a command or make a request have their own page.";
+    "An example for each member of [`ctx`](#context), with the `permissions` that the plugin declares for it.";
   return ["## Using ctx", opening, ...examples.map(([name, source]) => `### ${name}\n\n${fenced(source)}`)].join(
     "\n\n",
   );
@@ -105,16 +139,38 @@ function topicOf(file: string): string {
   return name === "harness" ? `${basename(dirname(file))} setup` : name;
 }
 
-function moduleSection({ name, file, summary }: (typeof MODULES)[number]): string {
-  const all = exportsOf(join(ROOT, "dist/types", file));
+/** The core names come first, and the others by their file. */
+function moduleSection(module: Module): string {
+  const current = exportsOfModule(module).filter(({ isDeprecated }) => !isDeprecated);
+  const coreNames = module === MODULES[0] ? Object.keys(CORE_NAMES) : [];
+  const core = coreNames.flatMap((name) => current.filter((exported) => exported.name === name));
+
+  const all = current.filter((exported) => !core.includes(exported));
   const files = [...new Set(all.map((one) => one.file))];
   const grouped = files.map((one) => all.filter((exported) => exported.file === one));
   const index = grouped.map((group) => {
-    const links = [...new Set(group.map((one) => one.name))].map((one) => `[${one}](#${one.toLowerCase()})`);
+    const links = [...new Set(group.map((one) => one.name))].map(linked);
     return `| ${topicOf(group[0]?.file ?? "")} | ${links.join(", ")} |`;
   });
   const table = `| topic | exports |\n|---|---|\n${index.join("\n")}`;
-  return [`## ${name}`, summary, table, ...grouped.flatMap(entries)].join("\n\n");
+  return [`## ${module.name}`, module.summary, table, ...[core, ...grouped].flatMap(entries)].join("\n\n");
+}
+
+function deprecatedSection(): string {
+  const all = MODULES.flatMap(exportsOfModule);
+  const rows = all
+    .filter(({ isDeprecated }) => !isDeprecated)
+    .flatMap(({ name, deprecatedMembers = [] }) => {
+      const owner = name === "Capabilities" ? "ctx" : name;
+      return deprecatedMembers.map(([member, advice]) => `| \`${owner}.${member}\` | ${advice} |`);
+    });
+
+  return [
+    "## Deprecated names",
+    "These members and exports keep working, but each has a better way.",
+    `| member | instead |\n|---|---|\n${rows.join("\n")}`,
+    ...entries(all.filter(({ isDeprecated }) => isDeprecated)),
+  ].join("\n\n");
 }
 
 function ruleTable(
@@ -145,15 +201,18 @@ export function sdkPage(): string {
   const moduleLinks = MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`);
   const opening = `# SDK reference
 
-This page is generated from the types of the SDK. To begin, read [Write a plugin](write-a-plugin.md).
+This page is generated from the types of the SDK. To begin, read [Write a resource agent](write-a-plugin.md) or [Write a fence driver](write-a-fence-driver.md).
 
-[Modules](#modules) · [Globals](#globals) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Conformance rules](#conformance-rules)`;
+[Core names](#core-names) · [One way](#one-way) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Modules](#modules) · [Globals](#globals) · [Conformance rules](#conformance-rules) · [Deprecated names](#deprecated-names)`;
   const sections = [
-    modulesSection(),
-    globalsSection(),
+    coreSection(),
+    ONE_WAY,
     capabilitiesSection(),
     ...MODULES.map(moduleSection),
+    modulesSection(),
+    globalsSection(),
     rulesSection(),
+    deprecatedSection(),
   ];
   return `${[opening, ...sections].join("\n\n")}\n`;
 }

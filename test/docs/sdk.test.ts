@@ -8,6 +8,7 @@ import { test } from "node:test";
 import * as sdk from "../../sdk/mod.ts";
 import { createFakeWorld } from "../../sdk/testing/fakes.ts";
 import { ROOT } from "./pages.ts";
+import { CORE_NAMES } from "./sdk-core.ts";
 import { EXAMPLES, EXAMPLES_DIRECTORY, OTHER_WAYS, sdkPage } from "./sdk-page.ts";
 
 const page = sdkPage();
@@ -23,6 +24,18 @@ test("it has every value that the SDK exports", () => {
     Object.keys(sdk).filter((name) => !page.includes(`\n### ${name}\n`)),
     [],
   );
+});
+
+test("the core names come first, and the deprecated ones last, each with its better way", () => {
+  const [, exports = "", deprecated = ""] = page.split(/^## (?:systole\/sdk|Deprecated names)$/m);
+  const entriesOf = (section: string) => section.split(/^### /m).slice(1);
+  const names = entriesOf(exports).map((entry) => entry.split("\n")[0]);
+  assert.deepEqual(names.slice(0, Object.keys(CORE_NAMES).length), Object.keys(CORE_NAMES));
+
+  assert.doesNotMatch(exports, /^\*\*Deprecated/m);
+  assert.match(deprecated, /^### Shell$/m);
+  assert.match(deprecated, /^\| `ctx\.shell` \| Use `ctx\.\$`/m);
+  for (const entry of entriesOf(deprecated)) assert.match(entry, /^\*\*Deprecated\.\*\* Use `/m);
 });
 
 test("each define function and each capability has an example that uses it", () => {

@@ -8,18 +8,19 @@ import { spawn } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, type TestContext, test } from "node:test";
 import { statusOfReport } from "../../runtime/advice/status/status-of-report.ts";
 import { DemoCluster } from "../../runtime/cli/demo/cluster.ts";
 import { configure, placeWeb, runsOn, settledCoordinator, settledWeb } from "../../runtime/cli/demo/operator.ts";
 import { ClusterWatch } from "../../runtime/cli/demo/watch.ts";
 import { allPages, type Block, type Page, ROOT } from "../docs/pages.ts";
 import { sameShape } from "../docs/shape.ts";
+import { eventually } from "../eventually.ts";
 import { PROGRAM, WAIT_MS } from "../lab/cluster.ts";
 
 const REWRITE = process.env["SYSTOLE_GOLDEN_REWRITE"] === "1";
 /** These commands reflect earlier changes with a delay, so they are retried until their output matches. */
-const QUERY_COMMANDS = /^systole (status|explain|resource (why|list)|cib (query|history))\b/;
+const QUERY_COMMANDS = /^systole (status|explain|resource (why|list|logs)|cib (query|history))\b/;
 const RETRY_MS = 20_000;
 const PAUSE_MS = 1_000;
 /** On a busy machine, a healthy node can be silent for longer than the default. */
@@ -115,7 +116,8 @@ async function idle(): Promise<void> {
   );
 }
 
-async function run(folder: string, command: string): Promise<{ readonly code: number | null; readonly text: string }> {
+/** Starts a command in a process group of its own. */
+function launch(folder: string, command: string) {
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const socket = cluster.nodes[0]?.socketPath ?? "";
   const child = spawn("bash", ["-euo", "pipefail", "-c", command.replace(SYSTEM_DIRECTORIES, `${folder}/`)], {
@@ -130,10 +132,27 @@ async function run(folder: string, command: string): Promise<{ readonly code: nu
       text += more;
     });
   }
-  const timer = setTimeout(() => process.kill(-(child.pid ?? process.pid), "SIGKILL"), WAIT_MS);
-  const code = await new Promise<number | null>((resolve) => child.on("close", resolve));
+
+  return {
+    closed: new Promise<number | null>((resolve) => child.on("close", resolve)),
+    output: () => text.replaceAll(`${folder}/`, "/"),
+    kill: () => void process.kill(-(child.pid ?? process.pid), "SIGKILL"),
+  };
+}
+
+async function run(folder: string, command: string): Promise<{ readonly code: number | null; readonly text: string }> {
+  const { closed, output, kill } = launch(folder, command);
+  const timer = setTimeout(kill, WAIT_MS);
+  const code = await closed;
   clearTimeout(timer);
-  return { code, text: text.replaceAll(`${folder}/`, "/") };
+  return { code, text: output() };
+}
+
+/** Runs a server until the end of the test. Resolves when it has printed `ready`. */
+async function serve(context: TestContext, folder: string, command: string, ready: string): Promise<void> {
+  const { output, kill } = launch(folder, command);
+  context.after(kill);
+  await eventually(() => output().includes(ready), `${command} prints ${ready}`, { state: output });
 }
 
 interface Shown {
@@ -207,7 +226,7 @@ function prepared(folder: string, { note, text }: Block): boolean {
   return note?.word !== "not run";
 }
 
-async function followPage(page: Page): Promise<void> {
+async function followPage(context: TestContext, page: Page): Promise<void> {
   const folder = join(directory, basename(page.path, ".md"));
   for (const name of ["etc/systole", "run/systole", "var/lib"]) mkdirSync(join(folder, name), { recursive: true });
   const lines = page.text.split("\n");
@@ -215,6 +234,11 @@ async function followPage(page: Page): Promise<void> {
   const numbers = new Numbers();
   for (const block of page.blocks) {
     if (!prepared(folder, block) || !isCommand(block)) continue;
+    if (block.note?.word === "keeps running") {
+      await serve(context, folder, block.text, block.note.value);
+      continue;
+    }
+
     await idle();
     const actual: Shown[] = [];
     for (const shown of commandsOf(block)) {
@@ -231,7 +255,7 @@ async function followPage(page: Page): Promise<void> {
 describe("the commands of the pages", { concurrency: 1 }, () => {
   for (const page of pages) {
     if (!page.blocks.some((block) => isCommand(block) && block.note?.word !== "not run")) continue;
-    test(page.path, async () => {
+    test(page.path, async (context) => {
       // Most pages change nothing.
       if ((await fingerprint()) !== restored) {
         await restore();
@@ -239,7 +263,7 @@ describe("the commands of the pages", { concurrency: 1 }, () => {
       }
 
       await until((reports) => settledWeb(reports, cluster.nodes.length));
-      await followPage(page);
+      await followPage(context, page);
     });
   }
 });

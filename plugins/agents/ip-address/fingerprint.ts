@@ -1,7 +1,7 @@
 // Fast path of the monitor: reads kernel files and starts no program. It can only confirm that nothing has changed;
 // otherwise `ip` decides.
 
-import type { ReadFiles } from "systole/sdk";
+import type { FileReader } from "systole/sdk";
 import { type Address, canonicalAddress } from "./addresses.ts";
 
 export const KERNEL_FILES = [
@@ -43,7 +43,7 @@ function countVersion4(tree: string, { local }: Address): number {
  * happened to it.
  */
 export async function readFingerprint(
-  fs: ReadFiles,
+  fs: FileReader,
   addresses: readonly Address[],
   device: string,
 ): Promise<string | undefined> {

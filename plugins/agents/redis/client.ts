@@ -5,9 +5,9 @@ import {
   type BaseContext,
   backoff,
   isAgentError,
-  type Tcp,
+  type Connection as Socket,
+  type TcpClient,
   type TcpPeer,
-  type TcpSocket,
 } from "systole/sdk";
 
 export type Command = readonly string[];
@@ -89,7 +89,7 @@ function decode(input: string, start: number, count: number): { replies: Reply[]
   return { replies, end };
 }
 
-async function exchange(socket: TcpSocket, commands: readonly Command[]): Promise<readonly Reply[]> {
+async function exchange(socket: Socket, commands: readonly Command[]): Promise<readonly Reply[]> {
   await socket.write(new TextEncoder().encode(commands.map(encode).join("")));
   for (let input = ""; ; ) {
     const bytes = await socket.read();
@@ -138,7 +138,7 @@ function connectionOver(pipeline: Connection["pipeline"]): Connection {
   };
 }
 
-type Deps = Pick<BaseContext<unknown>, "sleep"> & { readonly tcp: Tcp };
+type Deps = Pick<BaseContext<unknown>, "sleep"> & { readonly tcp: TcpClient };
 
 /** A sleep cannot be cancelled, so the first ones are short. */
 const WAIT_BACKOFF = backoff(20);
@@ -170,7 +170,7 @@ export async function withConnection<Result>(
     throw new Unavailable("silent", "Redis did not answer within the timeout.");
   };
 
-  let socket: TcpSocket | undefined;
+  let socket: Socket | undefined;
   try {
     const opened = await inTime(deps.tcp.connect(peer));
     socket = opened;

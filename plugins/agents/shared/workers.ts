@@ -2,7 +2,7 @@
 // reload is complete when no old worker listens any more, because those briefly keep accepting requests with the old
 // configuration.
 
-import { AgentError, backoff, type Daemon, pollUntil, type ReadFiles, type Run } from "systole/sdk";
+import { AgentError, backoff, type Daemon, type FileReader, pollUntil, type Run } from "systole/sdk";
 
 export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/children" } as const;
 
@@ -18,7 +18,7 @@ const BIND_WAIT_MS = 10_000;
 
 export interface PollingDeps {
   readonly daemon: Daemon;
-  readonly fs: ReadFiles;
+  readonly fs: FileReader;
   readonly run: Run;
   readonly remainingMs: () => number;
   readonly sleep: (ms: number) => Promise<void>;

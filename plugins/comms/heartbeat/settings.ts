@@ -1,7 +1,7 @@
 // Startup of the Heartbeat transport: reads `ha.cf` and `authkeys`, and establishes this node's identity.
 
 import { createHash } from "node:crypto";
-import { AgentError, type ReadFiles, type State } from "systole/sdk";
+import { AgentError, type FileReader, type State } from "systole/sdk";
 import type { HaCf } from "./ha-cf.ts";
 import type { Origin } from "./message.ts";
 
@@ -10,7 +10,7 @@ const UUID_BYTES = 16;
 
 /** Rejects with AgentError if the file is missing or invalid. */
 export async function readSettings<Content>(
-  fs: ReadFiles,
+  fs: FileReader,
   path: string,
   read: (file: string) => Content | string,
 ): Promise<Content> {

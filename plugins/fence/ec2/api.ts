@@ -7,9 +7,9 @@ import {
   type Fetch,
   type FetchOptions,
   type FetchResult,
+  type FileReader,
   matchesSchema,
   parseJson,
-  type ReadFiles,
   retryWhileBusy,
   Secret,
   type Static,
@@ -39,7 +39,7 @@ export const parameters = Type.Object({
   answerTimeout: Duration("Timeout of each request", { defaultMs: 20_000 }),
 });
 
-export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch; readonly fs: ReadFiles };
+export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch; readonly fs: FileReader };
 type RequestContext = Pick<Context, "fetch" | "params" | "sleep" | "remainingMs">;
 
 const VERSION = "2016-11-15";

@@ -176,14 +176,16 @@ esac
 `;
 
 function withZpoolAgent(...words: readonly string[]): string {
-  writeFileSync(join(scratch, "zpool.ts"), readPage("docs/zx.md").blocks[0]?.text ?? "");
+  const block = readPage("docs/write-a-plugin.md").blocks.find(({ note }) => note?.value.endsWith("/zpool.ts"));
+  writeFileSync(join(scratch, "zpool.ts"), block?.text ?? "");
+
   const options = { cwd: scratch, env: { ...process.env, PATH: `${scratch}:${process.env["PATH"]}` } };
   const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, "dist/systole.mjs"), ...words], options);
   assert.equal(status, 0, `${stdout}${stderr}`);
   return `${stdout}${stderr}`;
 }
 
-test("the agent of docs/zx.md manages a pool", () => {
+test("the zpool agent of the guide manages a pool", () => {
   writeFileSync(join(scratch, "zpool"), ZPOOL, { mode: 0o755 });
   for (const verb of ["start", "stop"]) {
     withZpoolAgent("agent", "run", verb, "zpool.ts", "--state", "state", "--params", "pool=tank");
@@ -191,7 +193,7 @@ test("the agent of docs/zx.md manages a pool", () => {
   }
 });
 
-test("the agent of docs/zx.md fails no rule of the kit, without advice", () => {
+test("the zpool agent of the guide fails no rule of the kit, without advice", () => {
   writeFileSync(join(scratch, "zpool.test.ts"), ZPOOL_TEST);
   assert.match(
     withZpoolAgent("conform", "zpool.ts"),

@@ -31,7 +31,7 @@ const PASTED = Object.fromEntries(
     ["write-a-plugin", "test-in-a-cluster", "conformance"]
       .map((page) => readFileSync(join(ROOT, `docs/${page}.md`), "utf8"))
       .join("")
-      .matchAll(/(?:<!-- file: my-agent\/(\S+) -->\n)?```ts\n([\s\S]*?)```/g),
+      .matchAll(/(?:<!-- file: [\w-]+\/(\S+) -->\n)?```ts\n([\s\S]*?)```/g),
     ([, file, text = ""], index) => [file ?? `pasted-${index}.ts`, { text }],
   ),
 );
