@@ -55,7 +55,7 @@ function isDeprecated(module: Module, node: Node): boolean {
 }
 
 function deprecatedMembersOf({ text }: Module, { start, end }: Node): [string, string][] {
-  const tags = text.slice(start, end).matchAll(/@deprecated (.+?)\s*\*\/\s*(?:readonly )?([\w$]+)/gs);
+  const tags = text.slice(start, end).matchAll(/@deprecated (.+?)\s*\*\/\s*(?:readonly |get )?([\w$]+)/gs);
   return [...tags].map(([, advice = "", name = ""]) => [name, advice.replace(/\s*\n\s*\* /g, " ")]);
 }
 

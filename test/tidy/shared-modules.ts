@@ -62,8 +62,12 @@ test("only model/ and the scheduler interpret attribute sets", () => {
   assert.deepEqual(obsolete, [], "these need no exception any more");
 });
 
-/** They run in the sandbox, where the only other timer of Deno costs memory. Both pass whole milliseconds. */
-const GUEST_TIMERS = ["runtime/plugin-host/sandbox/guest/context.ts", "sdk/daemon/health.ts"];
+/** They run in the sandbox, where the only other timer of Deno costs memory. All pass whole milliseconds. */
+const GUEST_TIMERS = [
+  "runtime/plugin-host/sandbox/guest/context.ts",
+  "sdk/daemon/health.ts",
+  "templates/resource-agent-http/example-address.ts",
+];
 
 test("deadlines are set only with withDeadline", () => {
   // The kit defines AbortSignal.timeout in Deno, and does not call it.
