@@ -26,6 +26,7 @@ import { ReportPublisher } from "./calls/report-publisher.ts";
 import { deferringStartup } from "./calls/startup.ts";
 import { findStray } from "./calls/strays.ts";
 import { Watches } from "./calls/watches.ts";
+import type { AgentLog } from "./capabilities/agent-log.ts";
 import { ownAttribute } from "./capabilities/cluster.ts";
 import { openDaemons } from "./capabilities/daemons.ts";
 import { openLimits } from "./capabilities/limits.ts";
@@ -34,7 +35,6 @@ import { openStateStore, type StateStore } from "./capabilities/state.ts";
 import { describePlugin } from "./catalogue/describe.ts";
 import type { FenceAgentLookup } from "./catalogue/fence-agent-check.ts";
 import type { FoundPlugin } from "./catalogue/loader.ts";
-import { strayTimeout } from "./catalogue/manifest.ts";
 import { type AgentSources, redactArbiter, secretNames } from "./catalogue/secret-names.ts";
 import type { Lookup } from "./catalogue/use-check.ts";
 import { agentEnvironment } from "./classes/agent-environment.ts";
@@ -43,6 +43,7 @@ import type { FenceAgents } from "./classes/fence-agents.ts";
 import type { OcfAgents } from "./classes/installed-ocf-agents.ts";
 import { ScriptAgents } from "./classes/script-agents.ts";
 import { DropIns } from "./drop-ins/drop-ins.ts";
+import { lineByLine } from "./log-lines.ts";
 import { PluginError } from "./plugin-error.ts";
 import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
 import { NOBODY } from "./sandbox/program.ts";
@@ -68,11 +69,9 @@ function matchesName(name: string, { name: own, kind }: Pick<FoundPlugin, "kind"
 }
 
 function reportProblems(found: readonly FoundPlugin[], onEvent: PluginHostOptions["onEvent"]): void {
-  for (const { manifest, problem } of found) {
+  for (const { problem } of found) {
     if (problem !== undefined)
       onEvent({ kind: "plugin", code: problem.code, text: problem.message, severity: "error" });
-    const stray = manifest === undefined ? undefined : strayTimeout(manifest);
-    if (stray !== undefined) onEvent({ kind: "plugin", code: "plugin-manifest", text: stray, severity: "warning" });
   }
 }
 
@@ -204,16 +203,22 @@ function openAgents(
 function openChecks(
   instances: InstanceDeps,
   { plugins, scripts, residency }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource },
+  agentLog: AgentLog,
   closing: AbortSignal,
 ): Pick<PluginHost, "preflight" | "paths" | "survey" | "findStray"> {
   const checks = new CheckCalls();
   const preflights = new PreflightCalls(plugins, instances, scripts, checks);
   const isIdle = (resource: ResourceIdentity) => residency.isIdle(resource);
+  const announced = <Call extends { readonly resource: ResourceIdentity }>(verb: string, call: Call): Call => {
+    announce(agentLog, call.resource, verb);
+    return call;
+  };
   return {
-    preflight: (call) => preflights.check(call, closing),
-    paths: (call) => preflights.paths(call, closing),
-    survey: (call, files) => preflights.survey(call, files, closing),
-    findStray: (call) => findStray(call, { plugins, instances, scripts, checks, isIdle, closing }),
+    preflight: (call) => preflights.check(announced("preflight", call), closing),
+    paths: (call) => preflights.paths(announced("paths", call), closing),
+    survey: (call, files) => preflights.survey(announced("survey", call), files, closing),
+    findStray: (call) =>
+      findStray(announced("strayCheck", call), { plugins, instances, scripts, checks, isIdle, closing }),
   };
 }
 
@@ -274,13 +279,41 @@ function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
   return dropIns.length === 0 ? status : { ...status, dropIns };
 }
 
-/** Copies the log to the recorder for `systole dev`. */
-function withRecordedLog(options: PluginHostOptions, recorder: CallRecorder): PluginHostOptions {
-  const log: PluginHostOptions["log"] = (line) => {
+/** Copies the log to the recorder for `systole dev`, and to the output of resources. */
+function withCopiedLog(
+  options: PluginHostOptions,
+  recorder: CallRecorder,
+  agentLog: () => AgentLog,
+): PluginHostOptions {
+  const logLines = lineByLine((line) => {
     recorder.log(line);
     options.log(line);
+  });
+  const log: PluginHostOptions["log"] = (entry) => {
+    const { level, text, origin, resource = origin } = entry;
+    if (level !== "debug" && resource !== undefined) agentLog().write(resource, level, text);
+    logLines(entry);
   };
   return { ...options, log };
+}
+
+/** Only the calls of plugins are announced to the log: scripts have no output here. */
+function announce(agentLog: AgentLog, resource: ResourceIdentity, verb: string): void {
+  if (resource.class === "ocf" && resource.provider === "systole") agentLog.begin(resource.id, verb);
+}
+
+function withAnnouncements(agentLog: AgentLog, planners: Planners): Planners {
+  return {
+    ...planners,
+    "resource-agent"(call, options) {
+      announce(agentLog, call.resource, call.verb);
+      return planners["resource-agent"](call, options);
+    },
+    "fence-device"(call, options) {
+      if (!isFenceAgent(call.device.type)) agentLog.begin(call.device.id, call.verb);
+      return planners["fence-device"](call, options);
+    },
+  };
 }
 
 function openReports({ cluster, nodeName, onAttribute }: PluginHostOptions): ReportPublisher {
@@ -300,7 +333,7 @@ function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: Report
 /** Evaluates the configured plugins in the background, and reports their problems as events. */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const recorder = new CallRecorder();
-  const options = withRecordedLog(settings, recorder);
+  const options = withCopiedLog(settings, recorder, (): AgentLog => daemons.agentLog);
   const directory = join(options.stateDirectory, "plugins");
   const { onEvent } = options;
   const states = openStates(options, directory);
@@ -324,12 +357,12 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const scripts = new ScriptAgents(resourceClasses, deps);
   const started = { ...withProcess(plugins), start: pool.start };
   const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
-  const planners: Planners = {
+  const planners = withAnnouncements(daemons.agentLog, {
     "resource-agent": agents.plan,
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
-  };
+  });
   const deferring = deferringStartup(planners, started, agents.load);
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),
@@ -342,7 +375,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       const plan = (options?.mayDefer ? deferring : planners)[kind](call);
       return recorder.follow(kind, call.verb, plan, calls.make(kind, call, plan));
     },
-    ...openChecks(untracedDeps, { plugins, scripts, residency }, closing.signal),
+    ...openChecks(untracedDeps, { plugins, scripts, residency }, daemons.agentLog, closing.signal),
     callsAfter: (kind, name, after) => recorder.after(kind, name, after),
     abort: calls.abort,
     cutsOff: devices.cutsOff,
@@ -383,6 +416,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
       await agreed.close();
       await pool.close();
       if (stopDaemons) await withDeadline(STOP_DAEMONS_MS, (signal) => daemons.stopAll(signal));
+      await daemons.flushAgentLog();
       daemons.close();
     },
   };

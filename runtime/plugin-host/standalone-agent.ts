@@ -16,6 +16,7 @@ import type { HostContext } from "./capabilities/context.ts";
 import type { PluginSource } from "./catalogue/loader.ts";
 import type { Manifest } from "./catalogue/manifest.ts";
 import { openInstanceDeps } from "./host.ts";
+import { lineByLine } from "./log-lines.ts";
 import type { Debugging } from "./sandbox/debugging.ts";
 import { openPluginPool, type RunningPlugin } from "./sandbox/plugin-pool.ts";
 import type { NodeAccess, PathsFinding, PreflightCall } from "./types.ts";
@@ -65,7 +66,8 @@ export async function openStandaloneAgent(
 ): Promise<StandaloneAgent> {
   const directory = join(options.stateDirectory, "plugins");
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const { deps, daemons } = openInstanceDeps({ ...options, childEnvironment: {} }, directory);
+  const log = lineByLine(options.log);
+  const { deps, daemons } = openInstanceDeps({ ...options, log, childEnvironment: {} }, directory);
 
   const pool = openPluginPool({
     plugins: [],
@@ -73,7 +75,7 @@ export async function openStandaloneAgent(
     bundleFolder: directory,
     directory: join(directory, "empty"),
     policy: { requireSandbox: false },
-    log: options.log,
+    log,
     onEvent: options.onEvent,
     ...given({ debugging: options.debugging }),
   });

@@ -42,6 +42,8 @@ export interface PluginLogLine {
   readonly plugin?: string;
   /** The resource or fence device of the call. */
   readonly resource?: string;
+  /** For a line without a call, such as one of `console`: the resource that has caused it, as far as is known. */
+  readonly origin?: string;
 }
 
 /** An event for the status: an unusable plugin, a denial, a hung call. */

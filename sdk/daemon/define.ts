@@ -1,6 +1,7 @@
 // `defineDaemon`: builds an ordinary resource agent from the declarations of a daemon.
 
 import type { TObject } from "typebox";
+import { unknownMembers } from "../members.ts";
 import type { Permissions } from "../permissions.ts";
 import { brand, type Plugin } from "../plugin.ts";
 import type { ResourceAgentSpec, ResourceReport, ResourceState } from "../resource-agent.ts";
@@ -28,6 +29,14 @@ function withoutDeclarations(spec: AnyDaemonSpec): object {
   return Object.fromEntries(Object.entries(spec).filter(([name]) => !declarations.test(name)));
 }
 
+/** A missing command is probably misspelled. */
+function commandProblem(spec: AnyDaemonSpec): string | undefined {
+  if (spec.command !== undefined) return undefined;
+  return ["it has no command.", ...unknownMembers("resource-agent", { [Symbol.for("systole.daemon")]: spec })].join(
+    " ",
+  );
+}
+
 /**
  * Defines a resource agent for a service that is one process, without running anything. It is `strict` by default.
  * Throws if the declarations contradict each other.
@@ -43,7 +52,7 @@ export function defineDaemon<
     NoInfer<KnownPlaceholders<Schema, Placeholders<Command> | Placeholders<Address> | Placeholders<Url>>>,
 ): Plugin<"resource-agent", ResourceAgentSpec<Schema, DaemonPermissions<P>, ResourceState | ResourceReport>>;
 export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
-  const problem = definitionProblem(spec);
+  const problem = commandProblem(spec) ?? definitionProblem(spec);
   if (problem !== undefined)
     throw Object.assign(new Error(`The daemon ${spec.name} is invalid: ${problem}`), { code: "plugin-manifest" });
 

@@ -149,3 +149,62 @@ test("a start that times out names its cause, without any code in the agent", as
   const { out } = await cluster.systole(node, "resource", "logs", "script", "--json");
   assert.match(out, /"no-output"/);
 });
+
+/** Has no daemon, as behind an API. Its monitors overlap, and its start fails on request. */
+const TALKER = `import { defineResourceAgent, Secret, Type } from "systole/sdk";
+export default defineResourceAgent({
+  name: "talker",
+  summary: "Logs in every way",
+  usr: "nobody",
+  parameters: Type.Object({ token: Secret("A token"), fails: Type.Boolean({ default: false }) }),
+  async monitor({ state, log, resource, sleep }) {
+    await sleep(300);
+    console.log("polled", resource);
+    log.debug("hidden");
+    return (await state.get("on")) ? "running" : "stopped";
+  },
+  async start({ params, state, log, resource }) {
+    log.info("starting with " + params.token);
+    void Promise.reject(new RangeError("forgotten by " + resource));
+    await state.set("on", "yes");
+    if (params.fails) throw new TypeError("no route for " + params.token);
+  },
+  stop: ({ state }) => state.remove("on"),
+});
+`;
+
+test("an agent's log lines and stack traces are read from any node, and its unknown member is reported once", async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 2 });
+  const [n1, n2] = [cluster.node("n1"), cluster.node("n2")];
+  const plugin = join(cluster.directory, "talker.ts");
+  writeFileSync(plugin, TALKER);
+  await cluster.startAll();
+
+  const ids = ["good", "twin", "bad"];
+  const resources = ids.map((id) => primitive(id, "systole:talker", { token: "kiwi-lime", fails: `${id === "bad"}` }));
+  const constraints = ids.map((id) => `<rsc_location id="${id}-home" rsc="${id}" node="n1" score="50"/>`);
+  const client = await connect({ socket: n2.socketPath });
+  t.after(client.close);
+  await cluster.give(n1, configuration(cluster, { resources: resources.join(""), constraints: constraints.join("") }));
+  assert.match((await cluster.systole(n1, "plugin", "add", plugin, "--yes")).out, /"usr"/);
+
+  const logOf = async (id: string): Promise<string> => {
+    const { lines } = await client.resources.logs(id, { node: "n1" }).catch(() => ({ lines: [] }));
+    return lines.map(({ agent, text }) => `${agent?.level} ${text.replace(/^\[agent .*?\] /, "")}`).join("\n");
+  };
+  const shows = (id: string, pattern: RegExp) =>
+    eventually(async () => pattern.test(await logOf(id)), `${id} logs ${pattern}`);
+  await shows("bad", /^error start threw TypeError: no route for \*{6}\nerror +at talker\.ts:\d+/m);
+  for (const id of ["good", "twin"]) {
+    await shows(id, new RegExp(`info starting with \\*{6}\nwarn Unhandled.*forgotten by ${id}\nwarn +at talker`));
+    await shows(id, new RegExp(`forgotten.*polled ${id}`, "s"));
+  }
+  assert.doesNotMatch(await logOf("good"), /twin|bad|kiwi|hidden/);
+  assert.match((await cluster.systole(n2, "resource", "logs", "good")).out, /^n1 \| \[agent \S+ info\] polled good$/m);
+
+  assert.match((await cluster.systole(n2, "plugin", "describe", "talker")).out, /"usr"/);
+  const api = await connectApi(n2.socketPath);
+  t.after(() => api.close());
+  const { events } = await api.call("events", ALL_TIME);
+  assert.equal(events.filter(({ code }) => code === "plugin-manifest").length, 1);
+});

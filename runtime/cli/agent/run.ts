@@ -61,7 +61,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
     ? sourceForDebugger(spec, flags)
     : sourceOfPlugin(bundledKindOf(verb, spec), spec, flags));
   const report = new TracePrinter(io, flags.json === true);
-  if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource));
+  if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource, report));
 
   const directory = resolve(
     flags.state ?? join(io.env["XDG_STATE_HOME"] || join(homedir(), ".local/state"), "systole", name),
@@ -205,8 +205,10 @@ async function validate(
   source: PluginSource,
   parameters: Readonly<Record<string, string>>,
   resource: string | undefined,
+  report: TracePrinter,
 ): Promise<ExitStatus> {
   const { manifest } = await orPluginFailure(describeInSandbox(source));
+  for (const text of manifest.warnings ?? []) report.log({ level: "warn", text });
   requireVerb(manifest, "validate");
   try {
     readParameters(manifest.parameters, parameters, resource ?? manifest.name);

@@ -67,7 +67,10 @@ export async function packPlugin(directory: string, key?: KeyObject): Promise<Pa
     textFile(PACKED_FILES.licences, text),
     ...(key === undefined ? [] : [textFile(PACKED_FILES.signature, `${signDigest(sha512, key)}\n`)]),
   ];
-  const warnings = unlicensed.map((library) => `${library} states no licence. Check that you may distribute it.`);
+  const warnings = [
+    ...(manifest.warnings ?? []),
+    ...unlicensed.map((library) => `${library} states no licence. Check that you may distribute it.`),
+  ];
   return { project, manifest, packageName, version, sha512, files, libraries, warnings };
 }
 

@@ -63,7 +63,7 @@ export async function proposeAddition(
   const grants = without.length === 0 ? version.permissions : grantsWithout(version.permissions, without, name);
   const entry = pending ? version : { ...version, grants };
   const edit = (now: Element) => withPluginRecords(now, addPluginEdits(now, kind, name, entry), plugin);
-  const facts: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: [] };
+  const facts: Review = { name, candidate: { offer, bundle: signed.bundle }, grants, warnings: plugin.warnings ?? [] };
 
   const installed = findLocked(cib, name, kind);
   if (!("refused" in installed) && installed.current.sha512 === offer.sha512)
@@ -130,12 +130,12 @@ export async function proposeUpdate(
     installed,
     grants,
     parameters,
-    warnings: [],
+    warnings: plugin.warnings ?? [],
   };
   if (isSame) return proposeSameVersion(cib, facts, edit);
 
   const olderNodes = await olderNodesWarning(session, plugin, options);
-  const warnings = withdrawalWarnings(before, entry, usersOf(cib, kind, name));
+  const warnings = [...facts.warnings, ...withdrawalWarnings(before, entry, usersOf(cib, kind, name))];
   const review = { ...facts, installed, olderNodes, warnings };
   return { review, edit, admit: (approve) => admitUpdate(session, review, version, approve, options) };
 }

@@ -4,6 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { FEATURES } from "../../kernel/release.ts";
 import { type Configuration, configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import {
   agentOf,
   baseId,
@@ -14,6 +15,7 @@ import {
 } from "../../model/cib/resources.ts";
 import { findAnyNode, findResource } from "../../model/edits/plan.ts";
 import { historiesOf } from "../../model/history/entries.ts";
+import { KINDS } from "../../model/plugin-kinds.ts";
 import { traitsOf, traitValues, unitNameOf } from "../../model/plugins/traits.ts";
 import { orThrow, SystoleError } from "../../os/errors.ts";
 import { localZone } from "../../os/time-zone.ts";
@@ -81,10 +83,15 @@ export function sortPrimitives(cib: Element, resource: Element, epochMs: number)
 
   for (const primitive of primitivesOf(readResource(configuration, resource))) {
     const text = whereElse(primitive, configuration);
-    if (text === undefined) kept.push(primitive.id);
-    else notices.push({ code: "no-output", resource: primitive.id, text });
+    if (hasPlugin(primitive)) kept.push(primitive.id);
+    if (text !== undefined) notices.push({ code: "no-output", resource: primitive.id, text });
   }
   return { kept, notices };
+}
+
+/** The log lines of a plugin are kept, wherever the output of its service is. */
+function hasPlugin({ config }: ConfiguredResource): boolean {
+  return (KINDS["resource-agent"].usedBy(config) ?? KINDS["fence-device"].usedBy(config)) !== undefined;
 }
 
 /** Where the output of a service is that no plugin starts. */
@@ -102,7 +109,7 @@ function whereElse(primitive: ConfiguredResource, configuration: Configuration):
   if (traits.containerParameter !== undefined)
     return `Podman keeps the output of "${id}". Run on its node: podman logs ${container}`;
 
-  if (agent.startsWith("ocf:systole:")) return undefined;
+  if (hasPlugin(primitive)) return undefined;
   return `Systole keeps no output of "${id}", because it does not start the services of ${agent} itself. The messages of the agent are in each node's log: journalctl -u systole`;
 }
 
@@ -129,16 +136,22 @@ export function noOutput(id: string, sources: LogSources, problems: readonly Log
   if (problem !== undefined && problem.code !== "output-skipped")
     return new SystoleError(problem.code, `No output of "${id}" could be read.`, { details });
 
+  const isElsewhere = (resource: string) => sources.notices.some((notice) => notice.resource === baseId(resource));
+  if (sources.resources.every(isElsewhere)) return new SystoleError("no-output", details.join(" "));
+
   const where = sources.nodes.length === 1 ? sources.nodes.join() : "any node";
-  const text = `"${id}" has no output on ${where}: it has not been started there, or its agent starts no daemon.`;
+  const text = `"${id}" has no output on ${where}: it has not been started there, or its agent starts no daemon and has logged nothing.`;
   return new SystoleError("no-output", text, { details });
 }
 
-/** The connected remote nodes that have run one of the primitives. There may be hundreds of others. */
+/** The connected remote nodes that have run one of the primitives, or failed to probe it. There may be hundreds of others. */
 function remoteHosts(cib: Element, primitives: readonly string[]): string[] {
   const hasRun = ({ attributes, children }: Element): boolean =>
     primitives.includes(baseId(attributes["id"] ?? "")) &&
-    children.some(({ attributes: entry }) => entry["operation"] !== "monitor" || entry["interval"] !== "0");
+    children.some(
+      ({ attributes: entry }) =>
+        entry["operation"] !== "monitor" || entry["interval"] !== "0" || entry["rc-code"] === `${OCF.genericError}`,
+    );
   const states = remoteStates(cib).filter((state) => isConnected(state) && historiesOf(state).some(hasRun));
   return states.flatMap(({ attributes }) => attributes["id"] ?? []);
 }

@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { given } from "../../kernel/objects.ts";
+import { AGENT_PAGE_SUFFIX, type AgentMark, agentMarkOf } from "../../model/plugins/agent-lines.ts";
 import { createController } from "../../os/deadline.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
@@ -32,6 +33,8 @@ export interface LogLine {
   readonly resource: string;
   /** Redacted, and without control characters except tabs. */
   readonly text: string;
+  /** Set if the agent has logged the line, and not its service. `text` then begins with the same as a mark. */
+  readonly agent?: AgentMark;
 }
 
 export type LogEntry = ({ readonly type: "line" } & LogLine) | ({ readonly type: "notice" } & LogNotice);
@@ -117,7 +120,10 @@ function gapOf({ node, instance: resource, skippedBytes }: Batch["pages"][number
 }
 
 function linesOf({ pages }: Batch): LogLine[] {
-  return pages.flatMap(({ node, instance: resource, lines }) => lines.map((text) => ({ node, resource, text })));
+  return pages.flatMap(({ node, instance, lines }) => {
+    const resource = instance.replace(AGENT_PAGE_SUFFIX, "");
+    return lines.map((text) => ({ node, resource, text, ...given({ agent: agentMarkOf(text) }) }));
+  });
 }
 
 function* entriesOf(batch: Batch): Generator<LogEntry> {

@@ -87,6 +87,8 @@ export const pluginSchema = closed({
     Type.Array(closed({ name: Type.String(), summary: Type.String(), warning: Type.Optional(Type.String()) })),
   ),
   traits: Type.Optional(traitsSchema),
+  /** A message for each unknown member of its definition. */
+  warnings: Type.Optional(texts),
   /** Why it cannot be used, if so. */
   problem: Type.Optional(closed({ code: Type.String(), text: Type.String() })),
 });

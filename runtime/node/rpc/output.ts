@@ -2,8 +2,10 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
+import { CIB_LIMITS } from "../../kernel/limits.ts";
 import { momentAt } from "../../model/cib/moment.ts";
 import { resourcePlaces } from "../../model/edits/plan.ts";
+import { AGENT_PAGE_SUFFIX } from "../../model/plugins/agent-lines.ts";
 import { epochMs } from "../../os/clock.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { PluginHost } from "../../plugin-host/contracts.ts";
@@ -45,17 +47,25 @@ async function readOutputs(query: Query, { plugins: { output }, nodeName, cib, r
   };
   const instances = new Set((await Promise.all(query.resources.map(instancesOf))).flat());
 
+  const cursorOf = (name: string) => query.cursors.find(({ instance }) => instance === name)?.cursor;
+
   const reading = [...instances].slice(0, OUTPUT_LIMITS.instances).map(async (instance) => {
-    const page = await output.read(instance, {
+    const request = {
       lines: query.lines,
-      cursor: query.cursors.find((one) => one.instance === instance)?.cursor,
+      cursor: cursorOf(instance),
       holdsPartialLine: query.waitMs !== undefined,
       parameters: () => parametersOn(nodeName, instance, cib(), momentAt(epochMs(), localZone)) ?? {},
       redact,
-    });
-    return page === undefined ? [] : [{ instance, ...page }];
+    };
+    const agentPage = `${instance}${AGENT_PAGE_SUFFIX}`.slice(-CIB_LIMITS.idCharacters);
+    const [page, ofAgent] = await Promise.all([
+      output.read(instance, request),
+      // Until its first start, a follower has read these lines as the instance's.
+      output.readAgentLines(instance, { ...request, cursor: cursorOf(agentPage) ?? request.cursor }),
+    ]);
+    return [...(page ? [{ instance, ...page }] : []), ...(ofAgent ? [{ instance: agentPage, ...ofAgent }] : [])];
   });
-  return (await Promise.all(reading)).flat();
+  return (await Promise.all(reading)).flat().slice(0, OUTPUT_LIMITS.instances);
 }
 
 export async function collectOutput(

@@ -7,6 +7,7 @@
 
 import { constants, type FSWatcher } from "node:fs";
 import { AgentError } from "../../../sdk/errors.ts";
+import { withoutAgentLines } from "../../model/plugins/agent-lines.ts";
 import { KeyedQueues } from "../../os/concurrency.ts";
 import { errorText, systemCode } from "../../os/errors.ts";
 import type { FileFacts } from "../../os/files/calls.ts";
@@ -33,7 +34,7 @@ export const MAX_MANAGED_BYTES = MEBIBYTE;
  */
 const MAX_CUSTOM_BYTES = 64 * MEBIBYTE;
 const FREE_SHARE = 0.1;
-const KEPT_BYTES = 256 * 1024;
+export const KEPT_BYTES = 256 * 1024;
 const CUT_NOTE = /^\[Systole cut this file: (\d{1,15}) earlier bytes were dropped\.\]\n/;
 const MAX_NOTE_BYTES = 100;
 /** Readers wait as long as the file system hangs. */
@@ -71,12 +72,15 @@ async function positionsIn({ path }: OpenFile): Promise<{ readonly first: number
   return { first: Number(dropped), shift: Number(dropped) - note.length };
 }
 
-/** Appends the line to a file that is not empty, and resolves to the position after it. Neither may prevent a start. */
+/** Appends the line after earlier output, and resolves to the position after it. Neither may prevent a start. */
 async function separate(file: OpenFile, size: number, separator: string | undefined): Promise<number> {
   const appendSeparator = async (): Promise<number> => {
     if (separator === undefined) return 0;
-    const last = await fileCall("readRange", file.path, size - 1, 1);
-    const line = Buffer.from(`${last.toString() === "\n" ? "" : "\n"}${separator}\n`);
+    const tail = await fileCall("readRange", file.path, Math.max(0, size - KEPT_BYTES), KEPT_BYTES);
+    const earlier = withoutAgentLines(tail.toString("latin1"));
+    if (earlier === "") return 0;
+
+    const line = Buffer.from(`${earlier.endsWith("\n") ? "" : "\n"}${separator}\n`);
     await fileCall("write", file.path, line, APPENDING);
     return line.length;
   };
@@ -119,6 +123,13 @@ export async function closeOutput({ file }: Output, daemon?: Child): Promise<voi
     await poll(hasFile, { intervalMs: HANDOVER_POLL_MS });
   }
   await file.close().catch(ignoreSystemError);
+}
+
+/** Appends to a file that the host manages, and keeps it within its limit. */
+export async function appendText(path: string, text: string): Promise<void> {
+  const output = await openOutput(path);
+  await fileCall("write", output.file.path, Buffer.from(text), APPENDING).finally(() => closeOutput(output));
+  await truncateOutput({ path, pid: 0, named: false });
 }
 
 export interface LogFile {

@@ -11,6 +11,7 @@ import type { Daemon, DaemonOptions, DaemonState, DaemonStop, ProcessIdentity } 
 import { quotedOutput } from "../../../sdk/quoted-output.ts";
 import { given } from "../../kernel/objects.ts";
 import { plainText } from "../../model/one-line.ts";
+import { agentMarkOf } from "../../model/plugins/agent-lines.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { createGroup, releaseGroup } from "../../os/processes/control-groups.ts";
@@ -24,12 +25,21 @@ import { environmentFor } from "../../os/programs/environment.ts";
 import { startChild } from "../../os/programs/run.ts";
 import { SpawnerLostError } from "../../os/programs/spawner/start-queue.ts";
 import { startWith } from "../../os/programs/user.ts";
+import { AgentLog } from "./agent-log.ts";
 import { closeOutput, type LogFile, OutputGuard } from "./daemon-output.ts";
 import { DaemonProcesses, findUnrecorded } from "./daemon-processes.ts";
 import { type DaemonRecord, type Intention, readRecord, removeRecord, writeRecord } from "./daemon-record.ts";
 import { signalLeader, stopDaemon } from "./daemon-stop.ts";
 import type { StopCall } from "./grace-period.ts";
-import { expireOutput, lastLogFile, managedOutput, numberedInstances, prepareOutput } from "./output-directory.ts";
+import { OutputAppender } from "./output-appender.ts";
+import {
+  expireOutput,
+  lastLogFile,
+  managedLogFile,
+  managedOutput,
+  numberedInstances,
+  prepareOutput,
+} from "./output-directory.ts";
 import { lastOutput, type OutputPage, type PageRequest, readPage } from "./output-reader.ts";
 import type { InstanceState, StateStore } from "./state.ts";
 
@@ -49,11 +59,13 @@ export interface HostDaemon extends Daemon {
   processes(): Promise<readonly ProcessIdentity[]>;
 }
 
-/** The output of the current and earlier daemons of instances. */
+/** The output of the current and earlier daemons of instances, with the lines of their agents. */
 export interface DaemonOutput {
   /** Undefined if the instance has written nothing on this node. */
   read(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
-  /** Those of a clone that have had a daemon here: `db:0`. */
+  /** The lines of the agent, if `read` lacks them because the service writes to a `logFile`. */
+  readAgentLines(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
+  /** Those of a clone that have output here: `db:0`. */
   numberedInstances(resource: string): Promise<string[]>;
 }
 
@@ -68,6 +80,9 @@ export interface Daemons {
    */
   describe(instance: string, reason?: string): Promise<string | undefined>;
   readonly output: DaemonOutput;
+  readonly agentLog: AgentLog;
+  /** Waits briefly until the lines of agents are written. */
+  flushAgentLog(): Promise<void>;
   stopAll(signal: AbortSignal): Promise<void>;
   /** Deletes the old output of instances that are not configured and have no daemon. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
@@ -186,12 +201,28 @@ async function describe(instance: string, deps: DaemonDeps, exits: Exits, redact
   return quote === "" ? undefined : plainText(`${record.program} (pid ${record.identity.pid}) is running${quote}`);
 }
 
-async function readOutput(instance: string, request: PageRequest, deps: DaemonDeps): Promise<OutputPage | undefined> {
+async function currentLogFile(instance: string, deps: DaemonDeps) {
   const known = readRecord(deps.states.of(instance));
   const isRunning = known !== undefined && "identity" in known && lives(known.identity);
   const logFile = isRunning ? logFileOf(known, instance, deps) : await lastLogFile(deps.outputFolder, instance);
+  return { logFile, isRunning };
+}
 
-  return await readPage(instance, logFile, { ...request, holdsPartialLine: request.holdsPartialLine && isRunning });
+function outputOf(deps: DaemonDeps): DaemonOutput {
+  return {
+    async read(instance, request) {
+      const { logFile, isRunning } = await currentLogFile(instance, deps);
+      return await readPage(instance, logFile, { ...request, holdsPartialLine: request.holdsPartialLine && isRunning });
+    },
+    async readAgentLines(instance, request) {
+      if (!(await currentLogFile(instance, deps)).logFile.named) return undefined;
+
+      // The file may also have the output of a start without `logFile`.
+      const page = await readPage(instance, managedLogFile(deps.outputFolder, instance), request);
+      return page && "lines" in page ? { ...page, lines: page.lines.filter(agentMarkOf) } : page;
+    },
+    numberedInstances: (resource) => numberedInstances(deps.outputFolder, resource),
+  };
 }
 
 async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<DaemonState> {
@@ -289,6 +320,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   /** By instance with a daemon: that of its latest call, which knows its secrets. */
   const redactors = new Map<string, Redact>();
   const outputs = new OutputGuard();
+  const appender = new OutputAppender(outputFolder);
   const has = (instance: string): boolean => readRecord(states.of(instance)) !== undefined;
   const guardOutput = (instance: string): void => {
     const known = readRecord(states.of(instance));
@@ -305,6 +337,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   ): Promise<ProcessIdentity> => {
     const { instance, signal, redact } = call;
     const state = states.of(instance);
+    await appender.flush(instance);
     const before = await adopt(instance, deps, exits, redact);
     signal.throwIfAborted();
     if (before.identity !== undefined) return before.identity;
@@ -342,6 +375,7 @@ export function openDaemons(deps: DaemonDeps): Daemons {
   };
 
   const stop = async (instance: string, options: DaemonStop, signal: AbortSignal, call?: StopCall): Promise<void> => {
+    await appender.flush(instance);
     const record = await knownDaemon(instance, deps);
     if (record === undefined) return;
     if (record.identity.bootId === bootId())
@@ -362,7 +396,10 @@ export function openDaemons(deps: DaemonDeps): Daemons {
           start(program, args, options, { instance, signal, redact, forResource }),
         processes: () => listProcesses(instance, deps),
         adopt: () => adopt(instance, deps, exits, redact),
-        signal: async (name) => signalLeader(name, await adopt(instance, deps, exits, redact)),
+        async signal(name) {
+          await appender.flush(instance);
+          return signalLeader(name, await adopt(instance, deps, exits, redact));
+        },
         stop: (options = {}, call = undefined) => stop(instance, options, signal, call),
       };
     },
@@ -371,10 +408,9 @@ export function openDaemons(deps: DaemonDeps): Daemons {
       const redact = redactors.get(instance);
       return redact && (await describe(instance, deps, exits, redact, reason));
     },
-    output: {
-      read: (instance, request) => readOutput(instance, request, deps),
-      numberedInstances: (resource) => numberedInstances(outputFolder, resource),
-    },
+    output: outputOf(deps),
+    agentLog: new AgentLog((instance, text) => appender.append(instance, text)),
+    flushAgentLog: () => appender.flush(),
     expireOutput: (isConfigured) => expireOutput(outputFolder, (instance) => isConfigured(instance) || has(instance)),
     async stopAll(signal) {
       await Promise.all(states.instances().map((instance) => stop(instance, {}, signal)));

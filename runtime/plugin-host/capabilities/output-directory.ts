@@ -1,4 +1,4 @@
-// The directory in which the host keeps the output of daemons: names its files, remembers those that operators have
+// The directory in which the host keeps the output of resources: names its files, remembers those that operators have
 // chosen, and deletes those that have expired.
 
 import { constants } from "node:fs";
@@ -12,6 +12,7 @@ import { epochMs } from "../../os/clock.ts";
 import { unlessAborted } from "../../os/deadline.ts";
 import { fileCall, ownFacts, visibleFacts } from "../../os/files/resource-files.ts";
 import {
+  appendText,
   closeOutput,
   ignoreSystemError,
   type LogFile,
@@ -44,6 +45,11 @@ function pointerOf(directory: string, instance: string): string {
   return join(directory, `${instanceFileName(instance)}${POINTER_SUFFIX}`);
 }
 
+/** The host's own file. It has the lines of the agent, wherever the service writes. */
+export function managedLogFile(directory: string, instance: string): LogFile {
+  return { path: managedOutput(directory, instance), pid: 0, named: false };
+}
+
 /** The log file of the last start. The host's own need not exist. */
 export async function lastLogFile(directory: string, instance: string): Promise<LogFile> {
   const path = pointerOf(directory, instance);
@@ -51,14 +57,24 @@ export async function lastLogFile(directory: string, instance: string): Promise<
   const pointer = content && tryParseJson(content.bytes.toString());
 
   if (Check(pointerSchema, pointer)) return { path: pointer.path, file: pointer.file, pid: 0, named: true };
-  return { path: managedOutput(directory, instance), pid: 0, named: false };
+  return managedLogFile(directory, instance);
 }
 
-/** The numbered instances of a clone that have had a daemon here: `db:0`. */
+/** The numbered instances of a clone that have output here: `db:0`. */
 export async function numberedInstances(directory: string, resource: string): Promise<string[]> {
   const entries = await fileCall("list", directory, Number.POSITIVE_INFINITY).catch(() => []);
   const instances = new Set(entries.flatMap(({ name }) => instanceOf(name) ?? []));
   return [...instances].filter((one) => one !== resource && baseId(one) === resource).sort();
+}
+
+async function createDirectory(directory: string): Promise<void> {
+  if (ownFacts(directory) === undefined) await fileCall("mkdir", directory, 0o700, true);
+}
+
+/** Appends to the host's file. Never settles while its file system hangs. */
+export async function appendOutput(directory: string, instance: string, text: string): Promise<void> {
+  await createDirectory(directory);
+  await appendText(managedOutput(directory, instance), text);
 }
 
 async function openManaged(directory: string, instance: string): Promise<Output> {
@@ -95,7 +111,7 @@ export async function prepareOutput(
 ): Promise<{ readonly logFile: string; readonly output: Output }> {
   const logFile = named ?? managedOutput(directory, instance);
   const open = async (): Promise<Output> => {
-    if (ownFacts(directory) === undefined) await fileCall("mkdir", directory, 0o700, true);
+    await createDirectory(directory);
     return await (named === undefined ? openManaged(directory, instance) : openNamed(directory, instance, named));
   };
 

@@ -3,14 +3,15 @@
 
 import { withoutColours } from "../../../sdk/quoted-output.ts";
 import { plainText } from "../../model/one-line.ts";
+import { interruptedLine, withoutAgentLines, withWholeLines } from "../../model/plugins/agent-lines.ts";
 import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
 import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
-import { type LogFile, type OpenLog, withLogFile } from "./daemon-output.ts";
+import { KEPT_BYTES, type LogFile, type OpenLog, withLogFile } from "./daemon-output.ts";
 
 /** Far more than is quoted, because it is redacted first: a secret that the cut divides would not be recognized. */
-const LAST_OUTPUT_BYTES = 16_384;
+const LAST_OUTPUT_CHARACTERS = 16_384;
 /** How far a reader can look back, or fall behind. */
 const WINDOW_BYTES = 1024 * 1024;
 /** A page is redacted in one go. A longer line is divided. */
@@ -56,14 +57,19 @@ function readWithin<Result>(timeoutMs: number, logFile: LogFile, use: (log: Open
   return withDeadline(timeoutMs, (signal) => unlessAborted(withLogFile(logFile, use), signal));
 }
 
-/** The end of what was written after `start`, not yet redacted. Empty if it cannot be read in time. */
+/** The end of what the service wrote after `start`, not yet redacted. Empty if it cannot be read in time. */
 export async function lastOutput(logFile: LogFile, start: number, timeoutMs: number): Promise<string> {
-  const bytes = await readWithin(timeoutMs, logFile, ({ first, end, read }) => {
+  const output = await readWithin(timeoutMs, logFile, async ({ first, end, read }) => {
     // A file that is shorter than at the start has been emptied since.
-    const from = Math.max(first, start <= end ? start : 0, end - LAST_OUTPUT_BYTES);
-    return read(from, end - from);
+    const earliest = Math.max(first, start <= end ? start : 0);
+    const from = Math.max(earliest, end - KEPT_BYTES);
+    const text = (await read(from, end - from)).toString("utf8");
+
+    // The first line may be the rest of one of the agent.
+    const ofService = withoutAgentLines(text);
+    return from > earliest && ofService !== text ? ofService.slice(text.indexOf("\n") + 1) : ofService;
   }).catch(() => undefined);
-  return withoutColours(bytes?.toString("utf8") ?? "");
+  return withoutColours(output?.slice(-LAST_OUTPUT_CHARACTERS) ?? "");
 }
 
 /** The position of the last `count` lines, or of as many whole ones as the window has. */
@@ -98,16 +104,30 @@ function pageLength(bytes: Buffer, takesPartialLine: boolean): number {
   return length;
 }
 
+/**
+ * A line that the agent has interrupted is shown with its end, also if that is on a later page: a secret that is divided
+ * would not be recognized.
+ */
+async function rejoin(log: OpenLog, from: number, text: string, holdsPartialLine: boolean): Promise<string> {
+  const earliest = withoutAgentLines(text) === "" ? from : Math.max(log.first, from - PAGE_BYTES);
+  const before = earliest < from ? (await log.read(earliest, from - earliest)).toString("utf8") : "";
+
+  const output = interruptedLine(before) + text;
+  const whole = withWholeLines(output);
+  return holdsPartialLine ? whole.slice(0, whole.length - interruptedLine(output).length) : whole;
+}
+
 async function rawPage(log: OpenLog, { lines, cursor, holdsPartialLine }: PageRequest) {
   const { from, skippedBytes } =
     cursor === undefined ? { from: await tailPosition(log, lines), skippedBytes: 0 } : await resume(log, cursor);
   const bytes = await log.read(from, Math.min(PAGE_BYTES, log.end - from));
   const length = pageLength(bytes, !holdsPartialLine);
+  const hasMore = length > 0 && from + length < log.end;
 
   return {
-    text: bytes.toString("utf8", 0, length),
+    text: await rejoin(log, from, bytes.toString("utf8", 0, length), holdsPartialLine || hasMore),
     cursor: { file: log.facts.identity, position: from + length },
-    hasMore: length > 0 && from + length < log.end,
+    hasMore,
     skippedBytes,
     writtenEpochMs: Math.max(0, log.facts.mtimeMs),
   };

@@ -48,6 +48,7 @@ export function describePlugin(found: FoundPlugin): PluginDescription {
       reloadable: manifest.reloadable,
       actions: manifest.actions,
       traits: manifest.traits,
+      warnings: manifest.warnings,
     }),
   };
 }

@@ -35,6 +35,8 @@ export interface Manifest extends AgentTraits {
   readonly functions: readonly string[];
   readonly device?: DeviceTraits;
   readonly traits?: Traits;
+  /** A message for each unknown member of its definition. Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 /** The hardware properties that a fence device declares (sdk/fence-device.ts). */
@@ -48,6 +50,8 @@ export interface DeviceTraits {
 const DEFAULT_MEMORY_LIMIT_MIB = 128;
 const MIN_MEMORY_LIMIT_MIB = 32;
 const MAX_MEMORY_LIMIT_MIB = 4_096;
+
+const MAX_WARNINGS = 20;
 
 const NAME = /^[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
 
@@ -235,10 +239,13 @@ export function checkManifest(summary: Summary, file: string, apis: readonly num
   }
   if (!isRunnableApi(api, apis)) throw new PluginError("plugin-api", apiProblem(file, api, apis));
 
+  const warnings = (summary.warnings ?? []).slice(0, MAX_WARNINGS).map((warning) => oneLine(warning, 300));
   try {
-    return { kind, api, ...readDefinition(kind, spec, new Set(summary.functions)) };
+    const definition = readDefinition(kind, spec, new Set(summary.functions));
+    return { kind, api, ...definition, ...(warnings.length > 0 && { warnings }) };
   } catch (error) {
-    throw new PluginError("plugin-manifest", `${file}: ${oneLine(errorText(error), 300)}.`);
+    // A missing member may be a misspelled one.
+    throw new PluginError("plugin-manifest", [`${file}: ${oneLine(errorText(error), 300)}.`, ...warnings].join(" "));
   }
 }
 

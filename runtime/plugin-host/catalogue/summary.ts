@@ -1,6 +1,7 @@
 // Converts a plugin's export to plain data: its specification and the paths of its functions. Used by the guest, and by
 // the host for transports and exported agents.
 
+import { unknownMembers } from "../../../sdk/members.ts";
 import { isRecord } from "../../kernel/objects.ts";
 import type { Summary } from "../sandbox/wire.ts";
 
@@ -40,7 +41,7 @@ export function summarize(exported: unknown, kinds: readonly string[], apis: rea
   if (typeof api !== "number" || !apis.includes(api)) return head;
   const spec: unknown = exported["spec"];
   if (!isRecord(spec)) return { ...head, spec: null, functions: [] };
-  return { ...head, spec: plain(spec), functions: functionsOf(spec) };
+  return { ...head, spec: plain(spec), functions: functionsOf(spec), warnings: unknownMembers(kind, spec) };
 }
 
 export function defaultExport(module: unknown): unknown {

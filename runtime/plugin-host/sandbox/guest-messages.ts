@@ -46,6 +46,10 @@ const logSchema = closed({
   method: Type.Literal("log"),
   params: closed({
     call: Type.Optional(id),
+    /** The resource that has caused it, in case there is no call, or that has ended. */
+    origin: Type.Optional(Type.String()),
+    /** Otherwise a line break in the text becomes a space. */
+    keepsLines: Type.Optional(Type.Boolean()),
     level: Type.Enum(["debug", "info", "warn", "error"]),
     text: Type.String(),
   }),

@@ -10,6 +10,7 @@ import type { Trust } from "../../model/plugins/schema.ts";
 import type { PluginsStatus } from "../../model/status/schema.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { errorText } from "../../os/errors.ts";
+import { setBounded } from "../bounded-map.ts";
 import {
   createLoader,
   type FoundPlugin,
@@ -30,6 +31,7 @@ import type { Residency } from "./residency.ts";
 import { trustedProgram } from "./trusted-program.ts";
 
 const NO_SANDBOX = "there is no Deno for this platform, and requireSandbox is set";
+const MAX_WARNED_PLUGINS = 256;
 
 export interface RunningPlugin {
   readonly manifest: Manifest;
@@ -84,6 +86,18 @@ function reportConfinement(
   onEvent({ kind: "plugin", code: "plugins-run-as-root", text, severity: "warning" });
 }
 
+/** Reports the unknown members of a plugin once, although its process may be started many times. */
+function warningReporter(onEvent: PluginPoolOptions["onEvent"]): (manifest: Manifest) => void {
+  const reported = new Map<string, true>();
+  return ({ kind, name, warnings = [] }) => {
+    const text = `Plugin ${referenceOf(kind, name)}: ${warnings.join(" ")}`;
+    if (warnings.length === 0 || reported.has(text)) return;
+
+    setBounded(reported, text, true, MAX_WARNED_PLUGINS);
+    onEvent({ kind: "plugin", code: "plugin-manifest", text, severity: "warning" });
+  };
+}
+
 /** Only sandboxed agents: a fence must not wait for a process, and code with full trust may work between its calls. */
 function allowIdleExit(residency: Residency, { manifest: { kind, name }, pluginProcess }: RunningPlugin): void {
   if (kind !== "resource-agent") return;
@@ -119,6 +133,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
   const all = new Set<PluginProcess>();
   /** The references of those that were loaded with full trust. */
   const trusted = new Set<string>();
+  const reportWarnings = warningReporter(onEvent);
 
   let described = false;
   const program = async (heapMiB: number): Promise<GuestProgram> => {
@@ -142,7 +157,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
       program: fullTrust ? (heapMiB) => trustedProgram(module, heapMiB, debugging) : program,
       directory,
       startTurn,
-      log: (level, output) => log({ level, text: output, plugin: shown }),
+      log: (level, output, origin) => log({ level, text: output, plugin: shown, ...given({ origin }) }),
       onEnded: (output) => onEvent({ kind: "plugin", code: "plugin-ended", text: output, severity: "error" }),
       onClosed() {
         all.delete(pluginProcess);
@@ -153,6 +168,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
     all.add(pluginProcess);
 
     const manifest = await pluginProcess.describe();
+    reportWarnings(manifest);
     if (fullTrust) trusted.add(referenceOf(manifest.kind, manifest.name));
     else if (residency !== undefined) allowIdleExit(residency, { pluginProcess, manifest });
     return { pluginProcess, manifest, source };

@@ -64,7 +64,8 @@ export interface PluginProcessDeps {
   readonly directory: string;
   /** Limits concurrent starts, which would compete for CPU time. */
   readonly startTurn: <Result>(start: () => Promise<Result>) => Promise<Result>;
-  readonly log: (level: LogLevel, text: string) => void;
+  /** `text` may have several lines. `origin`: a resource for which this plugin was called. */
+  readonly log: (level: LogLevel, text: string, origin?: string) => void;
   /** The process has exited, and is being restarted. `text`: a sentence. */
   readonly onEnded: (text: string) => void;
   readonly onClosed?: () => void;
@@ -78,6 +79,8 @@ export interface PluginProcessDeps {
 
 /** The different sets of secrets that are redacted from `console` output. */
 const MAX_SECRET_SETS = 1_000;
+/** Far above the resources of a node. */
+const MAX_CALLERS = 10_000;
 /** Used until the manifest is known. */
 const FIRST_LIMIT_MIB = 128;
 /** A debugger retains objects too. */
@@ -105,6 +108,8 @@ export class PluginProcess {
   #exiting: Promise<void> | undefined;
   #resuming: Promise<void> | undefined;
   readonly #secretSets = new Map<string, readonly string[]>();
+  /** The resources for which it was called. It may write to the log of no other. */
+  readonly #callers = new Map<string, true>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
   #change = withResolvers();
@@ -222,6 +227,7 @@ export class PluginProcess {
         const leftMs = context.remainingMs();
         const remainingMs = Number.isFinite(leftMs) ? leftMs : undefined;
         setBounded(this.#secretSets, JSON.stringify(secrets), secrets, MAX_SECRET_SETS);
+        if (!this.#callers.has(resource)) setBounded(this.#callers, resource, true, MAX_CALLERS);
 
         try {
           const request = { member, arguments: args, contextAt, params, node, resource, announce, remainingMs };
@@ -248,10 +254,10 @@ export class PluginProcess {
   }
 
   /** `console` output belongs to no call, so the secrets of every instance are redacted. */
-  #log(level: LogLevel, text: string): void {
+  #log(level: LogLevel, text: string, origin = ""): void {
     let clean = text;
     for (const secrets of this.#secretSets.values()) clean = redact(clean, secrets);
-    this.#deps.log(level, clean);
+    this.#deps.log(level, clean, this.#callers.has(origin) ? origin : undefined);
   }
 
   async close(): Promise<void> {
@@ -325,7 +331,7 @@ export class PluginProcess {
     if (this.#closed) throw new GuestGone("is being ended");
 
     const session = new GuestSession(program, this.#deps.directory, {
-      log: (level, text) => this.#log(level, text),
+      log: (level, text, origin) => this.#log(level, text, origin),
       onPong: () => this.#changed(),
       ended: (why) => {
         watch?.stop();
@@ -416,7 +422,15 @@ export class PluginProcess {
 
 function readLoadResponse(response: unknown): LoadResponse | undefined {
   if (!isRecord(response) || typeof response["digest"] !== "string" || !isRecord(response["summary"])) return undefined;
-  const { branded, kind, api, spec, functions } = response["summary"];
-  const names = Array.isArray(functions) ? functions.map(String) : [];
-  return { digest: response["digest"], summary: { branded: branded === true, kind, api, spec, functions: names } };
+  const { branded, kind, api, spec, functions, warnings } = response["summary"];
+  const texts = (list: unknown): string[] => (Array.isArray(list) ? list.map(String) : []);
+  const summary = {
+    branded: branded === true,
+    kind,
+    api,
+    spec,
+    functions: texts(functions),
+    warnings: texts(warnings),
+  };
+  return { digest: response["digest"], summary };
 }

@@ -88,8 +88,8 @@ export class GuestFailure extends Error {
 }
 
 export interface SessionListener {
-  /** A line of `console`, which belongs to no call. */
-  log(level: "debug" | "info" | "warn" | "error", text: string): void;
+  /** Lines that belong to no call, such as those of `console`. `origin`: a resource, as the guest claims. */
+  log(level: "debug" | "info" | "warn" | "error", text: string, origin?: string): void;
   /** The guest has answered a ping, and accepts calls again. */
   onPong?(): void;
   /** Called once. `why`: a clause, such as "sent a line of more than 1048576 bytes". */
@@ -337,7 +337,7 @@ export class GuestSession {
         this.#takePending(line.id)?.reject(new GuestFailure(line.error.message, line.error.data?.code ?? ""));
         return;
       case "log":
-        this.#log(line.level, line.text, line.call);
+        this.#log(line);
         return;
       case "datagram":
         this.#datagram(line.call, line.socket, line.bytes, line.address, line.port);
@@ -451,7 +451,7 @@ export class GuestSession {
     if (open?.call === call) open.socket.send(Buffer.from(bytes, "base64"), address, port);
   }
 
-  #log(level: "debug" | "info" | "warn" | "error", text: string, call: number | undefined): void {
+  #log({ level, text, call, origin, keepsLines }: Extract<GuestLine, { kind: "log" }>): void {
     if (call !== undefined && call > this.#lastCall) {
       this.end(`wrote to the log for an unknown call (${call})`);
       return;
@@ -467,14 +467,22 @@ export class GuestSession {
           `${dropped} lines of its log were dropped: more than ${MAXIMUM_LOG_LINES} in a second.`,
         );
     }
-    this.#logWindow.lines += 1;
-    if (this.#logWindow.lines > MAXIMUM_LOG_LINES) return;
+
+    const lines = keepsLines ? text.split("\n") : [text];
+    const room = MAXIMUM_LOG_LINES - this.#logWindow.lines;
+    this.#logWindow.lines += lines.length;
+    if (room <= 0) return;
+
     const context = call === undefined ? undefined : this.#pendingCalls.get(call)?.context;
-    const indent = /^ */.exec(text.slice(0, LOG_INDENT_LIMIT))?.[0] ?? "";
-    const short = indent + oneLine(text, LOG_TEXT_LIMIT - 1 - indent.length);
-    if (context === undefined) this.#listener.log(level, short);
+    const short = lines.slice(0, room).map(shortLine).join("\n");
+    if (context === undefined) this.#listener.log(level, short, origin);
     else context.log[level](short);
   }
+}
+
+function shortLine(text: string): string {
+  const indent = /^ */.exec(text.slice(0, LOG_INDENT_LIMIT))?.[0] ?? "";
+  return indent + oneLine(text, LOG_TEXT_LIMIT - 1 - indent.length);
 }
 
 function asWireError(thrown: unknown): WireError {

@@ -30,6 +30,8 @@ export interface Summary {
   readonly spec?: unknown;
   /** Paths of the functions in the specification: `monitor`, `promotion.promote`. */
   readonly functions?: readonly string[];
+  /** A message for each unknown member of the specification. */
+  readonly warnings?: readonly string[];
 }
 
 export interface LoadRequest {

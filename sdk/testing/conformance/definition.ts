@@ -2,6 +2,7 @@
 
 import { readAgentTraits, readTraits } from "../../agent-traits.ts";
 import { placeholders } from "../../grants/matcher.ts";
+import { unknownMembers } from "../../members.ts";
 import { renamesOf } from "../../parameters.ts";
 import { API_VERSION, type Plugin } from "../../plugin.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
@@ -86,7 +87,10 @@ export function checkDefinition(
 ): void {
   const [problem] = problemsOf(plugin, kind, functions);
   const work = Object.values(functions).find((one) => typeof one === "function");
-  if (problem !== undefined) throw new Violation("is-well-defined", problem, work);
+  const unknown = unknownMembers(kind, plugin.spec).join(" ");
+  // A missing member may be a misspelled one.
+  if (problem !== undefined) throw new Violation("is-well-defined", unknown ? `${problem}. ${unknown}` : problem, work);
+  if (unknown !== "") throw new Violation("knows-its-members", unknown);
 }
 
 /** Throws Violation if only one of `promote` and `demote` exists. */

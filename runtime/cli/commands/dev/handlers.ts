@@ -124,6 +124,7 @@ async function deploy(io: CliIo, options: DevFlags, session: Session, spec: stri
   const { kind, name, permissions } = offer.plugin;
   const note = await checkOlderNodes(session, offer.plugin, options);
   if (note !== undefined) io.err(`\n${note}\n`);
+  for (const warning of offer.plugin.warnings ?? []) io.err(`Warning: ${warning}\n`);
   const known = findLocked((await queryCib(session)).cib, name, kind);
   const version = { ...versionOf(signed, offer), unproven: true as const, grants: permissions };
   const changed = await commit(session, applyOptions(io, options), (cib) => {

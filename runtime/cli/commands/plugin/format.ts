@@ -46,6 +46,7 @@ export function descriptionLines(
     line([span(plugin.name, "bold"), span(`  ${plugin.kind}`, "dim")], options),
     ...wrap(plugin.summary, "", options),
     ...(plugin.problem === undefined ? [] : wrap(`An older version runs: ${plugin.problem.text}`, "", options, "bad")),
+    ...(plugin.warnings ?? []).flatMap((warning) => wrap(`Warning: ${warning}`, "", options, "warn")),
     "",
     ...columns(
       [

@@ -33,7 +33,7 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
   ])
     .argument("[resource]", "its id; without it, all are shown")
     .runs(() => import("./show.ts"), "showResources", "resources"),
-  readVerb("logs", "show the output of a service, from all nodes; for administrators", [
+  readVerb("logs", "show the output of a service and its agent's log, from all nodes; for administrators", [
     "systole resource logs web",
     "systole resource logs web --node node2 --lines 20",
     "systole resource logs web -f",

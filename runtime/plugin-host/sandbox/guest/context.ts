@@ -88,7 +88,8 @@ export function guestContext(
       return response ?? undefined;
     };
   const endsMs = performance.now() - postponedMs + (request.remainingMs ?? Number.POSITIVE_INFINITY);
-  const at = (level: string) => (text: unknown) => link.notify("log", { call, level, text: String(text) });
+  const at = (level: string) => (text: unknown) =>
+    link.notify("log", { call, origin: request.resource, level, text: String(text) });
 
   return {
     params: Object.freeze({ ...request.params }),

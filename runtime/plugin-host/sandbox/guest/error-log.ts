@@ -9,6 +9,8 @@ const MAX_SUMMARY_CHARACTERS = 4_096;
 const MAX_POSITIONS = 10;
 /** Bounds the cache that suppresses repeated failures. */
 const MAX_REMEMBERED = 1_000;
+/** The functions that do not recur, so that each of their failures is worth its lines. */
+const OPERATION = /^(start|stop|reload|promotion\.(promote|demote)|(migration|actions)\..+)$/;
 
 interface ErrorDescription {
   /** `TypeError: x is not a function`. */
@@ -55,7 +57,7 @@ function describe(error: unknown, stacks: Stacks): ErrorDescription {
   };
 }
 
-/** A repeated failure is logged in full once, and then as one line at debug level. */
+/** The repeated failure of a recurring function is logged in full once, and then as one line at debug level. */
 export class ErrorLog {
   readonly #stacks: Stacks;
   readonly #write: (level: Level, text: string, call?: number) => void;
@@ -71,7 +73,7 @@ export class ErrorLog {
   callFailed(call: number, resource: string, member: string, error: unknown): void {
     const { summary, at, details, isExpected } = this.#describe(error);
     if (at === undefined) return;
-    const isNew = this.#isNew(`${resource} ${member}`, at);
+    const isNew = OPERATION.test(member) || this.#isNew(`${resource} ${member}`, at);
     if (isNew && !isExpected) this.#write("error", `${member} threw ${summary}${details}`, call);
     else this.#write(isNew ? "warn" : "debug", `${member} failed at ${at}: ${summary}`, call);
   }
@@ -88,9 +90,10 @@ export class ErrorLog {
   }
 
   /** An error that belongs to no call. `what`: "Uncaught exception". */
-  uncaught(level: Level, what: string, error: unknown): void {
+  uncaught(level: Level, what: string, error: unknown, resource = ""): void {
     const { summary, at, details } = this.#describe(error);
-    if (this.#isNew(`${what} ${at ?? summary.slice(0, 100)}`, "")) this.#write(level, `${what}: ${summary}${details}`);
+    if (this.#isNew(`${resource} ${what} ${at ?? summary.slice(0, 100)}`, ""))
+      this.#write(level, `${what}: ${summary}${details}`);
     else this.#write("debug", `${what}${at === undefined ? "" : ` at ${at}`}: ${summary}`);
   }
 

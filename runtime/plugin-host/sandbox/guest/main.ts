@@ -25,6 +25,7 @@ import { guestContext, type HostLink, postponeDeadlines, type Receive } from "./
 import { ErrorLog } from "./error-log.ts";
 import { hasFullTrust } from "./full-trust.ts";
 import { lockDownGlobals } from "./lockdown.ts";
+import { Origins } from "./origins.ts";
 import { openPipe } from "./pipe.ts";
 import { fromBase64 } from "./requests.ts";
 import { Stacks } from "./stack.ts";
@@ -47,8 +48,10 @@ const importModule = (address: string): Promise<unknown> => import(address);
 const waiting = new Map<number, Waiting>();
 let lastRequestId = 0;
 /** Calls in flight, by the host's id. */
-const calls = new Map<number, AbortController>();
+const calls = new Map<number, { readonly controller: AbortController; readonly resource: string }>();
 const sockets = new Map<number, { readonly call: number; readonly receive: Receive }>();
+
+const origins = new Origins();
 
 let plugin: { readonly spec: unknown } | undefined;
 let stacks = new Stacks("");
@@ -102,10 +105,10 @@ const MAX_ERROR_CHARACTERS = 4_096;
 const MAX_POSITION_CHARACTERS = 500;
 const MAX_LOG_CHARACTERS = 16_384;
 
-/** Writes to the log, one entry for each line. Without `call`, the text belongs to no call. */
+/** Writes lines to the log. Without `call`, they belong to no call. */
 function log(level: Level, text: string, call?: number): void {
-  const lines = stacks.translate(text).slice(0, MAX_LOG_CHARACTERS).split("\n");
-  for (const line of lines) link.notify("log", { call, level, text: line });
+  const lines = stacks.translate(text).slice(0, MAX_LOG_CHARACTERS);
+  send({ method: "log", params: { call, origin: origins.current, keepsLines: true, level, text: lines } });
 }
 
 function errorText(error: unknown): string {
@@ -147,6 +150,7 @@ async function load(id: number, request: LoadRequest): Promise<void> {
     const { address, script } = createModule(code, request.debugComments ?? "");
     stacks = new Stacks(script, map);
     errors = new ErrorLog(stacks, log);
+    await origins.prepare(code, hasFullTrust);
     if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
     else await lockDownGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
     const exported = defaultExport(await importModule(address));
@@ -182,13 +186,13 @@ function functionAt(spec: unknown, path: string): (...args: unknown[]) => unknow
 
 async function performCall(id: number, request: CallRequest): Promise<void> {
   const controller = new AbortController();
-  calls.set(id, controller);
+  calls.set(id, { controller, resource: request.resource });
   try {
     const context = guestContext(id, request, link, controller.signal);
     const args: unknown[] = [...request.arguments];
     args.splice(request.contextAt, 0, context);
     if (request.announce) send({ method: "begun", params: { call: id } });
-    const result = await functionAt(plugin?.spec, request.member)(...args);
+    const result = await origins.run(request.resource, () => functionAt(plugin?.spec, request.member)(...args));
     send({ id, result: (request.member === "monitor" ? plainMonitorResult(result) : result) ?? null }, "soon");
     errors.callSucceeded(request.resource, request.member);
   } catch (error) {
@@ -205,7 +209,7 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
 /** Aborts a call, and rejects its pending requests. */
 function cancel(call: number, reason: string): void {
   const error = new Error(reason);
-  calls.get(call)?.abort(error);
+  calls.get(call)?.controller.abort(error);
   for (const [id, pending] of waiting) {
     if (pending.call !== call) continue;
     waiting.delete(id);
@@ -217,6 +221,7 @@ function handleResponse({ id, result, error }: HostResponse): void {
   const pending = waiting.get(id);
   if (pending === undefined) return;
   waiting.delete(id);
+  origins.resume(calls.get(pending.call)?.resource);
   pending.resolve(error === undefined ? result : rejectWithStack(error));
 }
 
@@ -253,8 +258,9 @@ function onLine(line: string): void {
 
 /** Logs errors that no call has caught. Exiting would fail every other call. */
 function catchUncaught(): void {
-  const rejected = (error: unknown): void => errors.uncaught("warn", "Unhandled promise rejection", error);
-  const thrown = (error: unknown): void => errors.uncaught("error", "Uncaught exception", error);
+  const rejected = (error: unknown): void =>
+    errors.uncaught("warn", "Unhandled promise rejection", error, origins.current);
+  const thrown = (error: unknown): void => errors.uncaught("error", "Uncaught exception", error, origins.current);
   if (!("Deno" in globalThis)) {
     process.on("unhandledRejection", rejected).on("uncaughtException", thrown);
     return;

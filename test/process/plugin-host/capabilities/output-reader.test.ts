@@ -2,12 +2,23 @@
 // file.
 
 import assert from "node:assert/strict";
-import { appendFileSync, linkSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { truncateOutput } from "../../../../runtime/plugin-host/capabilities/daemon-output.ts";
 import { openDaemons } from "../../../../runtime/plugin-host/capabilities/daemons.ts";
+import { OutputAppender } from "../../../../runtime/plugin-host/capabilities/output-appender.ts";
 import { type PageRequest, readPage } from "../../../../runtime/plugin-host/capabilities/output-reader.ts";
 import { openStateStore } from "../../../../runtime/plugin-host/capabilities/state.ts";
 import { redact } from "../../../../runtime/plugin-host/catalogue/redact.ts";
@@ -61,6 +72,59 @@ function followed(name: string, text: string) {
   };
   return { logFile, read, append: (more: string) => appendFileSync(logFile.path, more) };
 }
+
+const agentLine = (text: string): string => `[agent 2026-01-01T00:00:00.000Z info] ${text}\n`;
+const withoutTimes = (lines: unknown): string => String(lines).replace(/ \d{4}-\S+Z/g, "");
+
+test("an agent's lines are in order with the output, and neither quoted nor taken for an earlier run", async () => {
+  daemons.agentLog.begin("talker", "start");
+  daemons.agentLog.write("talker", "info", "before");
+  const daemon = daemons.of("talker", new AbortController().signal);
+  await daemons.flushAgentLog();
+  await eventually(() => linesOf("talker"), "it is written");
+  await daemon.start("sh", ["-c", "echo served; exec sleep 600"]);
+  await eventually(async () => (await linesOf("talker"))?.includes("served"), "it serves");
+
+  daemons.agentLog.write("talker", "error", "after\n  at it");
+  await eventually(async () => (await linesOf("talker"))?.length === 4, "it is written");
+  const expected = "[agent info] before,served,[agent error] after,[agent error]   at it";
+  assert.equal(withoutTimes(await linesOf("talker")), expected);
+
+  await daemon.signal("SIGKILL");
+  assert.match(await eventually(async () => (await daemon.adopt()).ended, "it ends"), /: `served`$/);
+  assert.equal(statSync(join(outputFolder, "talker.log")).mode & 0o777, 0o600);
+});
+
+test("a line that an agent interrupts is rejoined before it is redacted, also across pages", async () => {
+  const { read, append } = followed("interrupted", `key kiwi${agentLine("first")}`);
+  const request = { redact: (text: string) => redact(text, ["kiwi-lime"]) };
+  assert.equal(withoutTimes((await read(request)).lines), "[agent info] first");
+
+  append(`-li${agentLine("second")}me\n`);
+  assert.equal(withoutTimes((await read(request)).lines), "[agent info] second,key ******");
+});
+
+test("an agent's lines stay out of a file that the operator has named", async () => {
+  await runOnce("renamed", "echo managed");
+  await runOnce("renamed", "echo named", { logFile: join(directory, "renamed.log") });
+  daemons.agentLog.begin("renamed", "stop");
+  daemons.agentLog.write("renamed", "warn", "stopped");
+
+  const read = async () => Reflect.get(Object(await daemons.output.readAgentLines("renamed", TAIL)), "lines");
+  await eventually(async () => withoutTimes(await read()) === "[agent warn] stopped", "it is kept apart");
+  assert.deepEqual(await linesOf("renamed"), ["named"]);
+});
+
+test("a file without a daemon is bounded, and one that cannot be written holds up no other", async () => {
+  const appender = new OutputAppender(outputFolder);
+  mkdirSync(join(outputFolder, "blocked.log"), { recursive: true });
+  writeFileSync(join(outputFolder, "full.log"), "line\n".repeat(300_000));
+  appender.append("blocked", agentLine("lost"));
+  appender.append("full", agentLine("last"));
+
+  await eventually(() => statSync(join(outputFolder, "full.log")).size < 300_000, "it is cut");
+  await eventually(async () => withoutTimes(await linesOf("full")).endsWith("line,[agent info] last"), "it is kept");
+});
 
 test("output survives restarts, and a failure quotes only that of its own run", async () => {
   assert.match(await runOnce("again", "printf first; exit 3"), /exit code 3.*first/);
