@@ -24,7 +24,8 @@ export default defineResourceAgent({
   monitor: async ({ daemon }) => ((await daemon.adopt()).identity === undefined ? "stopped" : "running"),
   preflight: async ({ node, params }) =>
     node === "r1" && params.password === "pear-date" ? { notReady: "It lacks a licence.", cause: "local" } : "ready",
-  async start({ daemon, fs, node, params, record, cluster }) {
+  async start({ daemon, fs, node, params, record, cluster, log }) {
+    log.info("starting with " + params.password);
     await record.replace(await record.get(), node);
     await daemon.start("sh", ["-c", "echo serving on $SYSTOLE_NODE; exec sleep infinity"]);
     const nodes = (await cluster.nodes()).map(({ name }) => name).join();

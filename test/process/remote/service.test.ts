@@ -21,7 +21,7 @@ const SERVICES: Readonly<Record<string, Step>> = {
     const seen = (resource: string): unknown => JSON.parse(rig.read(`${resource}-file`));
     assert.deepEqual(seen("app"), { password: "kiwi-lime", record: "r1", nodes: "n1,n2,n3,r1" });
     assert.deepEqual(seen("vault"), { password: "plum-fig", record: "n1", nodes: "n1,n2,n3" });
-    assert.match(await rig.systole("resource logs app"), /serving on r1/);
+    assert.match(await rig.systole("resource logs app"), /\[agent .*starting with \*{6}\n.*serving on r1/);
   },
 
   async "its tools write its own attributes, and nothing else"(rig) {
