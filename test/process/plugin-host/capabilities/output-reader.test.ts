@@ -90,7 +90,7 @@ test("an agent's lines are in order with the output, and neither quoted nor take
   const expected = "[agent info] before,served,[agent error] after,[agent error]   at it";
   assert.equal(withoutTimes(await linesOf("talker")), expected);
 
-  await daemon.signal("SIGKILL");
+  await daemon.signal("SIGUSR1");
   assert.match(await eventually(async () => (await daemon.adopt()).ended, "it ends"), /: `served`$/);
   assert.equal(statSync(join(outputFolder, "talker.log")).mode & 0o777, 0o600);
 });
