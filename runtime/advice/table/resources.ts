@@ -49,7 +49,6 @@ function unknownState(id: string, activities: readonly Activity[]) {
     fix: `Repair that. The probe is repeated, and until it can tell, ${id} is started and promoted nowhere.`,
     resource: id,
     node,
-    command: commandLine("resource", "logs", id),
   };
 }
 

@@ -144,13 +144,16 @@ export function noOutput(id: string, sources: LogSources, problems: readonly Log
   return new SystoleError("no-output", text, { details });
 }
 
+/** Of a probe whose agent may have logged why. */
+const UNREADABLE_CODES: ReadonlySet<string | undefined> = new Set([`${OCF.genericError}`, `${OCF.unknown}`]);
+
 /** The connected remote nodes that have run one of the primitives, or failed to probe it. There may be hundreds of others. */
 function remoteHosts(cib: Element, primitives: readonly string[]): string[] {
   const hasRun = ({ attributes, children }: Element): boolean =>
     primitives.includes(baseId(attributes["id"] ?? "")) &&
     children.some(
       ({ attributes: entry }) =>
-        entry["operation"] !== "monitor" || entry["interval"] !== "0" || entry["rc-code"] === `${OCF.genericError}`,
+        entry["operation"] !== "monitor" || entry["interval"] !== "0" || UNREADABLE_CODES.has(entry["rc-code"]),
     );
   const states = remoteStates(cib).filter((state) => isConnected(state) && historiesOf(state).some(hasRun));
   return states.flatMap(({ attributes }) => attributes["id"] ?? []);
