@@ -3,6 +3,7 @@
 import type { Fetch, FetchOptions, FetchResult } from "../context.ts";
 import type { HeaderPairs, Http, HttpRequestOptions } from "../streams.ts";
 import { type FakeGuard, FakePipe, systemFailure } from "./fake-pipe.ts";
+import { unscripted } from "./unscripted.ts";
 
 /** The handler of a scripted URL. The default response is 200 and empty. Throw to simulate an unreachable server. */
 export type ScriptedFetch = (options: FetchOptions) => Partial<FetchResult>;
@@ -60,7 +61,12 @@ export function fakeHttp(world: ScriptedHttp, guard: FakeGuard): { readonly fetc
   const fetch: Fetch = async (url, options = {}) => {
     await guard();
     const scripted = scriptOf(world, url);
-    if (scripted === undefined) throw systemFailure(`${url} cannot be reached`, "ECONNREFUSED");
+    if (scripted === undefined) {
+      // A query may hold a secret.
+      const lack = `${url.replace(/\?.*/, "")} in \`urls\` or \`origins\``;
+      throw unscripted(systemFailure(`${url} cannot be reached`, "ECONNREFUSED"), lack);
+    }
+
     return { status: 200, headers: {}, text: "", ...scripted(options) };
   };
 

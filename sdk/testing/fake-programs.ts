@@ -4,6 +4,7 @@ import type { Run, RunOptions, RunResult } from "../context.ts";
 import { AgentError } from "../errors.ts";
 import type { ExitStatus, Shell, Spawn, Subprocess } from "../streams.ts";
 import { type FakeGuard, FakePipe, settle } from "./fake-pipe.ts";
+import { unscripted } from "./unscripted.ts";
 
 /** What a scripted command prints, and how it ends. */
 export interface ScriptedOutput extends Partial<RunResult> {
@@ -114,10 +115,14 @@ export function fakePrograms(
   const find = (program: string, args: readonly string[]): ((options: RunOptions) => ScriptedOutput) => {
     history.push([program, ...args].join(" "));
     const command = world.commands?.[program];
-    if (command === undefined)
-      throw new AgentError("not-installed", `The program ${program} is not installed on this node.`, {
-        systemCode: "ENOENT",
-      });
+    if (command === undefined) {
+      const message = `The program ${program} is not installed on this node.`;
+      throw unscripted(
+        new AgentError("not-installed", message, { systemCode: "ENOENT" }),
+        `${program} in \`commands\``,
+      );
+    }
+
     return (options) => command(args, options);
   };
 

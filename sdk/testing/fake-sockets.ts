@@ -6,6 +6,7 @@ import type { Connection, Endpoint, Listener, TcpClient, TcpServer, TlsSession, 
 import { fakeDns, type ScriptedNames, scriptedAddresses } from "./fake-dns.ts";
 import { type FakeGuard, FakePipe, settle, systemFailure } from "./fake-pipe.ts";
 import { type ScriptedWebSocket, serveWebSocket } from "./fake-websocket.ts";
+import { unscripted } from "./unscripted.ts";
 
 /** Serves one connection, which is closed when it returns or throws. */
 export type ScriptedServer = (connection: Connection) => Promise<void>;
@@ -168,7 +169,8 @@ export function fakeSockets(
   const connect = async (name: string, systemCode: string, remote?: Endpoint): Promise<Connection> => {
     await guard();
     const stream = reach(name, remote);
-    if (stream === undefined) throw systemFailure(`${name} cannot be reached`, systemCode);
+    if (stream === undefined)
+      throw unscripted(systemFailure(`${name} cannot be reached`, systemCode), `${name} in \`servers\``);
 
     return keep({
       ...stream,

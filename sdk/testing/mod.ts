@@ -9,7 +9,8 @@ export {
   testAlertSink,
 } from "./alert-sink-kit.ts";
 export { type ArbiterSetup, conformArbiter, testArbiter } from "./arbiter-kit.ts";
-export type { ResourceAgentSetup, TruthfulService } from "./conformance/agent/harness.ts";
+export type { ResourceAgentSetup } from "./conformance/agent/harness.ts";
+export type { TruthfulService } from "./conformance/agent/service.ts";
 export type { DeviceReplies, FenceDeviceSetup, TruthfulWorld } from "./conformance/device/harness.ts";
 export type { Finding, Rule } from "./conformance/finding.ts";
 export { type ConformanceReport, findingsIn, type KitSetup, type Verdict } from "./conformance/report.ts";

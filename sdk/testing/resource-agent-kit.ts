@@ -13,8 +13,10 @@ import {
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
 import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { NODE_SCENARIOS } from "./conformance/agent/nodes.ts";
 import { OUTAGE_SCENARIOS } from "./conformance/agent/outages.ts";
 import { READINESS_SCENARIOS } from "./conformance/agent/preflight.ts";
+import { outageAdvice } from "./conformance/agent/remote-outage.ts";
 import {
   ACTION_SCENARIOS,
   PREFLIGHT_SCENARIOS,
@@ -22,7 +24,9 @@ import {
   WATCH_SCENARIOS,
 } from "./conformance/agent/requests.ts";
 import { AGENT_SCENARIOS, PROMOTION_SCENARIOS } from "./conformance/agent/scenarios.ts";
+import type { AgentWorld } from "./conformance/agent/service.ts";
 import type { Scenario, ScenarioContext, Scenarios } from "./conformance/agent/setup.ts";
+import { worldFactoryOf } from "./conformance/agent/worlds.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
@@ -75,6 +79,7 @@ function featuresOf(spec: AnyResourceAgentSpec<UnknownState>): (readonly [Scenar
     [DOUBLE_PRIMARY_SCENARIOS, promotion !== undefined],
     [READINESS_SCENARIOS, preflight !== undefined],
     [CHANGE_SCENARIOS, reload !== undefined],
+    [NODE_SCENARIOS, true],
   ];
 }
 
@@ -103,9 +108,14 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
   const load = async (): Promise<AnyResourceAgentSpec<UnknownState>> => (await loaded.reload?.())?.spec ?? spec;
+  const subject = { spec, original: spec, setup, params, state: undefined, lateOperations: new Map() };
+  let createWorld: (() => AgentWorld) | undefined;
   const context: ScenarioContext = {
-    enter: async ({ state, reloaded = false } = {}) =>
-      new AgentHarness({ spec: reloaded ? await load() : spec, original: spec, setup, params, state }),
+    async enter({ state, reloaded = false, world, params: values = params } = {}) {
+      createWorld ??= await worldFactoryOf(subject);
+      const fake = world ?? createWorld();
+      return new AgentHarness({ ...subject, spec: reloaded ? await load() : spec, params: values, state, fake });
+    },
     canReload: loaded.reload !== undefined,
     notifications: notifications(),
   };
@@ -120,7 +130,10 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     ],
     setup,
   );
-  const advice = [...(report.advice ?? []), ...adviceFor(spec)];
+  // Each new piece of advice belongs to an edition too, because a test may compare the whole report.
+  const isAdvised =
+    (setup.edition ?? 1) >= 3 && report.verdicts.some(({ rule, is }) => rule === "start-works" && is === "kept");
+  const advice = [...(report.advice ?? []), ...adviceFor(spec), ...(isAdvised ? await outageAdvice(context) : [])];
   return advice.length === 0 ? report : { ...report, advice };
 }
 

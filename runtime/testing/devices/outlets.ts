@@ -22,6 +22,9 @@ export class Outlets {
   faults: DeviceFaults = {};
   readonly #powers: Map<string, "on" | "off">;
   readonly #claimed = new Set<string>();
+  /** The commands that were accepted and not yet carried out, oldest first. */
+  readonly #pending: { readonly name: string; readonly want: "on" | "off"; readonly isDue: () => boolean }[] = [];
+  #delay = { ms: 0, nowMs: () => 0 };
 
   constructor(names: readonly string[]) {
     this.#powers = new Map(names.map((name) => [name, "on"]));
@@ -31,8 +34,18 @@ export class Outlets {
     return [...this.#powers.keys()];
   }
 
+  /** Makes each later switch take effect after this time. In a fake world, the clock is `world.nowMs`. */
+  delaySwitches(ms: number, nowMs: () => number = () => performance.now()): void {
+    this.#delay = { ms, nowMs };
+  }
+
   /** The actual power; undefined for an unknown outlet. */
   actualPower(name: string): "on" | "off" | undefined {
+    for (let [next] = this.#pending; next?.isDue() === true; [next] = this.#pending) {
+      this.#powers.set(next.name, next.want);
+      this.#pending.shift();
+    }
+
     return this.#powers.get(name);
   }
 
@@ -51,7 +64,9 @@ export class Outlets {
     }
     const { names } = this;
     const next = names[(names.indexOf(name) + 1) % names.length] ?? name;
-    this.#powers.set(this.faults.wrongOutlet === true ? next : name, want);
+    const { ms, nowMs } = this.#delay;
+    const dueMs = nowMs() + ms;
+    this.#pending.push({ name: this.faults.wrongOutlet === true ? next : name, want, isDue: () => nowMs() >= dueMs });
     return true;
   }
 

@@ -3,8 +3,9 @@
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import type { DollarContext } from "../../standard/zx/command.ts";
-import { formatCall } from "./capability-call.ts";
-import { recordEvidence } from "./evidence.ts";
+import { lackOf } from "../unscripted.ts";
+import { formatCall, hasReplyCode } from "./capability-call.ts";
+import { recordEvidence, recordLack } from "./evidence.ts";
 import { type PluginFunction, Violation } from "./finding.ts";
 import { CallRecorder, type RecorderOptions } from "./recorded-context.ts";
 import { CALL_RULES } from "./rules.ts";
@@ -99,7 +100,7 @@ export async function callPlugin<Context extends DollarContext>(
   let outcome: Outcome | undefined;
   const end = (ending: Outcome): void => {
     outcome ??= ending;
-    call.finish();
+    call.finish("error" in ending);
   };
   const begin = async (): Promise<unknown> => await invoke(call.context(world));
   call.clock.run(begin).then(
@@ -138,7 +139,12 @@ export async function callPlugin<Context extends DollarContext>(
 }
 
 function recordCall({ requests, signal }: CallRecorder, { aborted, isTimed, isTrial, secrets }: RecorderOptions): void {
-  if (aborted === true || requests.some(({ isFaulted }) => isFaulted)) recordEvidence();
+  const isDisturbed = aborted === true || requests.some(({ isFaulted }) => isFaulted);
+  if (isDisturbed) recordEvidence();
+
+  const last = requests.findLast((request) => lackOf(request.error) ?? (hasReplyCode(request) && request.reply));
+  recordLack(isDisturbed || isTrial === true ? undefined : lackOf(last?.error));
+
   if (signal.aborted && !isTimed) recordEvidence("obeys-the-signal");
   if (isTrial === true) return;
 

@@ -27,6 +27,9 @@ export interface CapabilityCall {
   isFaulted?: true;
 }
 
+/** What the plugin has asked for. */
+export type Request = Pick<CapabilityCall, "name" | "args">;
+
 const CHANNELS: Readonly<Record<string, Channel>> = {
   run: "command",
   spawn: "command",
@@ -39,7 +42,7 @@ const CHANNELS: Readonly<Record<string, Channel>> = {
   "unix.connect": "connection",
 };
 
-export function channelOf({ name }: CapabilityCall): Channel | undefined {
+export function channelOf({ name }: Request): Channel | undefined {
   return CHANNELS[name];
 }
 
@@ -49,7 +52,7 @@ export function hasReplyCode(request: CapabilityCall): boolean {
 }
 
 /** Reads a member of the options, which are the last argument of every capability. */
-export function optionOf({ args }: CapabilityCall, name: string): unknown {
+export function optionOf({ args }: Request, name: string): unknown {
   const options = args.findLast((arg) => typeof arg === "object" && arg !== null && !Array.isArray(arg));
   return Reflect.get(Object(options), name);
 }
@@ -71,13 +74,18 @@ export function methodOf(request: CapabilityCall): string {
 }
 
 /** `HOST:PORT`, or the path of a Unix socket. Undefined if the call opens no connection. */
-export function serverOf(request: CapabilityCall): string | undefined {
+export function serverOf(request: Request): string | undefined {
   const first = String(request.args[0]);
   if (request.name === "unix.connect") return first;
   if (request.name === "tcp.connect") return `${optionOf(request, "host")}:${optionOf(request, "port")}`;
   if (channelOf(request) !== "http" || !URL.canParse(first)) return undefined;
   const { hostname, port, protocol } = new URL(first);
   return String(optionOf(request, "socketPath") ?? `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`);
+}
+
+/** Loopback and Unix sockets. */
+export function isLoopback(server: string): boolean {
+  return /^(localhost:|127\.|\[?::1\]?:|\/)/.test(server);
 }
 
 /** Serializes the request, for comparison. */

@@ -12,9 +12,12 @@ const current = new AsyncLocalStorage<{ readonly evidence: Evidence; readonly ru
 export class Evidence {
   /** The rules whose fault or situation the plugin has met. */
   readonly rules = new Set<string>();
+  /** The fake that the latest call has asked for in vain. */
+  lack: string | undefined;
 
   /** Attributes to `rule` what is recorded during its scenario. */
   async collect(rule: string, scenario: () => Promise<void>): Promise<void> {
+    this.lack = undefined;
     await current.run({ evidence: this, rule }, scenario);
   }
 }
@@ -26,6 +29,11 @@ export class Evidence {
 export function recordEvidence(rule?: string): void {
   const running = current.getStore();
   running?.evidence.rules.add(rule ?? running.rule);
+}
+
+export function recordLack(lack: string | undefined): void {
+  const running = current.getStore();
+  if (running !== undefined) running.evidence.lack = lack;
 }
 
 function currentRule(): string {

@@ -47,6 +47,11 @@ export class Violation extends Error {
     this.seen = seen;
     this.origins = origins;
   }
+
+  withHint(hint: string): Violation {
+    const seen = `${this.seen.replace(/\.$/, "")}. ${hint}`;
+    return Object.assign(new Violation(this.rule, seen, ...this.origins), { since: this.since });
+  }
 }
 
 /** Ends a scenario that the fake world cannot model. The message is the reason, and says what to add. */

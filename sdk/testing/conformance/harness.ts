@@ -72,7 +72,7 @@ function checkError(name: string, work: PluginFunction, error: unknown): void {
 }
 
 /** Uses a separate context, so that the call's own deadline is not affected. */
-async function advanceTime(world: FakeWorld, ms: number): Promise<void> {
+export async function advanceTime(world: FakeWorld, ms: number): Promise<void> {
   await world
     .context({})
     .sleep(ms)

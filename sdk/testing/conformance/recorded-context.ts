@@ -79,6 +79,11 @@ export class CallRecorder {
   readonly #controller = new AbortController();
   readonly #resolved: ResolvedNames;
   #hasReturned = false;
+  /**
+   * An error or a deadline ends a function while its other branches still run, as in `Promise.all`. A node refuses
+   * their requests.
+   */
+  #wasCutShort = false;
   #afterSignal = 0;
   #sinceSleep = 0;
 
@@ -106,8 +111,11 @@ export class CallRecorder {
     this.#controller.abort(new Error(why));
   }
 
-  finish(): void {
+  finish(hasFailed: boolean): void {
+    if (this.#hasReturned) return;
+
     this.#hasReturned = true;
+    this.#wasCutShort = hasFailed || this.signal.aborted || this.requests.some(({ isFaulted }) => isFaulted);
   }
 
   context<Context extends DollarContext>(world: Context): Context {
@@ -130,7 +138,7 @@ export class CallRecorder {
   }
 
   async #perform(request: CapabilityCall, send: Send): Promise<unknown> {
-    if (this.#hasReturned)
+    if (this.#hasReturned && !this.#wasCutShort)
       this.#addViolation(
         "awaits-its-work",
         `\`${formatCall(request)}\` began after the function had returned`,

@@ -99,7 +99,7 @@ export async function runChecks(
   plugin: string,
   rules: Readonly<Record<string, KitRule>>,
   checks: readonly Check[],
-  { edition = 1 }: KitSetup,
+  { edition = 1, world }: KitSetup & { readonly world?: unknown },
   work?: PluginFunction,
 ): Promise<ConformanceReport> {
   const all: Readonly<Record<string, KitRule>> = { ...rules, ...CALL_RULES };
@@ -108,6 +108,19 @@ export async function runChecks(
   const unchecked = new Map<string, string>();
   const advice: string[] = [];
   const warnings: Finding[] = [];
+
+  /** Why no further scenario can run. */
+  let obstacle: string | undefined;
+
+  // A test with a world fails for a missing fake, because the plugin may as well have asked for the wrong thing.
+  const explain = (error: unknown): unknown => {
+    const { lack } = evidence;
+    if (lack === undefined || !(error instanceof Violation) || error.rule in CALL_RULES) return error;
+    if (world !== undefined) return error.withHint(`The fake world lacks ${lack}.`);
+
+    obstacle = `The plugin needs a fake. Give the setup a \`world\` with ${lack}.`;
+    return new NotChecked(obstacle);
+  };
 
   const sinceOf = (rule: string): number => all[rule]?.since ?? 1;
   const judge = (scenario: string, error: unknown): void => {
@@ -133,9 +146,9 @@ export async function runChecks(
   };
 
   for (const [rule, runCheck] of checks) {
-    const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((earlier) => broken.has(earlier));
+    const cause = [...FATAL_RULES, ...(PREREQUISITES[rule] ?? [])].find((earlier) => broken.has(earlier)) ?? obstacle;
     if (cause !== undefined) unchecked.set(rule, cause);
-    else await evidence.collect(rule, runCheck).catch((error: unknown) => judge(rule, error));
+    else await evidence.collect(rule, runCheck).catch((error: unknown) => judge(rule, explain(error)));
   }
 
   if (broken.has("is-well-defined")) unchecked.set("knows-its-members", "is-well-defined");

@@ -1,6 +1,6 @@
 // The conformance rules. Their ids are stable, because users search for them.
 
-import { SECOND_EDITION_RULES } from "./agent/rules.ts";
+import { NODE_RULES, SECOND_EDITION_RULES } from "./agent/rules.ts";
 import type { KitRule } from "./finding.ts";
 
 /** Rules for every call of every kind of plugin. */
@@ -55,7 +55,7 @@ export const AGENT_RULES = {
     faultless: true,
   },
   "monitor-answers": {
-    law: '`monitor` must return "running", "promoted", "stopped", { failed: "why" } or a well-formed report.',
+    law: '`monitor` must return "running", "promoted", "stopped", { failed: "why" }, { unknown: "why" } or a well-formed report.',
     why: "The cluster treats any other result as a failure.",
   },
   "stopped-at-first": {
@@ -94,7 +94,7 @@ export const AGENT_RULES = {
     faultless: true,
   },
   "sees-its-death": {
-    law: '`monitor` must not return "running" after the service was killed.',
+    law: '`monitor` must return "stopped" or fail after the service was killed.',
     why: "The cluster would never restart it.",
     unreached: "the service has no daemon, and the world has no `kill`",
   },
@@ -105,7 +105,7 @@ export const AGENT_RULES = {
   },
   "unseen-is-not-stopped": {
     law: '`monitor` must not return "stopped" when it could not check.',
-    why: 'The service is started on another node while it may run here. Throw an error, or return { failed: "why" }.',
+    why: 'The service is started on another node while it may run here. Return { unknown: "why" }, or throw an error.',
   },
   "tells-refusals": {
     law: "A function must fail when the machine refuses what it needs.",
@@ -267,6 +267,7 @@ export const AGENT_RULES = {
     faultless: true,
   },
   ...SECOND_EDITION_RULES,
+  ...NODE_RULES,
 } as const satisfies Readonly<Record<string, KitRule>>;
 
 const NO_ERROR_REPLIES =
@@ -375,6 +376,12 @@ export const DEVICE_RULES = {
     why: "Otherwise a wrong `pcmk_host_map` goes unnoticed: another machine is switched off, and the lost node counts as fenced.",
     since: 2,
     unreached: "`identity` is empty, and the kit has seen no UUID",
+  },
+  "waits-for-the-switch": {
+    law: '`power` must not return "off" while the device has only accepted the command.',
+    why: "A device switches with a delay, or fails to. Read the actual state, not the requested one.",
+    since: 3,
+    faultless: true,
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
   "can-be-cut-off": AGENT_RULES["can-be-cut-off"],

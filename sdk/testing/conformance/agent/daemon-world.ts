@@ -1,11 +1,14 @@
-// The fake world that follows from the declarations of `defineDaemon`: its files, and a server for its health check.
+// The fakes that follow from the declarations of `defineDaemon`: its files, and a server for its health check.
 
 import { addressesOf, fill, fillUrl } from "../../../daemon/declarations.ts";
 import type { AnyDaemonSpec } from "../../../daemon/spec.ts";
 import { systemFailure } from "../../fake-pipe.ts";
 import type { ScriptedServer } from "../../fake-sockets.ts";
 import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
+import { lackOf } from "../../unscripted.ts";
 import type { ParameterValues } from "../harness.ts";
+import { type Router, routed } from "../routing.ts";
+import type { AgentWorld } from "./service.ts";
 
 /** Undefined unless `defineDaemon` has made the agent. The key is the same in all copies of the SDK. */
 export function declarationsOf(agent: object): AnyDaemonSpec | undefined {
@@ -19,17 +22,25 @@ export function declaresSearch(agent: object, params: ParameterValues): boolean 
   return spec.copies(createFakeWorld().context(params)) !== undefined;
 }
 
-export function daemonWorld(agent: object, params: ParameterValues) {
-  const spec = declarationsOf(agent);
-  if (spec === undefined) return undefined;
-  const { health, configuration, data } = spec;
+/** Adds the declared files that the world lacks. */
+export function addDeclaredFiles(
+  { configuration, data }: AnyDaemonSpec,
+  params: ParameterValues,
+  given: AgentWorld,
+): void {
+  const { files } = "world" in given ? given.world : given;
   const ctx = createFakeWorld().context(params);
+  const isLacking = (path: string): boolean =>
+    ![...files.keys()].some((known) => `${known}/`.startsWith(path.replace(/\/?$/, "/")));
 
-  let status = 200;
-  const serve = () => {
-    if (world.daemon() === undefined) throw systemFailure("The connection was refused", "ECONNREFUSED");
-    return { status };
-  };
+  for (const path of fill(ctx, configuration).filter(isLacking)) files.set(path, "");
+  for (const path of fill(ctx, data).filter(isLacking)) files.set(`${path}/data`, "");
+}
+
+/** A world that has only the server of the health check. `serve` returns its HTTP status. */
+function healthWorld(spec: AnyDaemonSpec, params: ParameterValues, serve: () => { status: number }): FakeWorld {
+  const { health } = spec;
+  const ctx = createFakeWorld().context(params);
 
   const servers: Record<string, ScriptedServer> = {};
   if (typeof health === "object") {
@@ -42,17 +53,33 @@ export function daemonWorld(agent: object, params: ParameterValues) {
   }
 
   const url = typeof health === "string" ? fillUrl(ctx, health) : undefined;
-  const files = [...fill(ctx, configuration), ...fill(ctx, data).map((directory) => `${directory}/data`)];
-  const world: FakeWorld = createFakeWorld({
-    files: Object.fromEntries(files.map((path) => [path, ""])),
-    urls: url === undefined ? {} : { [url]: serve },
-    servers,
+  return createFakeWorld({ urls: url === undefined ? {} : { [url]: serve }, servers });
+}
+
+const ifUnscripted: Router = (_request, here, there) =>
+  here().catch((error: unknown) => (lackOf(error) === undefined ? Promise.reject(error) : there()));
+
+/** Adds all that follows from the declarations. What the given world fakes itself takes precedence. */
+export function withDeclaredFakes(spec: AnyDaemonSpec, params: ParameterValues, given: AgentWorld): AgentWorld {
+  const machine = "world" in given ? given.world : given;
+  addDeclaredFiles(spec, params, machine);
+
+  let status = 200;
+  const servers = healthWorld(spec, params, () => {
+    if (machine.daemon() === undefined) throw systemFailure("The connection was refused", "ECONNREFUSED");
+    return { status };
   });
-  return {
-    world,
-    state: (): "running" | "stopped" => (world.daemon() === undefined ? "stopped" : "running"),
-    busy(how: "login" | "connections") {
-      status = how === "login" ? 401 : 429;
-    },
+  const world: FakeWorld = {
+    ...machine,
+    context: (values, options) => routed(machine.context(values, options), servers.context({}, options), ifUnscripted),
   };
+
+  // The daemon does not show its role.
+  if (!("world" in given) && spec.promotion !== undefined) return world;
+
+  const state = () => (machine.daemon() === undefined ? "stopped" : "running");
+  const busy = (how: "login" | "connections"): void => {
+    status = how === "login" ? 401 : 429;
+  };
+  return { state, ...(typeof spec.health !== "function" && { busy }), ...("world" in given && given), world };
 }

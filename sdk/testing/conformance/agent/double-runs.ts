@@ -7,7 +7,7 @@ import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import { declaresSearch } from "./daemon-world.ts";
-import { formatState } from "./harness.ts";
+import { formatState, isUnknown } from "./harness.ts";
 import { healthChecks, monitorTimeoutMs } from "./health.ts";
 import { refusalsFor } from "./probes.ts";
 import {
@@ -69,7 +69,7 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
       recordEvidence();
 
       const seen = await agent.monitor();
-      if (typeof seen === "string")
+      if (typeof seen === "string" || isUnknown(seen))
         throw violation(`\`monitor\` returned ${formatState(seen)} ${when}`, agent.sourceOf("monitor"));
 
       await agent.expectSuccess(rule, "stop", ` ${when}`);

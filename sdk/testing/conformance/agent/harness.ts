@@ -2,44 +2,29 @@
 
 import { formatMonitorResult, parseMonitorResult } from "../../../monitor-result.ts";
 import type { AnyResourceAgentSpec, ResourceState, UnknownState } from "../../../resource-agent.ts";
-import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
+import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { recordEvidence } from "../evidence.ts";
 import { type PluginFunction, Violation } from "../finding.ts";
-import { type CallOptions, Harness, type KitContext, messageOf, type ParameterValues } from "../harness.ts";
+import {
+  advanceTime,
+  type CallOptions,
+  Harness,
+  type KitContext,
+  messageOf,
+  type ParameterValues,
+} from "../harness.ts";
 import type { KitSetup } from "../report.ts";
-import { daemonWorld } from "./daemon-world.ts";
-
-/** A fake world that exposes the actual state of the service, so that the kit need not trust `monitor`. */
-export interface TruthfulService {
-  readonly world: FakeWorld;
-  readonly state: () => "running" | "promoted" | "stopped";
-  /** Crashes the service, without calling `stop`. */
-  readonly kill?: () => void;
-  /**
-   * Makes the service hang: it ignores graceful requests until it is killed. A no-op for a resource that cannot hang,
-   * such as an address.
-   */
-  readonly hang?: () => void;
-  /**
-   * Makes the running service refuse the agent's login, or its connection, while it serves its clients. With it, the
-   * kit also delays and withholds its answers.
-   */
-  readonly busy?: (how: "login" | "connections") => void;
-  /**
-   * Makes the next graceful stop take this long by `world.nowMs()`, because the service saves its data. A no-op for a
-   * daemon, which the kit delays itself.
-   */
-  readonly save?: (durationMs: number) => void;
-}
+import { timeoutMsOf } from "../timeouts.ts";
+import type { AgentWorld, TruthfulService } from "./service.ts";
 
 /** The setup of the conformance kit for a resource agent. */
 export interface ResourceAgentSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /**
-   * Creates a fake world in which the service is installed and stopped. Called for each rule. The default has only what
-   * `defineDaemon` declares.
+   * Creates a fake world in which the service is installed and stopped. Called for each rule. The kit adds the files and
+   * the health check that `defineDaemon` declares, unless the world has them.
    */
   readonly world?: () => FakeWorld | TruthfulService;
   /**
@@ -47,6 +32,14 @@ export interface ResourceAgentSetup extends KitSetup {
    * only one instance.
    */
   readonly sibling?: Readonly<Record<string, unknown>> | false;
+  /**
+   * What differs on a second node, which shares only remote servers and `ctx.record` with the first. Default: only
+   * `ctx.node`. Give it if the agent identifies its machine by a parameter, a file, a program or a metadata service.
+   * False: the service does not belong to one node.
+   */
+  readonly secondNode?:
+    | { readonly parameters?: Readonly<Record<string, unknown>>; readonly world?: () => FakeWorld }
+    | false;
 }
 
 /** Agent functions whose only argument is the context. */
@@ -60,7 +53,22 @@ function functionOf(
   return verb === "reload" || verb === "preflight" ? spec[verb]?.bind(spec) : spec[verb];
 }
 
-export function formatState(state: ResourceState): string {
+/** The result of `monitor`, without its report. */
+export type Observation = ResourceState | UnknownState;
+
+export function isUnknown(state: Observation): state is UnknownState {
+  return typeof state === "object" && "unknown" in state;
+}
+
+/** A node repeats `monitor` after these, until it confirms them. */
+const CONFIRMED = ["start", "stop", "promote", "demote"] as const;
+type Confirmed = (typeof CONFIRMED)[number];
+const MAX_CONFIRMATIONS = 10;
+
+/** The timeout of an operation that declares none. */
+export const USUAL_TIMEOUT = "20s";
+
+export function formatState(state: Observation): string {
   return typeof state === "string" ? `"${state}"` : JSON.stringify(state);
 }
 
@@ -72,6 +80,9 @@ export interface AgentHarnessOptions {
   readonly params: ParameterValues;
   /** Initial content of `ctx.state`. */
   readonly state: Map<string, string> | undefined;
+  readonly fake: AgentWorld;
+  /** The operations that return before they take effect, each with its state. All scenarios of a report share it. */
+  readonly lateOperations: Map<Verb, Observation>;
 }
 
 export class AgentHarness {
@@ -80,9 +91,12 @@ export class AgentHarness {
   readonly truth: TruthfulService | undefined;
   readonly setup: ResourceAgentSetup;
   readonly #original: AnyResourceAgentSpec<UnknownState>;
+  readonly #lateOperations: Map<Verb, Observation>;
+  /** The latest operation, if it has succeeded and no state was asserted since. */
+  #unconfirmed: Confirmed | undefined;
 
-  constructor({ spec, original, setup, params, state }: AgentHarnessOptions) {
-    const fake = setup.world?.() ?? daemonWorld(spec, params) ?? createFakeWorld();
+  constructor({ spec, original, setup, params, state, fake, lateOperations }: AgentHarnessOptions) {
+    this.#lateOperations = lateOperations;
     this.spec = spec;
     this.setup = setup;
     this.#original = original;
@@ -98,7 +112,11 @@ export class AgentHarness {
   }
 
   async call(verb: Verb, options?: CallOptions): Promise<CallResult> {
-    return await this.harness.call(verb, this.sourceOf(verb), (ctx) => functionOf(this.spec, verb)?.(ctx), options);
+    const invoke = (ctx: KitContext) => functionOf(this.spec, verb)?.(ctx);
+    const result = await this.harness.call(verb, this.sourceOf(verb), invoke, options);
+    if ("error" in result.outcome) this.#unconfirmed = undefined;
+    else if (verb !== "monitor") await this.#follow(verb, options);
+    return result;
   }
 
   /** `when` ends the failure message. */
@@ -106,14 +124,50 @@ export class AgentHarness {
     await this.harness.expectSuccess(rule, when, verb, this.sourceOf(verb), (ctx) =>
       functionOf(this.spec, verb)?.(ctx),
     );
+    await this.#follow(verb);
+  }
+
+  /** Waits for the effect of an operation that is known to be late. */
+  async #follow(verb: Verb, { fault: _, ...options }: CallOptions = {}): Promise<void> {
+    const operation = CONFIRMED.find((name) => name === verb);
+    const wanted = this.#lateOperations.get(verb);
+    if (operation !== undefined && wanted !== undefined) await this.#confirm(operation, wanted, options);
+    this.#unconfirmed = wanted === undefined ? operation : undefined;
+  }
+
+  /** Repeats `monitor` within the operation's timeout. Returns whether it has confirmed the state. */
+  async #confirm(operation: Confirmed, wanted: Observation, options?: CallOptions): Promise<boolean> {
+    const pauseMs = timeoutMsOf(this.spec.timeouts?.[operation] ?? USUAL_TIMEOUT) / MAX_CONFIRMATIONS;
+    for (let round = 0; round < MAX_CONFIRMATIONS; round += 1) {
+      await advanceTime(this.harness.world, pauseMs);
+      if ((await this.monitor(options)) === wanted) return true;
+    }
+    return false;
+  }
+
+  /** Like `monitor`, but gives the latest operation the time that a node gives it. */
+  async #awaitState(wanted: Observation): Promise<Observation> {
+    const operation = this.#unconfirmed;
+    this.#unconfirmed = undefined;
+    const seen = await this.monitor();
+    if (seen === wanted || operation === undefined) return seen;
+
+    // A node waits neither for a change of role that has failed, nor for a start that has promoted.
+    const isFailure = typeof seen === "object" && "failed" in seen;
+    const isFinal =
+      operation === "start" ? seen === "promoted" || (isFailure && seen.final) : operation !== "stop" && isFailure;
+    if (isFinal || !(await this.#confirm(operation, wanted))) return seen;
+
+    this.#lateOperations.set(operation, wanted);
+    return wanted;
   }
 
   /** Returns the state from `monitor`, without its report. A rejection counts as failed. */
-  async monitor(options?: CallOptions): Promise<ResourceState> {
+  async monitor(options?: CallOptions): Promise<Observation> {
     return this.stateOf(await this.call("monitor", options));
   }
 
-  stateOf({ outcome }: CallResult): ResourceState {
+  stateOf({ outcome }: CallResult): Observation {
     if ("error" in outcome) return { failed: messageOf(outcome.error) };
 
     recordEvidence("monitor-answers");
@@ -121,7 +175,8 @@ export class AgentHarness {
     const read = parseMonitorResult(outcome.answer);
     if (read === undefined || ("reason" in read && read.reason.trim() === ""))
       throw new Violation("monitor-answers", message, this.spec.monitor);
-    if ("reason" in read) return { failed: read.reason };
+    if (read.state === "unknown") return { unknown: read.reason };
+    if (read.state === "failed") return { failed: read.reason, ...(read.final && { final: true }) };
     if (read.state !== "stopped" && read.problems.length > 0)
       throw new Violation("monitor-answers", `${message}: ${read.problems.join("; ")}`, this.spec.monitor);
     return read.state;
@@ -129,7 +184,7 @@ export class AgentHarness {
 
   /** Asserts both the result of `monitor` and the actual state. `when`: such as "after a second `start`". */
   async expectState(rule: string, wanted: "running" | "promoted" | "stopped", when: string): Promise<void> {
-    const seen = await this.monitor();
+    const seen = await this.#awaitState(wanted);
     if (seen !== wanted)
       throw this.harness.violation(rule, `\`monitor\` returned ${formatState(seen)} ${when}`, this.spec.monitor);
     const truth = this.truth?.state() ?? wanted;

@@ -15,12 +15,10 @@ import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import type { Fault, FaultInjector } from "../recorded-context.ts";
 import { timeoutMsOf } from "../timeouts.ts";
-import { type AgentHarness, formatState } from "./harness.ts";
+import { type AgentHarness, formatState, isUnknown, USUAL_TIMEOUT } from "./harness.ts";
 import { inEachRole, prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { engineGraceMs, failureOf, keyOf, needsService } from "./timeouts.ts";
 
-/** The timeout of an operation that declares none. */
-const USUAL_TIMEOUT = "20s";
 /** A slow service answers after this share of the monitor's timeout. */
 const SLOW_SHARE = 0.5;
 /** A save takes this share of the stop's timeout. The host kills a daemon at 80%. */
@@ -74,7 +72,7 @@ async function expectRole(
   for (let round = 0; round < MONITORS; round += 1) {
     const fault = delayOnce(how === "slow" ? checks : new Set(), timeoutMs * SLOW_SHARE);
     const seen = await agent.monitor({ timeoutMs, fault });
-    if (seen === role) continue;
+    if (seen === role || isUnknown(seen)) continue;
     const what = `\`monitor\` returned ${formatState(seen)} when the ${role} service ${BUSY[how]}`;
     throw violation(what, agent.spec.monitor);
   }
@@ -144,7 +142,8 @@ export const HEALTH_SCENARIOS = {
     }
 
     if ((await isRefused(context, "login")) || (await isRefused(context, "connections"))) recordEvidence();
-    else if (checks.size > 0) throw new NotChecked("The `busy` of this world changes no reply that `monitor` gets.");
+    else if (checks.size > 0)
+      throw new NotChecked("No `busy` of this world changes a reply that `monitor` gets. Return one that does.");
   },
 
   async "frozen-is-failed"(context) {

@@ -3,9 +3,11 @@
 import { AgentError, isAgentError } from "../../../errors.ts";
 import { argvOf, type CapabilityCall, channelOf, formatCall, programOf } from "../capability-call.ts";
 import { violation } from "../evidence.ts";
+import { Advice } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import { renamed } from "../names.ts";
 import { COMMAND_FAULT, type Fault } from "../recorded-context.ts";
+import { isUnknown } from "./harness.ts";
 import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 
 /** A program with such a message uses exit code 1 for all errors, as `docker inspect` does. */
@@ -75,6 +77,8 @@ export const PROBE_SCENARIOS = {
       const did =
         "error" in outcome ? `failed: ${messageOf(outcome.error)}` : `returned ${JSON.stringify(outcome.answer)}`;
       const seen = `on a node without ${missing.args[0]}, \`monitor\` ${did}`;
+      if (isUnknown(agent.stateOf({ call, outcome })))
+        throw new Advice(`The resource would be held: ${seen}. Return "stopped" where the service cannot run.`);
       throw violation(seen, missing.trace, agent.sourceOf("monitor"));
     }
   },

@@ -1,4 +1,4 @@
-// The rules that the second edition has added for resource agents.
+// The rules that later editions have added for resource agents.
 
 import type { KitRule } from "../finding.ts";
 
@@ -74,5 +74,22 @@ export const SECOND_EDITION_RULES = {
     why: "The service would keep its old value unnoticed. List in `reloadable` only what `reload` applies: any other change restarts the service.",
     since: 2,
     unreached: "no `reload` succeeded with a value that changes the command or a file",
+  },
+} as const satisfies Readonly<Record<string, KitRule>>;
+
+const ONE_NODE = "`start` uses no server that two nodes share, or the service does not belong to one node";
+
+export const NODE_RULES = {
+  "sees-where-it-runs": {
+    law: '`monitor` must not return "running" for a service that runs on another node.',
+    why: "The cluster probes every node, and would find the service active on all of them. Compare its holder with this node.",
+    since: 3,
+    unreached: ONE_NODE,
+  },
+  "stops-only-here": {
+    law: "`stop` must leave a service running that runs on another node.",
+    why: "The cluster also stops a resource where it has failed or may be active. That would take it from the node that serves it.",
+    since: 3,
+    unreached: ONE_NODE,
   },
 } as const satisfies Readonly<Record<string, KitRule>>;

@@ -4,10 +4,11 @@ import { formatCall } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked, Violation } from "../finding.ts";
 import { DEPLOYMENT_SCENARIOS } from "./deployment.ts";
-import { formatState } from "./harness.ts";
+import { formatState, isUnknown } from "./harness.ts";
 import { HEALTH_SCENARIOS } from "./health.ts";
 import { PROBE_SCENARIOS, refusalsFor } from "./probes.ts";
 import { REPLY_SCENARIOS } from "./replies.ts";
+import { isRemote } from "./servers.ts";
 import { faultedCalls, OPERATIONS, operationsOf, prepareFor, type Scenarios, WORKER_PID } from "./setup.ts";
 import { SIBLING_SCENARIOS } from "./siblings.ts";
 import { TIMEOUT_SCENARIOS } from "./timeouts.ts";
@@ -101,10 +102,17 @@ const CRASHES = {
     await agent.start();
     if (!agent.kill()) return;
     recordEvidence();
+
+    const { node } = agent.harness.world.context({});
     for (const when of ["after the service was killed", "when it was called again after that"]) {
-      const seen = await agent.monitor();
-      if (seen === "running" || seen === "promoted")
-        throw violation(`\`monitor\` returned "${seen}" ${when}`, agent.spec.monitor);
+      const result = await agent.call("monitor");
+      const seen = agent.stateOf(result);
+      // A remote server that fails may as well be cut off.
+      const isBlind = result.call.requests.some(
+        (request) => isRemote(request, node) && (request.reply === undefined || request.reply.code >= 500),
+      );
+      if (seen === "running" || seen === "promoted" || (isUnknown(seen) && !isBlind))
+        throw violation(`\`monitor\` returned ${formatState(seen)} ${when}`, agent.spec.monitor);
     }
     await agent.expectSuccess("sees-its-death", "stop", " after the service was killed");
     await agent.expectSuccess("sees-its-death", "start", " after the service was killed and stopped");

@@ -1,8 +1,9 @@
 // Shared types of the resource agent scenarios, and the preconditions of each operation.
 
 import type { Notification } from "../../../resource-agent.ts";
+import type { FakeWorld } from "../../fakes.ts";
 import type { CapabilityCall } from "../capability-call.ts";
-import { type CallOptions, withEachFault } from "../harness.ts";
+import { type CallOptions, type ParameterValues, withEachFault } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import type { AGENT_RULES } from "../rules.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
@@ -14,6 +15,9 @@ export interface ScenarioContext {
   readonly enter: (how?: {
     readonly state?: Map<string, string>;
     readonly reloaded?: boolean;
+    /** Replaces the world of the setup. */
+    readonly world?: FakeWorld;
+    readonly params?: ParameterValues;
   }) => Promise<AgentHarness>;
   readonly canReload: boolean;
   readonly notifications: readonly Notification[];

@@ -6,6 +6,7 @@ import {
   type CapabilityCall,
   channelOf,
   formatCall,
+  isLoopback,
   optionOf,
   programOf,
   serializeRequest,
@@ -26,7 +27,6 @@ const ENGINE_GRACE_SECONDS = 10;
 
 const NO_CONNECTION = /refused|ECONN|(not|n't|unable to|failed to) (be reached|connect)|unreachable/i;
 const NO_OBJECT = /no such|not found|unknown/i;
-const LOOPBACK = /^(localhost:|127\.|\[?::1\]?:|\/)/;
 const FORCE = /^-(9|0)$|^9$|^-*(SIG)?KILL$|^--signal=(9|(SIG)?KILL)$|force|immediate|^--retry/i;
 const KILLERS = /^(kill|pkill|killall)$/;
 const IGNORED: Fault = { reply: { code: 0, text: "" } };
@@ -106,7 +106,7 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
     if ((server === undefined && !isCommand) || request.error !== undefined) continue;
     if (argvOf(request).some((word) => FORCE.test(word))) continue;
 
-    const isLocal = hasDaemon && server !== undefined && LOOPBACK.test(server);
+    const isLocal = hasDaemon && server !== undefined && isLoopback(server);
     const takesMs = engineGraceMs(request);
     if (takesMs !== undefined) served.set(keyOf(request), { takesMs });
     else if (isCommand && KILLERS.test(programOf(request))) served.set(keyOf(request), IGNORED);

@@ -5,10 +5,11 @@ import type { FakeWorld } from "../../fakes.ts";
 import type { CallResult } from "../caller.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { Violation } from "../finding.ts";
-import { type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
+import { advanceTime, type CallOptions, Harness, messageOf, type ParameterValues } from "../harness.ts";
 import type { FaultInjector } from "../recorded-context.ts";
 import type { KitSetup } from "../report.ts";
 import type { DEVICE_RULES } from "../rules.ts";
+import { timeoutMsOf } from "../timeouts.ts";
 import { Conversation, type Injection } from "./conversation.ts";
 
 /** The setup of the conformance kit for a fence device. */
@@ -54,6 +55,12 @@ export type Scenarios = Readonly<Partial<Record<keyof typeof DEVICE_RULES, Scena
 
 /** A node polls until its deadline. */
 const MAXIMUM_READS = 20;
+/** How long the kit polls, besides the declared `switchTime`: the default timeout of a fence. */
+const POLL_MS = 60_000;
+
+function declaredMs(duration: string | undefined): number {
+  return Number.parseFloat(duration ?? "") > 0 ? timeoutMsOf(duration) : 0;
+}
 
 export class DeviceHarness {
   readonly spec: FenceDeviceSpec;
@@ -114,10 +121,18 @@ export class DeviceHarness {
 
   /** Reads the target until it has that state, and returns the last reading. */
   async pollPower(want: "on" | "off", options?: CallOptions, target = this.victim) {
+    const pauseMs = (POLL_MS + declaredMs(this.spec.traits?.switchTime)) / (MAXIMUM_READS - 1);
     for (let reads = 1; ; reads += 1) {
       const seen = await this.readPower(target, options);
+      if (seen.power === "off" && want === "off") await this.settle();
       if (seen.power === want || reads === MAXIMUM_READS) return seen;
+      await advanceTime(this.harness.world, pauseMs);
     }
+  }
+
+  /** A node relies on "off" only after the settle time. */
+  async settle(): Promise<void> {
+    await advanceTime(this.harness.world, declaredMs(this.spec.settleTime));
   }
 
   async callSetPower(target: string, want: "on" | "off", options?: CallOptions): Promise<CallResult> {

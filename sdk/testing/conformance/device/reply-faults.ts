@@ -157,7 +157,10 @@ async function checkUnsafeState(device: DeviceHarness, name: string): Promise<vo
 
   for (const when of ["before", "after"]) {
     if (when === "after") await device.callSetPower(victim, "off", { isTrial: true });
-    if ((await device.readPower(victim, { isTrial: true })).power === "off" && truth?.power(victim) === "on")
+    if ((await device.readPower(victim, { isTrial: true })).power !== "off") continue;
+
+    await device.settle();
+    if (truth?.power(victim) === "on")
       throw violation(`\`power\` returned "off" in the state "${name}", ${when} \`setPower\` off`, spec.power);
   }
 }

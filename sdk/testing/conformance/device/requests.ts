@@ -59,7 +59,7 @@ export const REQUEST_SCENARIOS = {
         : undefined;
     const timeoutMs = timeoutMsOf(device.spec.timeouts?.setPower);
     const { call } = await CALLS.setPower(device, { fault, timeoutMs, isTrial: true });
-    if ((await device.actualPower(device.victim)) === "off") return;
+    if (await device.reaches("off")) return;
     const known = [...usual, ...(await CALLS.power(enter())).call.requests].map(serializeRequest);
     const fallback = call.requests.find(
       (request, at) =>

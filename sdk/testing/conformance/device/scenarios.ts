@@ -11,6 +11,7 @@ import { type KitContext, messageOf, withEachFault } from "../harness.ts";
 import type { Fault } from "../recorded-context.ts";
 import type { Check } from "../report.ts";
 import { checkVariation, type LifeCycle } from "../variations.ts";
+import { DELAY_SCENARIOS } from "./delay.ts";
 import type { DeviceFactory, Scenarios } from "./harness.ts";
 import { IDENTITY_SCENARIOS } from "./identity.ts";
 import { GARBAGE_REPLIES } from "./invented-replies.ts";
@@ -226,5 +227,5 @@ export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check
     ([rule, prove]): Check => [rule, REPLY_RULES.includes(rule) ? () => withoutEvidence(prove) : prove],
   );
   const second = checksOf({ ...REPLY_FAULT_SCENARIOS, ...OUTLET_SCENARIOS, ...(spec.identity && IDENTITY_SCENARIOS) });
-  return [...first, ...second.map((check) => sinceEdition(2, check))];
+  return [...first, ...second.map((check) => sinceEdition(2, check)), ...checksOf(DELAY_SCENARIOS)];
 }

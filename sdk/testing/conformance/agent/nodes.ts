@@ -1,0 +1,128 @@
+// Scenarios on two nodes, for a service that a shared server assigns to one of them, such as a floating IP.
+//
+// To a correct agent, the two nodes may look like one machine: both have the same parameters, files and programs. So a
+// finding is a violation only with a proof that the agent could tell them apart.
+
+import { type CapabilityCall, channelOf, isLoopback, serializeRequest, serverOf } from "../capability-call.ts";
+import { recordEvidence, violation } from "../evidence.ts";
+import { NotChecked, Violation } from "../finding.ts";
+import { mentions, renamed } from "../names.ts";
+import { type AgentHarness, formatState, type Verb } from "./harness.ts";
+import { type NodePair, nodeOf, pairsOf } from "./second-node.ts";
+import type { ScenarioContext, Scenarios } from "./setup.ts";
+
+/** Parameters that may name the machine, and differ between nodes. */
+const MACHINE = /server|instance|node|host|machine|vm|droplet|target|holder|owner|interface|nic|eni|port/i;
+/** Requests that leave nothing on the machine by which its service could count as running. */
+const LEAVES_NOTHING = /^(sleep|state\.|record\.|cluster\.|attributes\.get|fs\.(read|stat|list))/;
+
+const DESCRIBE_NODE =
+  "If the agent identifies its machine otherwise than by `ctx.node`, describe the other machine as `secondNode` in the setup. If the service does not belong to one node, set `secondNode: false`.";
+const NAME_SERVER =
+  "The kit cannot tell whether a server on loopback is shared. If it is, give it a name such as api.example.net. Otherwise set `secondNode: false`.";
+
+/** Starts the service, and resolves with the requests of that and of the next monitor; undefined if it fails. */
+async function traceStart(agent: AgentHarness) {
+  const start = await agent.call("start", { isTrial: true });
+  const monitor = await agent.call("monitor", { isTrial: true });
+  if (agent.stateOf(monitor) !== "running") return undefined;
+  return { start: start.call.requests, monitor: monitor.call.requests };
+}
+
+function wordsOf(text: string): string[] {
+  return text.match(/\w[\w.:-]*/g) ?? [];
+}
+
+/** Whether a value that is the same on both nodes, from a parameter or from the machine, may identify the machine. */
+function mayShareIdentity({ second, isShared }: NodePair, requests: readonly CapabilityCall[]): boolean {
+  const shared = requests.filter(isShared);
+  const params = Object.entries(second.harness.params);
+  const isSent = (value: unknown): boolean => shared.some((request) => mentions(request, String(value)));
+  if (params.some(([name, value]) => MACHINE.test(name) && !URL.canParse(String(value)) && isSent(value))) return true;
+
+  const exchanged = shared.flatMap((request) => wordsOf(`${serializeRequest(request)} ${request.reply?.text}`));
+  const given = params.flatMap(([, value]) => wordsOf(String(value)));
+  return requests
+    .filter((request) => !isShared(request) && !request.name.startsWith("state."))
+    .flatMap((request) =>
+      wordsOf(request.reply?.text ?? (channelOf(request) ? "" : (JSON.stringify(request.result) ?? ""))),
+    )
+    .some((word) => exchanged.includes(word) && !given.includes(word));
+}
+
+/** What to add to the setup; undefined if the agent provably could tell the nodes apart. */
+async function doubtOf(pair: NodePair): Promise<string | undefined> {
+  const { first, second, isShared } = pair;
+  const trace = await traceStart(second);
+  if (trace === undefined) return `The service does not start on ${nodeOf(second)}. ${DESCRIBE_NODE}`;
+
+  // The world itself says that these requests do not start the service on the first node.
+  const isOnlyRemote = trace.start.every((request) => isShared(request) || LEAVES_NOTHING.test(request.name));
+  if (isOnlyRemote && first.truth?.state() === "stopped") return undefined;
+
+  if (trace.start.some((request) => isShared(request) && isLoopback(serverOf(request) ?? ""))) return NAME_SERVER;
+  if (first.setup.secondNode !== undefined) return undefined;
+
+  // The agent has sent the name of its node, and the server reports that name.
+  const node = nodeOf(second);
+  const isSent = trace.start.some((request) => isShared(request) && mentions(request, node));
+  const isReported = trace.monitor.some(
+    (request) => isShared(request) && renamed(request.reply?.text ?? "", node, "") !== (request.reply?.text ?? ""),
+  );
+  return isSent && isReported && !mayShareIdentity(pair, [...trace.start, ...trace.monitor])
+    ? undefined
+    : DESCRIBE_NODE;
+}
+
+/** Resolves with what `verb` did wrong, if anything. */
+type Trial = (pair: NodePair) => Promise<string | undefined>;
+
+async function check(context: ScenarioContext, verb: Verb, trial: Trial): Promise<void> {
+  const enterPair = await pairsOf(context);
+  if (enterPair === undefined) return;
+
+  const pair = await enterPair();
+  await pair.first.start();
+  const seen = await trial(pair);
+  if (seen === undefined) return recordEvidence();
+
+  const doubt = await doubtOf(await enterPair());
+  if (doubt === undefined) throw violation(seen, pair.first.sourceOf(verb));
+  throw new NotChecked(`This may be a mistake: ${seen}. ${doubt}`);
+}
+
+/** A fake server may know only one node. */
+async function onSecondNode({ second }: NodePair, work: () => Promise<void>): Promise<void> {
+  await work().catch((error: unknown) => {
+    if (!(error instanceof Violation)) throw error;
+    const node = nodeOf(second);
+    throw new NotChecked(
+      `On a second node, ${error.seen.replace(/\.$/, "")}. Let the fake servers know ${node}, or describe that node as \`secondNode\` in the setup.`,
+    );
+  });
+}
+
+export const NODE_SCENARIOS: Scenarios = {
+  "sees-where-it-runs": (context) =>
+    check(context, "monitor", async (pair) => {
+      const { first, second } = pair;
+      const probe = await second.monitor({ isTrial: true });
+      if (probe === "running" || probe === "promoted")
+        return `\`monitor\` returned "${probe}" on ${nodeOf(second)} when the service ran only on ${nodeOf(first)}`;
+
+      await first.expectSuccess("stop-leaves-nothing", "stop");
+      await onSecondNode(pair, () => second.start());
+      const state = await first.monitor();
+      if (state === "stopped") return undefined;
+      return `\`monitor\` returned ${formatState(state)} on ${nodeOf(first)} when the service had moved to ${nodeOf(second)}`;
+    }),
+
+  "stops-only-here": (context) =>
+    check(context, "stop", async (pair) => {
+      const { first, second } = pair;
+      await onSecondNode(pair, () => second.expectSuccess("stop-again", "stop"));
+
+      if ((await first.monitor()) === "running" && first.truth?.state() !== "stopped") return undefined;
+      return `\`stop\` on ${nodeOf(second)} ended the service on ${nodeOf(first)}`;
+    }),
+};
