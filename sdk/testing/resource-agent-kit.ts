@@ -12,7 +12,7 @@ import {
   RELOAD_SCENARIOS,
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
-import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { AgentHarness, type Observation, type ResourceAgentSetup, type Verb } from "./conformance/agent/harness.ts";
 import { NODE_SCENARIOS } from "./conformance/agent/nodes.ts";
 import { OUTAGE_SCENARIOS } from "./conformance/agent/outages.ts";
 import { READINESS_SCENARIOS } from "./conformance/agent/preflight.ts";
@@ -31,7 +31,7 @@ import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, runChecks } from "./conformance/report.ts";
+import { type ConformanceReport, findingsIn, runChecks } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
@@ -101,6 +101,10 @@ function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec<UnknownState>): s
   ];
 }
 
+function adviceOnLateness(verb: Verb): string {
+  return `\`${verb}\` returned before it took effect. The cluster then repeats \`monitor\`, but reports a later error only as a timeout. Wait in \`${verb}\`, with \`pollUntil\`.`;
+}
+
 /** Runs the conformance scenarios of a resource agent and returns the report. */
 export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): Promise<ConformanceReport> {
   const loaded = await loadAsNode(agent, agent.spec.monitor);
@@ -108,7 +112,8 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
   const load = async (): Promise<AnyResourceAgentSpec<UnknownState>> => (await loaded.reload?.())?.spec ?? spec;
-  const subject = { spec, original: spec, setup, params, state: undefined, lateOperations: new Map() };
+  const lateOperations = new Map<Verb, Observation>();
+  const subject = { spec, original: spec, setup, params, state: undefined, lateOperations };
   let createWorld: (() => AgentWorld) | undefined;
   const context: ScenarioContext = {
     async enter({ state, reloaded = false, world, params: values = params } = {}) {
@@ -130,10 +135,11 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     ],
     setup,
   );
-  // Each new piece of advice belongs to an edition too, because a test may compare the whole report.
-  const isAdvised =
-    (setup.edition ?? 1) >= 3 && report.verdicts.some(({ rule, is }) => rule === "start-works" && is === "kept");
-  const advice = [...(report.advice ?? []), ...adviceFor(spec), ...(isAdvised ? await outageAdvice(context) : [])];
+
+  const advice = [...(report.advice ?? []), ...adviceFor(spec)];
+  // Advice has editions too, because a test may compare the whole report.
+  if ((setup.edition ?? 1) >= 3 && findingsIn(report).length === 0)
+    advice.push(...[...lateOperations.keys()].map(adviceOnLateness), ...(await outageAdvice(context)));
   return advice.length === 0 ? report : { ...report, advice };
 }
 

@@ -14,7 +14,7 @@ const { spec } = container;
 const LISTS = { command: [], environment: [], ports: [], volumes: [], options: [], healthCommand: [] };
 
 testResourceAgent(container, {
-  edition: 2,
+  edition: 3,
   parameters: { image: "localhost/shop:1", secretEnvironment: "API=s3cr3t-value", healthCommand: ["true"] },
   world: () => new FakePodman(),
 });

@@ -187,7 +187,7 @@ function testRequests(): void {
 
 inNamespaces("the ec2 driver", {}, () => {
   testFenceDevice(ec2, {
-    edition: 2,
+    edition: 3,
     parameters: { ...PLACE, ...EC2_ROLE },
     world() {
       const { mock, origins } = setUp();

@@ -19,7 +19,7 @@ const PARAMETERS = {
   program: "mariadbd",
 };
 
-testResourceAgent(mariadb, { edition: 2, world: mariadbService });
+testResourceAgent(mariadb, { edition: 3, world: mariadbService });
 
 function worldWith(
   commands: Readonly<Record<string, ScriptedRun>>,

@@ -11,7 +11,7 @@ import { showProcess } from "./process-fake.ts";
 const { spec } = virtualMachine;
 
 testResourceAgent(virtualMachine, {
-  edition: 2,
+  edition: 3,
   parameters: { name: "guest", definition: "/srv/guest.xml" },
   sibling: { name: "other", definition: "/srv/other.xml" },
   world: () => new FakeLibvirt(),

@@ -39,9 +39,7 @@ export interface RecorderOptions {
   readonly fault?: FaultInjector | undefined;
   /** Virtual time until the deadline. */
   readonly limitMs: number;
-  /**
-   * `ctx.sleep` waits for the call's clock, so concurrent waits overlap as in a cluster. Otherwise it returns at once.
-   */
+  /** The limit is the scenario's, and not that of the fake world. */
   readonly isTimed: boolean;
   /** Advances the fake world's clock. */
   readonly advanceTime: (ms: number) => Promise<void>;
@@ -186,7 +184,8 @@ export class CallRecorder {
     this.signal.throwIfAborted();
 
     const forward = async (args: readonly unknown[]): Promise<unknown> => {
-      if (request.name === "sleep" && this.#options.isTimed) return await wait(Number(args[0]));
+      // On the call's clock, concurrent waits overlap as in a cluster.
+      if (request.name === "sleep") return await wait(Number(args[0]));
       return request.name.startsWith("state.")
         ? accessState(this.#options.state, request.name, request.args)
         : await send(args);

@@ -69,7 +69,7 @@ export const AGENT_RULES = {
     faultless: true,
   },
   "start-works": {
-    law: "When `start` returns, the service must work.",
+    law: "After `start`, the service must work.",
     why: "Whatever depends on it is started next.",
     faultless: true,
   },
@@ -79,7 +79,7 @@ export const AGENT_RULES = {
     faultless: true,
   },
   "stop-leaves-nothing": {
-    law: "When `stop` returns, nothing of the service must be left.",
+    law: "After `stop`, nothing of the service must be left.",
     why: "The service is started on another node next. Two running copies destroy data.",
     faultless: true,
   },

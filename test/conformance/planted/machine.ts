@@ -4,21 +4,14 @@
 
 import { createFakeWorld, type ScriptedFetch, type TruthfulService, type TruthfulWorld } from "systole/sdk/testing";
 
-/**
- * `serverctl VERB [NAME] [...]`: status ends with 0 (running), 3 (stopped) or 4 (starting); stop of what is stopped is
- * an error.
- */
-export function machine({ startsAfter = 0 }: { readonly startsAfter?: number } = {}): TruthfulService {
+/** `serverctl VERB [NAME] [...]`: status ends with 0 (running) or 3 (stopped); stop of what is stopped is an error. */
+export function machine(): TruthfulService {
   let state: "running" | "promoted" | "stopped" = "stopped";
-  let asked = 0;
   const serverctl = ([verb]: readonly string[]) => {
-    asked += 1;
-    if (verb === "status" && state !== "stopped" && asked <= startsAfter) return { code: 4, stdout: "starting\n" };
     if (verb === "status") return { code: state === "stopped" ? 3 : 0, stdout: `${state}\n` };
     if (verb === "stop" && state === "stopped") return { code: 1, stderr: "server is not running" };
     if (verb === "start" && state !== "stopped") return { code: 1, stderr: "server is running" };
     if (verb === "promote" && state === "stopped") return { code: 1, stderr: "server is not running" };
-    if (verb === "start") asked = 0;
     if (verb === "stop") state = "stopped";
     else state = verb === "promote" ? "promoted" : "running";
     return {};

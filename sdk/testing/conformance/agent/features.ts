@@ -1,7 +1,7 @@
 // Scenarios for changed parameters and for optional agent features: reload, notify and migration.
 
 import { Value } from "typebox/value";
-import { type CapabilityCall, channelOf, formatCall, serializeRequest } from "../capability-call.ts";
+import { type CapabilityCall, channelOf, formatCall, serializeReplies, serializeRequest } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
 import type { CallOptions, ParameterValues } from "../harness.ts";
@@ -29,7 +29,7 @@ async function requestsOf(
   params: ParameterValues,
   placeholders: ParameterValues = {},
 ): Promise<readonly CapabilityCall[]> {
-  return (await agent.call(verb, { params, placeholders })).call.requests;
+  return (await agent.call(verb, { params, placeholders, isTrial: true })).call.requests;
 }
 
 export const PARAMETER_SCENARIOS: Scenarios = {
@@ -48,8 +48,9 @@ export const PARAMETER_SCENARIOS: Scenarios = {
         if (textOf(requests).includes(now)) recordEvidence();
         const stale = requests.find(isStale);
         if (stale === undefined || !usual.includes(old) || textOf(requests).includes(now)) continue;
-        // The text may come from another parameter or be hard-coded. A fresh process then uses it too.
-        if (JSON.stringify(others).includes(old)) continue;
+        // The text may come from another parameter or a reply, or be hard-coded. A fresh process then uses it too.
+        if (`${JSON.stringify(others)}${serializeReplies(requests.slice(0, requests.indexOf(stale)))}`.includes(old))
+          continue;
         if (
           canReload &&
           (await requestsOf(await enter({ reloaded: true }), verb, others, { [name]: [now, old] })).some(isStale)

@@ -31,7 +31,13 @@ function commandedOff(on: unknown, off: unknown): unknown {
 /** The command goes to a twin of the device, so the device itself stays on however long the driver waits. */
 async function expectNoMemory(enter: DeviceFactory): Promise<void> {
   const device = enter();
-  await device.callSetPower(device.victim, "off", { world: enter().harness.world, isTrial: true });
+  const reads = (await enter().callPower(device.victim)).call.requests.map(serializeRequest);
+  const { call } = await device.callSetPower(device.victim, "off", { world: enter().harness.world, isTrial: true });
+
+  // A `setPower` that has read "off" itself may hand that reading to the next `power`.
+  const last = call.requests.findLast(({ name }) => !name.startsWith("state."));
+  if (last !== undefined && reads.includes(serializeRequest(last))) await device.readPower();
+
   if ((await device.pollPower("off", { isTrial: true })).power !== "off") return;
 
   throw violation(

@@ -161,6 +161,13 @@ export class DeviceHarness {
         `after \`setPower\` ${want}${when}, \`power\` ${seen.message}`,
         this.spec.setPower,
       );
+
+    // A machine that is starting may already read as on.
+    if (want === "on" && this.truth?.power(this.victim) === "off") {
+      await advanceTime(this.harness.world, POLL_MS);
+      await this.readPower();
+    }
+
     if (this.truth !== undefined) recordEvidence("off-is-true");
     if (this.truth !== undefined && this.truth.power(this.victim) !== want)
       throw new Violation(

@@ -1,0 +1,15 @@
+// A sink that logs in, and retries.
+
+import { defineAlertSink, Type } from "systole/sdk";
+import { ACCOUNT, request } from "./client.ts";
+
+export default defineAlertSink({
+  name: "logs-in-and-retries",
+  summary: "A correct sink",
+  strict: true,
+  parameters: Type.Object(ACCOUNT),
+  permissions: { net: ["{api}/login", "{api}/messages"] },
+  async deliver({ text }, ctx) {
+    await request(ctx, "messages", { text });
+  },
+});

@@ -1,0 +1,145 @@
+// Agents behind an API: where their service runs, and what they answer when they cannot tell.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AgentError, type Context, defineResourceAgent, Type } from "systole/sdk";
+import {
+  type ConformanceReport,
+  conformResourceAgent,
+  createFakeWorld,
+  findingsIn,
+  type ResourceAgentSetup,
+} from "systole/sdk/testing";
+
+const REMOTE = "https://api.example.net";
+const LOOPBACK = "http://127.0.0.1:8900";
+const permissions = { net: ["{api}/ip"], read: ["/etc/machine-id"], run: ["ip"] } as const;
+type Ctx = Context<{ api: string; server: string }, typeof permissions>;
+
+const IDENTITIES = {
+  node: async ({ node }: Ctx) => node,
+  parameter: async ({ params }: Ctx) => params.server,
+  file: async ({ fs }: Ctx) => (await fs.readText("/etc/machine-id")) ?? "",
+};
+
+interface Case {
+  readonly mistake?: "runs anywhere" | "stops anywhere" | "never tells" | "hides its death" | "throws";
+  readonly identity?: keyof typeof IDENTITIES;
+  readonly api?: string;
+  readonly hasState?: boolean;
+  /** `start` also runs a program. */
+  readonly isPartlyLocal?: boolean;
+  readonly setup?: ResourceAgentSetup;
+}
+
+async function exchange(ctx: Ctx, holder?: string | null): Promise<unknown> {
+  const options = holder === undefined ? {} : { method: "PUT", body: JSON.stringify({ holder, by: ctx.node }) };
+  const { status, text } = await ctx.fetch(`${ctx.params.api}/ip`, options);
+  if (status !== 200) throw new AgentError("generic", `The API answered ${status}.`);
+  return JSON.parse(text).holder;
+}
+
+function conform({ mistake, identity = "node", api = REMOTE, hasState = true, isPartlyLocal, setup }: Case) {
+  const idOf = IDENTITIES[identity];
+  const isMine = async (ctx: Ctx, isAnyMine: boolean): Promise<boolean> => {
+    const [id, holder] = [await idOf(ctx), await exchange(ctx)];
+    return isAnyMine ? typeof holder === "string" : holder === id;
+  };
+
+  const agent = defineResourceAgent({
+    name: "case",
+    summary: "A floating IP",
+    parameters: Type.Object({ api: Type.String(), server: Type.String({ default: "id-1" }) }),
+    permissions,
+    async monitor(ctx) {
+      try {
+        if (await isMine(ctx, mistake === "runs anywhere"))
+          return mistake === "never tells" ? { unknown: "Who knows." } : "running";
+        return mistake === "hides its death" && (await ctx.state.get("started"))
+          ? { unknown: "It is gone." }
+          : "stopped";
+      } catch (error) {
+        if (mistake === "throws") throw error;
+        return { unknown: String(error) };
+      }
+    },
+    async start(ctx) {
+      await exchange(ctx, await idOf(ctx));
+      if (isPartlyLocal) await ctx.run("ip");
+      if (mistake === "hides its death") await ctx.state.set("started", "yes");
+    },
+    async stop(ctx) {
+      if (await isMine(ctx, mistake === "stops anywhere")) await exchange(ctx, null);
+      await ctx.state.remove("started");
+    },
+  });
+
+  function cloud() {
+    let text = '{"holder":null}';
+    const serve = ({ body }: { body: string }) => {
+      text = body || text;
+      return { text };
+    };
+    const world = createFakeWorld({
+      node: "n1",
+      origins: { [api]: serve },
+      files: { "/etc/machine-id": "id-1" },
+      commands: { ip: () => ({}) },
+    });
+    const state = () => (JSON.parse(text).holder === (identity === "node" ? "n1" : "id-1") ? "running" : "stopped");
+    return hasState ? { world, state, kill: () => void serve({ body: '{"holder":null}' }) } : world;
+  }
+  return conformResourceAgent(agent, { edition: 3, parameters: { api }, sibling: false, world: cloud, ...setup });
+}
+
+function brokenIn(report: ConformanceReport): string[] {
+  return findingsIn(report).map(({ rule }) => rule);
+}
+
+const PARAMETER = { secondNode: { parameters: { server: "id-2" } } };
+const FILE = { secondNode: { world: () => createFakeWorld({ files: { "/etc/machine-id": "id-2" } }) } };
+
+/** Each with the verdicts of `sees-where-it-runs` and `stops-only-here`. */
+const CASES: readonly (readonly [Case, string])[] = [
+  [{}, "kept kept"],
+  [{ api: LOOPBACK }, "kept kept"],
+  [{ mistake: "runs anywhere" }, "broken kept"],
+  [{ mistake: "stops anywhere" }, "kept broken"],
+  [{ mistake: "stops anywhere", hasState: false }, "kept broken"],
+  [{ mistake: "stops anywhere", isPartlyLocal: true }, "kept broken"],
+  [{ mistake: "stops anywhere", api: LOOPBACK }, "kept broken"],
+  [{ mistake: "stops anywhere", api: LOOPBACK, hasState: false }, "kept unchecked"],
+  [{ mistake: "stops anywhere", api: LOOPBACK, isPartlyLocal: true }, "kept unchecked"],
+  [{ mistake: "stops anywhere", api: "http://169.254.169.254" }, "unchecked unchecked"],
+  [{ mistake: "stops anywhere", setup: { secondNode: false } }, "unchecked unchecked"],
+  [{ identity: "parameter" }, "unchecked unchecked"],
+  [{ identity: "file" }, "unchecked unchecked"],
+  [{ identity: "parameter", setup: PARAMETER }, "kept kept"],
+  [{ identity: "file", setup: FILE }, "kept kept"],
+  [{ identity: "file", setup: FILE, mistake: "runs anywhere", hasState: false }, "broken kept"],
+];
+
+for (const [variant, expected] of CASES)
+  test(`two nodes with ${JSON.stringify(variant)}: ${expected}`, async () => {
+    const report = await conform(variant);
+    const verdicts = report.verdicts.filter(({ rule }) => ["sees-where-it-runs", "stops-only-here"].includes(rule));
+    assert.equal(verdicts.map(({ is }) => is).join(" "), expected);
+    assert.equal(brokenIn(report).length, expected.includes("broken") ? 1 : 0, JSON.stringify(findingsIn(report)));
+  });
+
+test("edition 2 only warns of a mistake on two nodes", async () => {
+  const report = await conform({ mistake: "runs anywhere", setup: { edition: 2 } });
+  assert.deepEqual([brokenIn(report), report.warnings?.map(({ rule }) => rule)], [[], ["sees-where-it-runs"]]);
+});
+
+test("a monitor must tell the state where nothing hinders it", async () => {
+  assert.deepEqual(brokenIn(await conform({ mistake: "never tells" })), ["start-works"]);
+  assert.deepEqual(brokenIn(await conform({ mistake: "hides its death" })), ["sees-its-death"]);
+});
+
+test("a monitor that fails in an outage of its API gets advice", async () => {
+  const report = await conform({ mistake: "throws" });
+  assert.deepEqual(brokenIn(report), []);
+  assert.match(`${report.advice}`, /503.*\{ unknown/);
+  assert.doesNotMatch(`${(await conform({})).advice}`, /unknown/);
+});
