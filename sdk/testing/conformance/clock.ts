@@ -15,6 +15,8 @@ interface NodeTimer {
 interface Timer {
   readonly dueMs: number;
   readonly fires: (() => void) | NodeTimer;
+  /** Most likely the pause before a retry, so it waits only briefly for the thread pool. */
+  readonly isPause?: boolean;
 }
 
 function isNodeTimer(value: object): value is NodeTimer {
@@ -80,9 +82,9 @@ export class CallClock {
     restoreClocks();
   }
 
-  wait(ms: number): Promise<void> {
+  wait(ms: number, isPause = false): Promise<void> {
     return new Promise(
-      (fires) => void this.#timers.push({ dueMs: this.elapsedMs + Math.max(0, Math.ceil(ms)), fires }),
+      (fires) => void this.#timers.push({ dueMs: this.elapsedMs + Math.max(0, Math.ceil(ms)), fires, isPause }),
     );
   }
 
@@ -104,8 +106,8 @@ export class CallClock {
   requiredIdleMs(): number | undefined {
     const next = this.#next();
     if (next === undefined) return undefined;
-    if (this.#usesThreadPool) return MAX_REAL_WAIT_MS;
-    if (typeof next.fires === "function") return 0;
+    if (this.#usesThreadPool && next.isPause !== true) return MAX_REAL_WAIT_MS;
+    if (!this.#usesThreadPool && typeof next.fires === "function") return 0;
     return Math.min((next.dueMs - this.elapsedMs) * REAL_SHARE, MAX_REAL_WAIT_MS);
   }
 

@@ -1,6 +1,7 @@
 // Records every capability call of one plugin call, and injects faults into them. It also detects what the result
 // cannot show: undeclared permissions, leaked secrets and unawaited work.
 
+import { setMaxListeners } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../../errors.ts";
 import { addressesIn, ResolvedNames } from "../../grants/names.ts";
@@ -87,6 +88,8 @@ export class CallRecorder {
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    // Each pending capability call listens.
+    setMaxListeners(0, this.signal);
     this.#resolved = resolvedByPlugin.get(options.permissions) ?? new ResolvedNames();
     resolvedByPlugin.set(options.permissions, this.#resolved);
     this.clock = new CallClock(options.limitMs, options.advanceTime);
@@ -185,7 +188,7 @@ export class CallRecorder {
 
     const forward = async (args: readonly unknown[]): Promise<unknown> => {
       // On the call's clock, concurrent waits overlap as in a cluster.
-      if (request.name === "sleep") return await wait(Number(args[0]));
+      if (request.name === "sleep") return await this.clock.wait(Number(args[0]), !this.#options.isTimed);
       return request.name.startsWith("state.")
         ? accessState(this.#options.state, request.name, request.args)
         : await send(args);
