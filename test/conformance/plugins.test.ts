@@ -212,22 +212,24 @@ testFenceDevice(redfish, {
 });
 
 /** A world with one mock. A target is the name of an outlet, or ends with it after a slash. */
-function worldOf(origin: string, { outlets, respond }: { outlets: Outlets; respond: ScriptedOrigin }) {
+function worldOf(origin: string, { outlets, respond }: { outlets: Outlets; respond: ScriptedOrigin }, delayMs = 0) {
   const power = (target: string) => outlets.actualPower(target.replace(/.*\//, "")) ?? "on";
-  return { world: createFakeWorld({ origins: { [origin]: respond } }), power };
+  const world = createFakeWorld({ origins: { [origin]: respond } });
+  outlets.delaySwitches(delayMs, world.nowMs);
+  return { world, power };
 }
 
 testFenceDevice(proxmox, {
   edition: 3,
   parameters: { addresses: ["localhost"], ...PROXMOX_USER },
   targets: ["101", "1010"],
-  world: () => worldOf("https://localhost:8006", new FakeProxmox(["1010", "101"])),
+  world: () => worldOf("https://localhost:8006", new FakeProxmox(["1010", "101"]), 2_000),
 });
 
 testFenceDevice(vcenter, {
   edition: 3,
   parameters: { address: "localhost", ...VCENTER_USER },
-  world: () => worldOf("https://localhost", new FakeVcenter(["bystander", "victim"])),
+  world: () => worldOf("https://localhost", new FakeVcenter(["bystander", "victim"]), 2_000),
 });
 
 testFenceDevice(shelly, {

@@ -143,3 +143,55 @@ test("a monitor that fails in an outage of its API gets advice", async () => {
   assert.match(`${report.advice}`, /503.*\{ unknown/);
   assert.doesNotMatch(`${(await conform({})).advice}`, /unknown/);
 });
+
+test("a monitor cannot tell if its API has died with the service", async () => {
+  function cloud() {
+    let [text, failures] = ['{"holder":null}', 0];
+    const serve = ({ body }: { body: string }) => {
+      failures -= 1;
+      text = body || text;
+      return failures >= 0 ? { status: 503 } : { text };
+    };
+    const kill = () => {
+      [text, failures] = ['{"holder":null}', 2];
+    };
+    const world = createFakeWorld({ node: "n1", origins: { [REMOTE]: serve } });
+    return {
+      world,
+      kill,
+      state: () => (JSON.parse(text).holder === "n1" ? ("running" as const) : ("stopped" as const)),
+    };
+  }
+
+  const { verdicts } = await conform({ setup: { world: cloud } });
+  assert.equal(verdicts.find(({ rule }) => rule === "sees-its-death")?.is, "kept");
+});
+
+test("a monitor that cannot tell without its software gets advice", async () => {
+  const agent = defineResourceAgent({
+    name: "case",
+    summary: "A service",
+    parameters: Type.Object({}),
+    permissions: { run: ["ctl"] },
+    monitor: ({ run }) =>
+      run("ctl").then(
+        ({ stdout }) => (stdout === "up" ? "running" : "stopped"),
+        (error: unknown) => ({ unknown: String(error) }),
+      ),
+    start: async ({ run }) => void (await run("ctl", ["up"])),
+    stop: async ({ run }) => void (await run("ctl", ["down"])),
+  });
+
+  function machine() {
+    let stdout = "down";
+    const ctl = ([wanted]: readonly string[]) => {
+      stdout = wanted ?? stdout;
+      return { stdout };
+    };
+    return createFakeWorld({ commands: { ctl } });
+  }
+
+  const report = await conformResourceAgent(agent, { edition: 3, world: machine });
+  assert.deepEqual(brokenIn(report), []);
+  assert.equal(report.verdicts.find(({ rule }) => rule === "probes-without-software")?.is, "unchecked");
+});
