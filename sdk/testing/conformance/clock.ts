@@ -93,8 +93,8 @@ export class CallClock {
   }
 
   /** Work in the thread pool, such as a key derivation, takes real time. */
-  noteThreadPool(): void {
-    this.#usesThreadPool = true;
+  noteThreadPool(isUsed = true): void {
+    this.#usesThreadPool = isUsed;
   }
 
   #next(): Timer | undefined {

@@ -148,6 +148,8 @@ export class CallRecorder {
 
     const at = this.requests.push(request) - 1;
     this.#check(request);
+    // A request follows the work that has prepared it, such as its signature.
+    if (request.name !== "sleep" && !this.#options.isTimed) this.clock.noteThreadPool(false);
     await nextTurn();
 
     if (this.signal.aborted) {

@@ -126,7 +126,7 @@ test("a world that works gets no file that `start` creates itself", async () => 
   const agent = defineDaemon({
     ...DAEMON,
     configuration: "/etc/server.conf",
-    permissions: { write: ["/etc/server.conf"] },
+    permissions: { read: ["/etc/server.conf"], write: ["/etc/server.conf"] },
     async start({ fs }, standard) {
       const text = (await fs.readText("/etc/server.conf")) ?? "{}";
       await fs.writeText("/etc/server.conf", JSON.stringify(JSON.parse(text)));
