@@ -12,9 +12,11 @@ import {
   RELOAD_SCENARIOS,
   RELOADABLE_SCENARIOS,
 } from "./conformance/agent/features.ts";
-import { AgentHarness, type ResourceAgentSetup } from "./conformance/agent/harness.ts";
+import { AgentHarness, type Observation, type ResourceAgentSetup, type Verb } from "./conformance/agent/harness.ts";
+import { NODE_SCENARIOS } from "./conformance/agent/nodes.ts";
 import { OUTAGE_SCENARIOS } from "./conformance/agent/outages.ts";
 import { READINESS_SCENARIOS } from "./conformance/agent/preflight.ts";
+import { outageAdvice } from "./conformance/agent/remote-outage.ts";
 import {
   ACTION_SCENARIOS,
   PREFLIGHT_SCENARIOS,
@@ -22,12 +24,14 @@ import {
   WATCH_SCENARIOS,
 } from "./conformance/agent/requests.ts";
 import { AGENT_SCENARIOS, PROMOTION_SCENARIOS } from "./conformance/agent/scenarios.ts";
+import type { AgentWorld } from "./conformance/agent/service.ts";
 import type { Scenario, ScenarioContext, Scenarios } from "./conformance/agent/setup.ts";
+import { worldFactoryOf } from "./conformance/agent/worlds.ts";
 import { checkDefinition, checkPromotion } from "./conformance/definition.ts";
 import type { Rule } from "./conformance/finding.ts";
 import { loadAsNode } from "./conformance/load.ts";
 import { registerReport } from "./conformance/register.ts";
-import { type ConformanceReport, runChecks } from "./conformance/report.ts";
+import { type ConformanceReport, findingsIn, runChecks } from "./conformance/report.ts";
 import { AGENT_RULES } from "./conformance/rules.ts";
 import { filledParameters } from "./parameters.ts";
 
@@ -75,6 +79,7 @@ function featuresOf(spec: AnyResourceAgentSpec<UnknownState>): (readonly [Scenar
     [DOUBLE_PRIMARY_SCENARIOS, promotion !== undefined],
     [READINESS_SCENARIOS, preflight !== undefined],
     [CHANGE_SCENARIOS, reload !== undefined],
+    [NODE_SCENARIOS, true],
   ];
 }
 
@@ -96,6 +101,10 @@ function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec<UnknownState>): s
   ];
 }
 
+function adviceOnLateness(verb: Verb): string {
+  return `\`${verb}\` returned before it took effect. The cluster then repeats \`monitor\`, but reports a later error only as a timeout. Wait in \`${verb}\`, with \`pollUntil\`.`;
+}
+
 /** Runs the conformance scenarios of a resource agent and returns the report. */
 export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSetup = {}): Promise<ConformanceReport> {
   const loaded = await loadAsNode(agent, agent.spec.monitor);
@@ -103,9 +112,15 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const params = filledParameters(spec.parameters, setup.parameters ?? {});
   const { monitor, start, stop } = spec;
   const load = async (): Promise<AnyResourceAgentSpec<UnknownState>> => (await loaded.reload?.())?.spec ?? spec;
+  const lateOperations = new Map<Verb, Observation>();
+  const subject = { spec, original: spec, setup, params, state: undefined, lateOperations };
+  let createWorld: (() => AgentWorld) | undefined;
   const context: ScenarioContext = {
-    enter: async ({ state, reloaded = false } = {}) =>
-      new AgentHarness({ spec: reloaded ? await load() : spec, original: spec, setup, params, state }),
+    async enter({ state, reloaded = false, world, params: values = params } = {}) {
+      createWorld ??= await worldFactoryOf(subject);
+      const fake = world ?? createWorld();
+      return new AgentHarness({ ...subject, spec: reloaded ? await load() : spec, params: values, state, fake });
+    },
     canReload: loaded.reload !== undefined,
     notifications: notifications(),
   };
@@ -120,7 +135,11 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     ],
     setup,
   );
+
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
+  // Advice has editions too, because a test may compare the whole report.
+  if ((setup.edition ?? 1) >= 3 && findingsIn(report).length === 0)
+    advice.push(...[...lateOperations.keys()].map(adviceOnLateness), ...(await outageAdvice(context)));
   return advice.length === 0 ? report : { ...report, advice };
 }
 

@@ -1,6 +1,7 @@
 // Records every capability call of one plugin call, and injects faults into them. It also detects what the result
 // cannot show: undeclared permissions, leaked secrets and unawaited work.
 
+import { setMaxListeners } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { AgentError } from "../../errors.ts";
 import { addressesIn, ResolvedNames } from "../../grants/names.ts";
@@ -39,9 +40,7 @@ export interface RecorderOptions {
   readonly fault?: FaultInjector | undefined;
   /** Virtual time until the deadline. */
   readonly limitMs: number;
-  /**
-   * `ctx.sleep` waits for the call's clock, so concurrent waits overlap as in a cluster. Otherwise it returns at once.
-   */
+  /** The limit is the scenario's, and not that of the fake world. */
   readonly isTimed: boolean;
   /** Advances the fake world's clock. */
   readonly advanceTime: (ms: number) => Promise<void>;
@@ -79,11 +78,18 @@ export class CallRecorder {
   readonly #controller = new AbortController();
   readonly #resolved: ResolvedNames;
   #hasReturned = false;
+  /**
+   * An error or a deadline ends a function while its other branches still run, as in `Promise.all`. A node refuses
+   * their requests.
+   */
+  #wasCutShort = false;
   #afterSignal = 0;
   #sinceSleep = 0;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    // Each pending capability call listens.
+    setMaxListeners(0, this.signal);
     this.#resolved = resolvedByPlugin.get(options.permissions) ?? new ResolvedNames();
     resolvedByPlugin.set(options.permissions, this.#resolved);
     this.clock = new CallClock(options.limitMs, options.advanceTime);
@@ -106,8 +112,11 @@ export class CallRecorder {
     this.#controller.abort(new Error(why));
   }
 
-  finish(): void {
+  finish(hasFailed: boolean): void {
+    if (this.#hasReturned) return;
+
     this.#hasReturned = true;
+    this.#wasCutShort = hasFailed || this.signal.aborted || this.requests.some(({ isFaulted }) => isFaulted);
   }
 
   context<Context extends DollarContext>(world: Context): Context {
@@ -130,7 +139,7 @@ export class CallRecorder {
   }
 
   async #perform(request: CapabilityCall, send: Send): Promise<unknown> {
-    if (this.#hasReturned)
+    if (this.#hasReturned && !this.#wasCutShort)
       this.#addViolation(
         "awaits-its-work",
         `\`${formatCall(request)}\` began after the function had returned`,
@@ -139,6 +148,8 @@ export class CallRecorder {
 
     const at = this.requests.push(request) - 1;
     this.#check(request);
+    // A request follows the work that has prepared it, such as its signature.
+    if (request.name !== "sleep" && !this.#options.isTimed) this.clock.noteThreadPool(false);
     await nextTurn();
 
     if (this.signal.aborted) {
@@ -178,7 +189,8 @@ export class CallRecorder {
     this.signal.throwIfAborted();
 
     const forward = async (args: readonly unknown[]): Promise<unknown> => {
-      if (request.name === "sleep" && this.#options.isTimed) return await wait(Number(args[0]));
+      // On the call's clock, concurrent waits overlap as in a cluster.
+      if (request.name === "sleep") return await this.clock.wait(Number(args[0]), !this.#options.isTimed);
       return request.name.startsWith("state.")
         ? accessState(this.#options.state, request.name, request.args)
         : await send(args);
