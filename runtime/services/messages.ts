@@ -121,7 +121,12 @@ export interface OutagesFound {
   /** That of the query. */
   readonly cib: Element;
   /** Top-level resources, each with a reason such as "does not run" or "has no promoted instance". */
-  readonly outages: readonly { readonly resource: string; readonly reason: string }[];
+  readonly outages: readonly {
+    readonly resource: string;
+    readonly reason: string;
+    /** What is down is unmanaged or in maintenance. That begins no outage, and ends none. */
+    readonly isUnmanaged?: true;
+  }[];
 }
 
 /** From the availability record, for the alerts: a node went down while no other was there to notice. */

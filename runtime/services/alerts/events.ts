@@ -154,7 +154,7 @@ export function outageAlerts(outages: readonly Outage[], node: string): AlertEve
 }
 
 export function outageEnded(resource: string, node: string): AlertEvent {
-  const text = `${resource} no longer counts as down: it runs again, or the cluster is no longer asked to run it.`;
+  const text = `${resource} no longer counts as down: it runs again, or is disabled or deleted.`;
   return { ...PROBE, node, resource, ok: true, rc: OCF.ok, execTimeMs: 0, reason: "", text };
 }
 

@@ -68,7 +68,8 @@ export class Outages {
 
     const alerted = [...this.#down].flatMap(([resource, { hasAlert }]) => (hasAlert ? resource : []));
     const entryOf = (outage: Outage) => this.#down.get(outage.resource) ?? { outage, dueMs: nowMs + OUTAGE_DELAY_MS };
-    this.#down = new Map(outages.map((outage) => [outage.resource, entryOf(outage)]));
+    const counted = outages.filter(({ resource, isUnmanaged }) => !isUnmanaged || alerted.includes(resource));
+    this.#down = new Map(counted.map((outage) => [outage.resource, entryOf(outage)]));
     this.#queried = undefined;
     this.#checkAtMs = undefined;
     return alerted.filter((resource) => !this.#down.has(resource));

@@ -15,30 +15,42 @@ import type { Outage } from "./outage-tracker.ts";
 export function* findOutages({ cib, standing, epochMs }: OutageQuery, zoneMinutes: ZoneOffset = 0): Steps<Outage[]> {
   const configuration = configurationAt(cib, momentAt(epochMs, zoneMinutes));
   const { maintenance, stopAll } = propertiesIn(configuration);
-  if (maintenance || stopAll) return [];
+  if (stopAll) return [];
 
   const { resources } = yield* statusSteps(cib, standing, { epochMs, zoneMinutes });
   const { primitives } = yield* Configured.of(configuration);
   return resources.flatMap((resource): Outage[] => {
+    const isBundle = resource.kind === "bundle";
     const members = primitivesOf(resource);
     // The members of a group that follow a disabled one are stopped on purpose, too.
     const disabledAt = members.findIndex(({ disabled }) => disabled);
-    const wanted = members.slice(0, disabledAt < 0 ? undefined : disabledAt).filter(({ id, managed, maintenance }) => {
-      const primitive = primitives.get(id);
-      if (resource.kind === "bundle") return primitive?.isManaged ?? (managed && !maintenance);
-      return primitive?.isManaged === true && primitive.isProbed;
-    });
+    const enabled = members
+      .slice(0, disabledAt < 0 ? undefined : disabledAt)
+      .filter(({ id }) => isBundle || primitives.get(id)?.isProbed === true);
+    const managed = enabled.filter(
+      (member) => primitives.get(member.id)?.isManaged ?? (member.managed && !member.maintenance),
+    );
 
-    const down = wanted.find(({ activities }) => activities.every(({ role, failed }) => role === "Stopped" || failed));
-    if (down !== undefined)
-      return [
-        { resource: resource.id, reason: down === resource ? "does not run" : `does not run: ${down.id} is down` },
-      ];
+    const reason = maintenance ? undefined : reasonOf(resource, managed, primitives);
+    if (reason !== undefined) return [{ resource: resource.id, reason }];
 
-    const promotable = wanted.filter(({ id }) => primitives.get(id)?.wantsPromotion === true);
-    const isPromoted = promotable.some(({ activities }) => activities.some(({ role }) => role === "Promoted"));
-    return promotable.length === 0 || isPromoted ? [] : [{ resource: resource.id, reason: "has no promoted instance" }];
+    const unmanaged = reasonOf(resource, enabled, primitives);
+    return unmanaged === undefined ? [] : [{ resource: resource.id, reason: unmanaged, isUnmanaged: true }];
   });
+}
+
+/** Undefined if all of `wanted` serve. */
+function reasonOf(
+  resource: ResourceStatus,
+  wanted: readonly ResourceStatus[],
+  primitives: Configured["primitives"],
+): string | undefined {
+  const down = wanted.find(({ activities }) => activities.every(({ role, failed }) => role === "Stopped" || failed));
+  if (down !== undefined) return down === resource ? "does not run" : `does not run: ${down.id} is down`;
+
+  const promotable = wanted.filter(({ id }) => primitives.get(id)?.wantsPromotion === true);
+  const isPromoted = promotable.some(({ activities }) => activities.some(({ role }) => role === "Promoted"));
+  return promotable.length === 0 || isPromoted ? undefined : "has no promoted instance";
 }
 
 function primitivesOf(resource: ResourceStatus): ResourceStatus[] {

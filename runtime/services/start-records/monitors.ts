@@ -10,14 +10,14 @@ import { sameParameters } from "../operation.ts";
 import type { Attempt, Steps } from "./invocation.ts";
 import type { Invoked, Job } from "./job.ts";
 import { asUnmonitored } from "./obstacles.ts";
-import { readingOf, withoutRefusal } from "./readings.ts";
+import { readingOf, withExitReport, withoutRefusal } from "./readings.ts";
 import { cloneMetaOf, configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
 import { readBack } from "./stops.ts";
 import { asInterrupted } from "./unfinished.ts";
 
 export function* monitor(job: Job): Steps {
-  const attempt = yield* readState(job);
+  const attempt = withExitReport(yield* readState(job));
   const failedReload = job.record?.failedReload;
   const isSeen = readingOf(attempt.outcome) === "active" && attempt.obstacle === undefined;
   if (!isSeen || failedReload === undefined) return attempt;

@@ -42,6 +42,13 @@ export function asUnstartable<Result extends Attempt>(attempt: Result, problem: 
   return { ...attempt, report: { ...attempt.report, degraded } };
 }
 
+/** An exit code that means "degraded" gives a report too, because the alerts follow the reports. */
+export function withExitReport(attempt: Attempt): Attempt {
+  const { outcome, report } = attempt;
+  if (outcome.outcome !== "exit" || withoutDegradation(outcome.code) === outcome.code) return attempt;
+  return { ...attempt, report: { degraded: outcome.reason, ...report } };
+}
+
 /** Marks a probe in which the agent gave no verdict. A refusal that would count as "not running" becomes a failure. */
 export function withoutRefusal(attempt: Attempt): Attempt {
   const { outcome } = attempt;

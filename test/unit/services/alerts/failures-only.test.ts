@@ -203,3 +203,17 @@ test("the end of a reported outage is sent once, and only on request", () => {
     assert.deepEqual(all, ["start db 0"]);
   }
 });
+
+test("maintenance neither ends an outage nor repeats it", () => {
+  const { cluster, pager } = started(service("db"), nowhere("db"), undefined, meta("ends", "outage-ends", "true"));
+  const properties = [{ name: "configuration" }, { name: "crm_config" }, { name: "cluster_property_set", id: "p" }];
+  const path = [...properties, { name: "nvpair", id: "p-maintenance" }];
+
+  for (const value of ["true", "false"]) {
+    const edits = [{ edit: "set", path, attributes: { name: "maintenance-mode", value } }] as const;
+    cluster.input(1, { type: "change", request: { id: value, edits, who: "root", why: "" } });
+    cluster.run(2 * LONG_MS);
+    assert.equal(cluster.answers.get(value)?.outcome, "done");
+  }
+  assert.deepEqual(pager, ["monitor db 7"]);
+});

@@ -29,6 +29,16 @@ for (const provider of ["systole", "lab"]) {
       assert.deepEqual([stops("2"), [...machine.services], mayRun()], [true, [], false]);
     });
 
+    it("has a report while an exit code says that it is degraded", () => {
+      const { machine, call } = started();
+      const reports = [190, 191, 0].map((code) => {
+        machine.override = () => ({ outcome: { outcome: "exit", code, reason: "slow" } });
+        call("monitor", "1", { intervalMs: 1000 });
+        return machine.report?.degraded;
+      });
+      assert.deepEqual(reports, ["slow", "slow", undefined]);
+    });
+
     it("is not stopped by a probe that cannot run, until the machine has rebooted", () => {
       for (const [outcome, refusal] of [
         [{ outcome: "error", code: "not-installed", reason: "" }, 5],
