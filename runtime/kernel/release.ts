@@ -69,4 +69,6 @@ export const FEATURES = {
   pluginOfEvent: 8,
   /** The members of a survey that `withoutDetails` removes. */
   surveyDetails: 8,
+  /** A node tells another the faults that it knows. */
+  knownFaults: 8,
 } as const;

@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { readStatus } from "../../runtime/client/read-status.ts";
 import { eventually } from "../eventually.ts";
 import { Cluster, type ClusterNode } from "../lab/cluster.ts";
 
-test("every node shows the assessment, and follows its changes", async (t) => {
+async function fencedCluster(t: TestContext) {
   const cluster = await Cluster.create(t);
   const [first] = cluster.nodes;
   assert.ok(first);
@@ -24,6 +24,11 @@ test("every node shows the assessment, and follows its changes", async (t) => {
   );
   await cluster.runs(first, "power");
 
+  return { cluster, first, marks };
+}
+
+test("every node shows the assessment, and follows its changes", async (t) => {
+  const { cluster, first, marks } = await fencedCluster(t);
   const shown = async (expected: string, nodes: readonly ClusterNode[] = cluster.nodes): Promise<void> => {
     for (const node of nodes) {
       const shows = async () => {
@@ -73,4 +78,35 @@ test("every node shows the assessment, and follows its changes", async (t) => {
   await shown("fails fails", [next, last]);
   const { code, err } = await cluster.systole(next, "stop");
   assert.deepEqual([code, /quorum is lost/.test(err)], [0, true]);
+});
+
+test("a fault outlasts the restart of the coordinator, and ends with the reading after its repair", async (t) => {
+  const { cluster, first, marks } = await fencedCluster(t);
+  const assessedFaults = async (): Promise<string | undefined> => {
+    const { readiness } = await readStatus(cluster.client(first));
+    return readiness?.isCurrent === true ? readiness.faults.map(({ code }) => code).join() : undefined;
+  };
+  const restart = async (meanwhile = () => {}): Promise<void> => {
+    await cluster.stop(first);
+    meanwhile();
+    cluster.start(first);
+    await cluster.together(...cluster.nodes);
+  };
+
+  writeFileSync(join(marks, "n2.power"), "garbled");
+  await cluster.systole(first, "fencing");
+  await eventually(async () => (await assessedFaults()) === "fence-device", "the fault is found");
+
+  await restart();
+  let faults: string | undefined;
+  await eventually(async () => {
+    faults = await assessedFaults();
+    return faults !== undefined;
+  }, "the restarted coordinator assesses");
+  assert.equal(faults, "fence-device");
+  assert.ok(!cluster.watch.events.some(({ code }) => code === "failover-risk-ended"));
+
+  await restart(() => rmSync(join(marks, "n2.power")));
+  await cluster.systole(first, "fencing");
+  await eventually(async () => (await assessedFaults()) === "", "the fault ends");
 });

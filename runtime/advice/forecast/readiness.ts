@@ -3,7 +3,7 @@
 
 import { append } from "../../kernel/objects.ts";
 import { named, type StyledText } from "../../model/status/format.ts";
-import type { Readiness } from "../../model/status/readiness-schema.ts";
+import type { Fault, Readiness } from "../../model/status/readiness-schema.ts";
 import { formatRoughDuration } from "../../model/values/duration.ts";
 
 const MAX_LOSSES_SHOWN = 4;
@@ -18,6 +18,11 @@ export const NOT_ASSESSED: Readiness = {
   losses: [],
   faults: [],
 };
+
+/** The command names the resource. */
+export function faultKey({ code, node, command }: Fault): string {
+  return `${code} ${node} ${command}`;
+}
 
 /**
  * The verdict: with the age of its checks if it is good, or else why for the losses that have it. Equal reasons share a

@@ -4,12 +4,13 @@ import { Announcements } from "../../advice/forecast/assessment/announcements.ts
 import { Assessor, POLL_MS } from "../../advice/forecast/assessment/assessor.ts";
 import { ReadinessBoard } from "../../advice/forecast/assessment/board.ts";
 import type { Confirmations } from "../../advice/forecast/assessment/confirmations.ts";
+import { Handover } from "../../advice/forecast/assessment/handover.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
 import { withRedactedTexts } from "../../client/redacted.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
 import { privateNameRedactor } from "../../model/records/preflight/private-names.ts";
-import { MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
+import { type Fault, MAX_READINESS_CHARACTERS, type Readiness } from "../../model/status/readiness-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import type { NodeConfig } from "../../node/config/config.ts";
 import type { Redactor } from "../../node/diagnostics/redactor.ts";
@@ -36,6 +37,7 @@ export class ReadinessService {
   readonly #board: ReadinessBoard;
   readonly #assessor: Assessor;
   readonly #announcements = new Announcements();
+  readonly #handover: Handover;
   readonly #scope: ObserverScope;
   /** Only on the node that assesses. */
   #confirmations: Confirmations | undefined;
@@ -58,9 +60,14 @@ export class ReadinessService {
       dueInMs: () => this.#confirmations?.dueInMs,
       onError: scope.fail,
     });
+    this.#handover = new Handover({
+      ask: async (member) => (await host.rpc.call(member, "faults", {}))?.faults,
+      adopt: (faults) => this.#adopt(faults),
+    });
     scope.onClose(() => this.#close());
 
     scope.serve(host.rpc, "readiness", (publication) => this.#receive(publication));
+    scope.serve(host.rpc, "faults", () => ({ faults: this.#board.faults }));
     scope.serve(host.rpc, "reassess", async () => {
       await this.#assessor.pollSoon();
       return {};
@@ -69,8 +76,10 @@ export class ReadinessService {
       changed: () => {
         if (this.#responsibleNode() !== config.self.id) this.#confirmations = undefined;
         if (this.#board.track()) this.#assessor.outdated();
+        this.#trackMembers();
       },
     });
+    this.#trackMembers();
     this.#assessor.outdated();
   }
 
@@ -99,11 +108,26 @@ export class ReadinessService {
     return standing?.established === true ? standing.coordinator : undefined;
   }
 
+  #trackMembers(): void {
+    const { host, config } = this.#deps;
+    const peers = host.standing?.view.members.filter(({ id }) => id !== config.self.id) ?? [];
+    this.#scope.run(() => this.#handover.track(peers));
+  }
+
+  /** The coordinator asks every member itself, so on the others its current assessment is the newer word. */
+  #adopt(faults: readonly Fault[]): void {
+    const isResponsible = this.#responsibleNode() === this.#deps.config.self.id;
+    if ((!isResponsible && this.current.isCurrent) || !this.#board.adopt(faults)) return;
+
+    this.#assessor.outdated();
+    this.#deps.onChange();
+  }
+
   async #snapshot(): Promise<Snapshot | undefined> {
     const { host, config } = this.#deps;
     const { Confirmations } = await import("../../advice/forecast/assessment/confirmations.ts");
     this.#confirmations ??= new Confirmations(this.#scope.timers.nowMs, () => host.rpc.callAll("checkup", {}));
-    await this.#confirmations.renewIfDue();
+    await Promise.all([this.#confirmations.renewIfDue(), this.#handover.complete()]);
 
     const members = await collectObservations(host.rpc, host.standing?.view, (id) => nodeName(config.nodes, id));
     const { standing, readiness: _, ...report } = await this.#deps.report();
@@ -132,7 +156,8 @@ export class ReadinessService {
     const { members } = report.standing.view;
     const readiness = this.#confirmations?.sorted(assessed.readiness, this.#board.faults) ?? NOT_ASSESSED;
     const publication = { ...assessed, readiness };
-    for (const { id } of members) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
+    const informed = members.filter(({ id }) => !this.#handover.isAwaited(id));
+    for (const { id } of informed) this.#scope.run(() => host.rpc.call(id, "readiness", publication));
 
     const isComplete = observations.length === members.length && publication.readiness.verdict !== "unknown";
     const change = this.#announcements.next(publication.readiness, isComplete, report.plannedWork !== undefined);

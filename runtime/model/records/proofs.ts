@@ -45,7 +45,7 @@ export interface DrillRecord {
   readonly results: readonly NodeResult[];
 }
 
-function recordsIn(cib: Element): DrillRecord[] {
+export function recordsIn(cib: Element): DrillRecord[] {
   return safetyRecords(cib).flatMap(({ kind, name, pair }) => {
     const record = kind === PROOFS ? tryParseJson(pair.attributes["value"] ?? "") : undefined;
     return record !== undefined && Check(recordSchema, record) ? { ...record, id: name.slice(PROOFS.name.length) } : [];

@@ -17,6 +17,8 @@ import type { NodeEvents } from "../events/node-events.ts";
 
 /** Right after a start the devices are busy, and the other nodes are starting too. */
 const FIRST_CHECK_MS = 60_000;
+/** Instead, once the cluster is quiet: until then, nobody knows whether this node can fence. */
+const EARLY_CHECK_MS = 3_000;
 const CHECK_INTERVAL_MS = 600_000;
 /** While a device fails. Its repair may show only on another node, which monitors it or fences through it. */
 const RETRY_INTERVAL_MS = 60_000;
@@ -50,7 +52,8 @@ export class PowerMonitor {
    * False during a check and in the wait after an early one: a device whose monitor succeeds may still fail every
    * reading.
    */
-  #mayReadEarly = false;
+  #mayReadEarly = true;
+  #hasChecked = false;
   /** The next check is a whole interval after the last. */
   #isResting = false;
 
@@ -80,14 +83,15 @@ export class PowerMonitor {
   called(device: string, outcome: string): void {
     if (!this.#mayReadEarly || (outcome !== "done" && outcome !== "power")) return;
     if (![...this.#failing.values()].some(({ reading }) => reading.device === device)) return;
-    this.#mayReadEarly = false;
-    this.#cancel();
-    this.#scheduleCheck(0);
+    this.#checkEarly(0);
   }
 
-  /** A device or a member is new since the last check. */
+  /** Call while the cluster is quiet, if a device or a member is new since the last check. */
   checkSoon(): void {
+    const isUrgent = !this.#hasChecked || this.#failing.size > 0;
+    if (isUrgent && this.#mayReadEarly && this.#options.isNeeded()) this.#checkEarly(EARLY_CHECK_MS);
     if (!this.#isResting) return;
+
     this.#cancel();
     this.#scheduleCheck(FIRST_CHECK_MS);
   }
@@ -98,17 +102,25 @@ export class PowerMonitor {
     this.#cancel();
   }
 
+  #checkEarly(delayMs: number): void {
+    this.#mayReadEarly = false;
+    this.#cancel();
+    this.#scheduleCheck(delayMs);
+  }
+
   #scheduleCheck(delayMs: number): void {
     if (this.#isStopped) return;
     this.#isResting = delayMs === CHECK_INTERVAL_MS;
     this.#cancel = this.#options.timers.after(delayMs, () => {
       this.#isResting = false;
       this.#mayReadEarly = false;
-      const checked = this.#options.isNeeded() ? this.#options.read() : Promise.resolve([]);
+      const isNeeded = this.#options.isNeeded();
+      const checked = isNeeded ? this.#options.read() : Promise.resolve([]);
       void checked.then((readings) => {
         if (this.#isStopped) return;
         this.#update(readings);
-        this.#mayReadEarly = delayMs > 0;
+        this.#mayReadEarly = delayMs > EARLY_CHECK_MS || !this.#hasChecked;
+        this.#hasChecked ||= isNeeded;
         this.#scheduleCheck(this.#failing.size > 0 ? RETRY_INTERVAL_MS : CHECK_INTERVAL_MS);
       });
     });

@@ -39,6 +39,8 @@ export const publicationSchema = closed({
 });
 export type Publication = Static<typeof publicationSchema>;
 
+export const knownFaultsResponse = { faults: ReadinessSchema.properties.faults };
+
 /** For all surveys of one request. A command waits for them, and an agent's process may have to start. */
 export const SURVEY_TIMEOUT_MS = 3_000;
 

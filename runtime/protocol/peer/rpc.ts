@@ -23,6 +23,7 @@ import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
 import {
+  knownFaultsResponse,
   ownObservationSchema,
   preflightRequest,
   preflightResponse,
@@ -169,6 +170,8 @@ const METHODS = {
   wake: { params: {}, result: {}, timeoutMs: 1_000 },
   /** Delivers the readiness assessment. */
   readiness: { params: publicationSchema.properties, result: {}, timeoutMs: 2_000, isDiagnostic: true },
+  /** Tells the faults of the last assessment that the peer has received. */
+  faults: { params: {}, result: knownFaultsResponse, timeoutMs: 2_000, isDiagnostic: true },
   /** Asks the node that assesses readiness to poll the members now. */
   reassess: { params: {}, result: {}, timeoutMs: 2_000, isDiagnostic: true },
   /** Delivers new marks of the availability record. With a digest, it fetches those that the sender may lack. */

@@ -12,15 +12,20 @@ export class Announcements {
   /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */
   #announced: ReadonlyMap<string, boolean> = new Map();
 
-  /** `isComplete`: every member has contributed. Otherwise a fault that is missing may only be unseen. */
-  next({ isCurrent, faults, text }: Readiness, isComplete: boolean, hasPlannedWork = false): RiskChange | undefined {
+  /**
+   * `isComplete`: every member has contributed. Otherwise a fault that is missing may only be unseen.
+   * Nor does the risk end while a fault waits for its confirmation.
+   */
+  next(readiness: Readiness, isComplete: boolean, hasPlannedWork = false): RiskChange | undefined {
+    const { isCurrent, faults, unconfirmed = [], text } = readiness;
     if (!isCurrent) return undefined;
     const before = this.#announced;
     const isPlanned = (fault: Fault) =>
       hasPlannedWork && EXPECTED.includes(fault.code) && before.get(keyOf(fault)) !== false;
     const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
     // A halt is read from the CIB, so it is never unseen. If it were kept, the next one would not alert.
-    const unseen = isComplete ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
+    const isSettled = isComplete && unconfirmed.length === 0;
+    const unseen = isSettled ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
     this.#announced = new Map([...unseen, ...present]);
 
     const added = faults.filter((fault) => before.get(keyOf(fault)) !== isPlanned(fault));

@@ -4,9 +4,9 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
 import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
-import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
+import { type Fault, MAX_FAULTS, type Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
-import { NOT_ASSESSED } from "../readiness.ts";
+import { faultKey, NOT_ASSESSED } from "../readiness.ts";
 import { differsForAssessment, viewKey } from "./basis.ts";
 
 export interface ClusterState {
@@ -58,6 +58,14 @@ export class ReadinessBoard {
   receive(publication: Publication): void {
     this.#latest = { ...publication, receivedMs: this.#nowMs() };
     if (publication.readiness.isCurrent) this.#faults = publication.readiness.faults;
+  }
+
+  /** Adds the faults that another member knows. True if one of them is new. */
+  adopt(faults: readonly Fault[]): boolean {
+    const known = new Set(this.#faults.map(faultKey));
+    const added = faults.filter((fault) => !known.has(faultKey(fault)));
+    this.#faults = [...this.#faults, ...added].slice(0, MAX_FAULTS);
+    return added.length > 0;
   }
 
   /** Of the last assessment, even if that is outdated. */

@@ -4,6 +4,7 @@
 // Time alone confirms nothing, because the lists of the nodes differ in age. All nodes must have looked again.
 
 import { FAILOVER_FAILS, type Fault, MISSING_FILE, type Readiness } from "../../../model/status/readiness-schema.ts";
+import { faultKey } from "../readiness.ts";
 
 /** How long an edit may take to reach all nodes. */
 export const ROLLOUT_MS = 60_000;
@@ -52,13 +53,11 @@ export class Confirmations {
     const dueMs = (fault: Fault): number => this.#dueMs.get(faultKey(fault)) ?? this.#nowMs() + ROLLOUT_MS;
     this.#dueMs = new Map(suspects.map((fault) => [faultKey(fault), dueMs(fault)]));
 
-    const unconfirmed = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
+    // A failover that still fails when the last fault ends does not wait, because the risk has never ended.
+    const waiting = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
+    const isLastEnding = published.length > 0 && waiting.length === readiness.faults.length;
+    const unconfirmed = waiting.filter(({ code }) => !isLastEnding || code !== FAILOVER_FAILS);
     if (unconfirmed.length === 0) return readiness;
     return { ...readiness, faults: readiness.faults.filter((fault) => !unconfirmed.includes(fault)), unconfirmed };
   }
-}
-
-/** The command names the resource. */
-export function faultKey({ code, node, command }: Fault): string {
-  return `${code} ${node} ${command}`;
 }

@@ -107,3 +107,39 @@ test("a successful call triggers an immediate recheck of a failing device, but n
   await fire();
   assert.deepEqual(watch.problems, []);
 });
+
+test("a node reads soon after its start, and when a failed reading is outdated, but not again and again", async () => {
+  let timer = { delayMs: 0, call: () => {} };
+  let isNeeded = false;
+  let nextReading: Partial<PowerReading> = { problem: "It does not answer." };
+  const watch = new PowerMonitor({
+    self: "n1",
+    isNeeded: () => isNeeded,
+    isOn: () => true,
+    isStorage: () => false,
+    isOwn: () => false,
+    emit: () => {},
+    timers: {
+      after(delayMs, call) {
+        timer = { delayMs, call };
+        return () => {};
+      },
+    },
+    read: async () => [reading("n2", nextReading)],
+  });
+  const waits: number[] = [];
+  const askAndFire = async (): Promise<void> => {
+    watch.checkSoon();
+    waits.push(timer.delayMs);
+    timer.call();
+    await new Promise((resolve) => setImmediate(resolve));
+  };
+
+  watch.start();
+  await askAndFire();
+  isNeeded = true;
+  for (let round = 0; round < 4; round += 1) await askAndFire();
+  nextReading = { power: "on" };
+  for (let round = 0; round < 2; round += 1) await askAndFire();
+  assert.deepEqual(waits, [60_000, 3_000, 3_000, 60_000, 3_000, 60_000, 60_000]);
+});

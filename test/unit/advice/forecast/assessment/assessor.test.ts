@@ -181,3 +181,13 @@ test("planned work excuses only the faults that it causes, and only while it las
   assert.equal(next(["replication"], false), false);
   assert.equal(next(["replication"], true), undefined);
 });
+
+test("the risk does not end while a fault waits for its confirmation", () => {
+  const announcements = new Announcements();
+  const faults = [{ code: "preflight", text: "", command: "" }];
+  const unconfirmed = [{ code: "missing-file", text: "", command: "" }];
+  assert.deepEqual(
+    [{ faults }, { unconfirmed }, {}].map((found) => announcements.next({ ...SURVIVES, ...found }, true)?.atRisk),
+    [true, undefined, false],
+  );
+});

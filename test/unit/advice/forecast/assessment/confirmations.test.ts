@@ -72,3 +72,10 @@ test("a poll is due when the minute ends, until the nodes have looked again", as
 test("other faults do not wait, nor those of the previous coordinator", async () => {
   assert.deepEqual((await polled([0], [OTHER, MISSING], [], [MISSING])).polls, [[OTHER, MISSING]]);
 });
+
+test("a failover that still fails when the last fault ends is a fault at once", async () => {
+  const failing = { ...MISSING, code: FAILOVER_FAILS, command: "systole what-if n2" };
+  assert.deepEqual((await polled([0, 1], [failing], [], [OTHER])).polls, [[failing], [failing]]);
+  assert.deepEqual((await polled([0], [OTHER, failing], [], [OTHER])).polls, [[OTHER]]);
+  assert.deepEqual((await polled([0], [MISSING], [], [OTHER])).polls, [[]]);
+});

@@ -4,11 +4,28 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assess } from "../../../../../runtime/advice/forecast/assess.ts";
 import type { Snapshot } from "../../../../../runtime/advice/forecast/predict.ts";
+import { applyEdits } from "../../../../../runtime/kernel/cib/edits.ts";
+import { momentAt } from "../../../../../runtime/model/cib/moment.ts";
 import { PLANNED_PREFIX } from "../../../../../runtime/model/records/planned-work.ts";
+import { basisOf, resultEdits } from "../../../../../runtime/model/records/proofs.ts";
+import { VETOES_ATTRIBUTE } from "../../../../../runtime/model/records/resource-report.ts";
 import type { Fault } from "../../../../../runtime/model/status/readiness-schema.ts";
 import { runToCompletion } from "../../../../../runtime/model/steps.ts";
 import { file, LOCAL, withFiles } from "../../standbys/fixtures.ts";
-import { location, lose, observedSnapshot, type Setup, service, setAttribute, settledCluster } from "../fixtures.ts";
+import {
+  clone,
+  device,
+  location,
+  lose,
+  observedSnapshot,
+  pairs,
+  SETTLE_MS,
+  type Setup,
+  service,
+  setAttribute,
+  settledCluster,
+  snapshotOf,
+} from "../fixtures.ts";
 
 const MAIN = file("/etc/main");
 const PREFERENCE = location("db", "n1", 100);
@@ -36,6 +53,14 @@ function clusterOf(setup: Partial<Setup> = {}) {
 function listed(setup: Partial<Setup>, lists: Parameters<typeof withFiles>[1]): Snapshot {
   const snapshot = observedSnapshot(clusterOf(setup));
   return { ...snapshot, report: { ...snapshot.report, cib: withFiles(snapshot.report.cib, lists) } };
+}
+
+/** The members that are online have read n1 through "power", with these results. */
+function read(setup: Partial<Setup>, results: Readonly<Record<string, "on" | "unknown">>): Snapshot {
+  const snapshot = observedSnapshot(clusterOf(setup));
+  const readings = Object.entries(results).map(([from, power]) => ({ from, power, tookMs: 1 }));
+  const nodes = [{ name: "n1", devices: [{ id: "power", type: "systole:dummy", readings }] }];
+  return { ...snapshot, board: { nodes, readers: ["n1", ...Object.keys(results)], silent: [] } };
 }
 
 function faultsOf(snapshot: Snapshot, code: string, knownFaults: readonly Fault[] = []): Fault[] {
@@ -90,7 +115,121 @@ test("a failing failover stays a fault while a standby or maintenance hides it",
   const kept = keptIn("failover-fails", observedSnapshot(clusterOf(OFFLINE)), {
     standby: observedSnapshot(clusterOf(STANDBY)),
     maintenance: observedSnapshot(clusterOf(MAINTENANCE)),
+    restarting: observedSnapshot(clusterOf(RESTARTING)),
     repaired: observedSnapshot(clusterOf()),
+    stopped: observedSnapshot(clusterOf(STOPPED)),
   });
-  assert.deepEqual(kept, ["standby", "maintenance"]);
+  assert.deepEqual(kept, ["standby", "maintenance", "restarting"]);
+});
+
+test("a fence device stays a fault until the node that failed has read it again", () => {
+  const kept = keptIn("fence-device", read({}, { n2: "unknown" }), {
+    offline: read(OFFLINE, {}),
+    restarted: read({}, {}),
+    targetOffline: read({ after: (cluster) => lose(cluster, 1) }, {}),
+    repaired: read({}, { n2: "on" }),
+    repairedInMaintenance: read(MAINTENANCE, { n2: "on" }),
+    replaced: read({ devices: device("other") }, {}),
+    banned: read({ constraints: location("power", "n2", "-INFINITY") }, {}),
+    disabled: read({ properties: { "stonith-enabled": false } }, {}),
+    removed: read({ count: 1, constraints: "" }, {}),
+  });
+  assert.deepEqual(kept, ["offline", "restarted", "targetOffline"]);
+});
+
+test("only the node that failed keeps the fault of a device while it is offline", () => {
+  const without = (id: number): Partial<Setup> => ({ count: 3, after: (cluster) => lose(cluster, id) });
+  const kept = keptIn("fence-device", read({ count: 3 }, { n2: "unknown", n3: "unknown" }), {
+    failedOffline: read(without(2), { n3: "on" }),
+    withoutQuorum: read(without(3), { n2: "unknown" }),
+    otherOffline: read(without(3), { n2: "on" }),
+  });
+  assert.deepEqual(kept, ["failedOffline", "withoutQuorum"]);
+});
+
+test("the arbiter and a clock stay faults until their node has reported again", () => {
+  const base = observedSnapshot(clusterOf(), {}, { arbiter: { votes: true, reachable: true, text: "" } });
+  const n1 = { node: "n1", fencingProblems: [], clockAheadMs: 0, reachesArbiter: true };
+  const told = (n2: { clockAheadMs: number; reachesArbiter?: boolean }): Snapshot => ({
+    ...base,
+    observations: [n1, { node: "n2", fencingProblems: [], ...n2 }],
+  });
+  const faulty = told({ clockAheadMs: 5_000, reachesArbiter: false });
+  const states = {
+    silent: { ...base, observations: [n1] },
+    unasked: told({ clockAheadMs: 0 }),
+    repaired: told({ clockAheadMs: 0, reachesArbiter: true }),
+    withoutArbiter: { ...observedSnapshot(clusterOf()), observations: [n1] },
+    removed: { ...observedSnapshot(clusterOf({ count: 1 })), observations: [n1] },
+  };
+  assert.deepEqual(keptIn("arbiter", faulty, states), ["silent", "unasked"]);
+  assert.deepEqual(keptIn("clock-skew", faulty, states), ["silent", "withoutArbiter"]);
+});
+
+test("a failed drill stays a fault while its node is offline, unless it is dismissed", () => {
+  const healthy = observedSnapshot(clusterOf());
+  const moment = momentAt(healthy.report.epochMs);
+  const basis = basisOf(healthy.report.cib, ["db"], "n2", moment) ?? assert.fail();
+  const record = { id: "db", primitives: ["db"], results: [{ node: "n2", epochMs: 0, basis, failure: "No answer." }] };
+  const failed = ({ report, ...rest }: Snapshot): Snapshot => {
+    const edited = applyEdits(report.cib, resultEdits(report.cib, record, moment));
+    return { ...rest, report: { ...report, cib: edited.ok ? edited.cib : assert.fail() } };
+  };
+
+  const offline = { ...healthy, report: snapshotOf(clusterOf(OFFLINE)).report };
+  const states = { offline: failed(offline), dismissed: offline, repaired: healthy };
+  assert.deepEqual(keptIn("drill-failed", failed(healthy), states), ["offline"]);
+});
+
+test("a veto stays a fault until the primary can be asked again, and agrees", () => {
+  const replicated = (after: Setup["after"], meta = {}): Snapshot =>
+    observedSnapshot(
+      clusterOf({
+        resources: clone("db", { promotable: true, ...meta }),
+        constraints: "",
+        after: (cluster) => {
+          setAttribute(cluster, 1, "master-db", "1000");
+          cluster.run(SETTLE_MS);
+          after?.(cluster);
+        },
+      }),
+    );
+  const refusing = (isStanding: boolean): Snapshot => {
+    const vetoes = JSON.stringify([{ resource: "db", target: "n2", reason: "It lags.", isStanding }]);
+    return replicated((cluster) => setAttribute(cluster, 1, VETOES_ATTRIBUTE, vetoes));
+  };
+
+  const kept = keptIn("veto", refusing(true), {
+    offline: replicated(OFFLINE.after),
+    maintenance: replicated((cluster) => setAttribute(cluster, 1, "maintenance", "true")),
+    refusedAnew: refusing(false),
+    repaired: replicated(undefined),
+    stopped: replicated(undefined, { "target-role": "Stopped" }),
+  });
+  assert.deepEqual(kept, ["offline", "maintenance", "refusedAnew"]);
+});
+
+test("a lack of capacity stays a fault while another defect hides it", () => {
+  const cpu = (id: string, count: number) => pairs("utilization", `${id}-use`, { cpu: count });
+  const sized = (count: number): Partial<Setup> => ({
+    resources: service("db", {}, cpu("db", 3)),
+    nodes: `<node id="1" uname="n1">${cpu("n1", 4)}</node><node id="2" uname="n2">${cpu("n2", count)}</node>`,
+    properties: { "placement-strategy": "utilization" },
+  });
+  const kept = keptIn("capacity", read(sized(2), { n2: "on" }), {
+    offline: read({ ...sized(2), ...OFFLINE }, {}),
+    unfenceable: read(sized(2), { n2: "unknown" }),
+    repaired: read(sized(4), { n2: "on" }),
+    deleted: read({ ...OFFLINE, resources: service("web"), constraints: "" }, {}),
+  });
+  assert.deepEqual(kept, ["offline", "unfenceable"]);
+});
+
+test("a fault with an unknown code stays until every loss is known to be survived", () => {
+  const known = [{ code: "later", text: "", command: "" }];
+  const states = [observedSnapshot(clusterOf(OFFLINE)), read({}, {}), observedSnapshot(clusterOf())];
+  assert.deepEqual(
+    states.map((state) => faultsOf(state, "later", known).length),
+    [1, 1, 0],
+  );
 });

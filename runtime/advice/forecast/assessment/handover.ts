@@ -1,0 +1,63 @@
+// Asks each member once for the faults that it knows. Faults are not stored, so a node that restarts would otherwise
+// forget them, and as the coordinator end them on all nodes.
+
+import type { NodeId, View } from "../../../kernel/membership/view.ts";
+import { FEATURES } from "../../../kernel/release.ts";
+import type { Fault } from "../../../model/status/readiness-schema.ts";
+
+type Member = Pick<View["members"][number], "id" | "incarnation" | "featureLevel">;
+
+export interface HandoverDeps {
+  /** Undefined without a response. */
+  readonly ask: (member: NodeId) => Promise<readonly Fault[] | undefined>;
+  readonly adopt: (faults: readonly Fault[]) => void;
+}
+
+interface Question {
+  readonly incarnation: number;
+  isAnswered: boolean;
+  pending?: Promise<void> | undefined;
+}
+
+export class Handover {
+  readonly #deps: HandoverDeps;
+  #questions: ReadonlyMap<NodeId, Question> = new Map();
+
+  constructor(deps: HandoverDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call on every change, with the other members of the view. It asks those that have joined. */
+  async track(peers: readonly Member[]): Promise<void> {
+    const before = this.#questions;
+    const questionOf = ({ id, incarnation }: Member): Question => {
+      const known = before.get(id);
+      return known?.incarnation === incarnation ? known : { incarnation, isAnswered: false };
+    };
+    const able = peers.filter(({ featureLevel }) => featureLevel >= FEATURES.knownFaults);
+    this.#questions = new Map(able.map((member) => [member.id, questionOf(member)]));
+
+    const added = [...this.#questions].filter(([id, question]) => before.get(id) !== question);
+    await Promise.all(added.map(([id, question]) => this.#ask(id, question)));
+  }
+
+  /** Call before an assessment. It asks those again that have not responded. */
+  async complete(): Promise<void> {
+    const open = [...this.#questions].filter(([, { isAnswered }]) => !isAnswered);
+    await Promise.all(open.map(([id, question]) => this.#ask(id, question)));
+  }
+
+  /** Whether the member may know faults that this node lacks. An assessment would erase them there. */
+  isAwaited(member: NodeId): boolean {
+    return this.#questions.get(member)?.isAnswered === false;
+  }
+
+  #ask(member: NodeId, question: Question): Promise<void> {
+    question.pending ??= this.#deps.ask(member).then((faults) => {
+      question.pending = undefined;
+      question.isAnswered = faults !== undefined;
+      if (faults !== undefined) this.#deps.adopt(faults);
+    });
+    return question.pending;
+  }
+}
