@@ -87,7 +87,8 @@ test("a fault outlasts the restart of the coordinator, and ends with the reading
     return readiness?.isCurrent === true ? readiness.faults.map(({ code }) => code).join() : undefined;
   };
   const restart = async (meanwhile = () => {}): Promise<void> => {
-    await cluster.stop(first);
+    cluster.signal(first, "SIGTERM");
+    await cluster.ended(first);
     meanwhile();
     cluster.start(first);
     await cluster.together(...cluster.nodes);
