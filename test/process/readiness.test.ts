@@ -99,11 +99,12 @@ test("a fault outlasts the restart of the coordinator, and ends with the reading
   await eventually(async () => (await assessedFaults()) === "fence-device", "the fault is found");
 
   await restart();
+  assert.equal((await readStatus(cluster.client(first))).readiness?.faults.length, 1, "before the next assessment");
   let faults: string | undefined;
   await eventually(async () => {
     faults = await assessedFaults();
     return faults !== undefined;
-  }, "the restarted coordinator assesses");
+  }, "the cluster is assessed again");
   assert.equal(faults, "fence-device");
   assert.ok(!cluster.watch.events.some(({ code }) => code === "failover-risk-ended"));
 

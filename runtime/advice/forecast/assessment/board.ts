@@ -74,7 +74,9 @@ export class ReadinessBoard {
   }
 
   get readiness(): Readiness {
-    if (this.#latest === undefined) return NOT_ASSESSED;
+    const outdated = { ...NOT_ASSESSED, faults: this.#faults };
+    if (this.#latest === undefined) return outdated;
+
     const { basis, readiness, receivedMs, validForMs } = this.#latest;
     const elapsedMs = this.#nowMs() - receivedMs;
     const isCurrent =
@@ -82,6 +84,6 @@ export class ReadinessBoard {
       basis.view === this.#view &&
       compareVersions(basis.version, this.#since) >= 0 &&
       elapsedMs <= validForMs;
-    return isCurrent ? aged(readiness, elapsedMs) : { ...NOT_ASSESSED, faults: this.#faults };
+    return isCurrent ? aged(readiness, elapsedMs) : outdated;
   }
 }

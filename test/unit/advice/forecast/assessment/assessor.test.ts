@@ -129,6 +129,13 @@ test("the faults outlast the verdict, until the next assessment", async (t) => {
   assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
 });
 
+test("a node shows the faults of the other members before its first assessment", async (t) => {
+  const { board, after } = started(t);
+  const faults = [{ code: "preflight", text: "", command: "" }];
+  assert.deepEqual([board.adopt(faults), board.adopt(faults), board.readiness.faults], [true, false, faults]);
+  assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
+});
+
 test("who reports new readings waits until the older verdict is withdrawn, and no longer", async (t) => {
   const { board, assessor, state, after } = started(t);
   await assessor.pollSoon();
