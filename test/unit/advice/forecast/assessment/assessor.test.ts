@@ -129,6 +129,13 @@ test("the faults outlast the verdict, until the next assessment", async (t) => {
   assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
 });
 
+test("a node shows the faults of the other members before its first assessment", async (t) => {
+  const { board, after } = started(t);
+  const faults = [{ code: "preflight", text: "", command: "" }];
+  assert.deepEqual([board.adopt(faults), board.adopt(faults), board.readiness.faults], [true, false, faults]);
+  assert.deepEqual([await after(QUIET_MS), board.readiness.faults], ["survives", []]);
+});
+
 test("who reports new readings waits until the older verdict is withdrawn, and no longer", async (t) => {
   const { board, assessor, state, after } = started(t);
   await assessor.pollSoon();
@@ -180,4 +187,14 @@ test("planned work excuses only the faults that it causes, and only while it las
   assert.equal(next(["replication", "preflight"], true), false);
   assert.equal(next(["replication"], false), false);
   assert.equal(next(["replication"], true), undefined);
+});
+
+test("the risk does not end while a fault waits for its confirmation", () => {
+  const announcements = new Announcements();
+  const faults = [{ code: "preflight", text: "", command: "" }];
+  const unconfirmed = [{ code: "missing-file", text: "", command: "" }];
+  assert.deepEqual(
+    [{ faults }, { unconfirmed }, {}].map((found) => announcements.next({ ...SURVIVES, ...found }, true)?.atRisk),
+    [true, undefined, false],
+  );
 });
