@@ -14,8 +14,8 @@ import { commandLine } from "../../model/command-line.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
+import { FAILOVER_FAILS } from "../../model/status/fault-codes.ts";
 import {
-  FAILOVER_FAILS,
   type Fault,
   MAX_FAULTS,
   MAX_LOSSES,

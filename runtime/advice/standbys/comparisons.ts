@@ -19,7 +19,8 @@ import {
   targetsOn,
 } from "../../model/records/preflight/targets.ts";
 import { definitionOn, hasSurveys, preflightOf, primitivesById } from "../../model/records/preflight.ts";
-import { type Fault, MISSING_FILE } from "../../model/status/readiness-schema.ts";
+import { MISSING_FILE } from "../../model/status/fault-codes.ts";
+import type { Fault } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 import { type FileDifference, type FileList, fileDifferences } from "./file-differences.ts";

@@ -5,6 +5,7 @@ import { clusterRemarks } from "../../advice/checks/cluster.ts";
 import { readinessLines } from "../../advice/forecast/readiness.ts";
 import { evidenceLines } from "../../advice/forecast/readiness-evidence.ts";
 import { attributeRows } from "../../model/status/attributes.ts";
+import { FAILOVER_FAILS } from "../../model/status/fault-codes.ts";
 import {
   clockTime,
   eventTone,
@@ -21,7 +22,6 @@ import {
   transitionText,
 } from "../../model/status/format.ts";
 import { isConnection, isRemote } from "../../model/status/kinds.ts";
-import { FAILOVER_FAILS } from "../../model/status/readiness-schema.ts";
 import {
   degradations,
   degradationText,

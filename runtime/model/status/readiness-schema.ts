@@ -8,10 +8,6 @@ export const MAX_READINESS_CHARACTERS = 2_000;
 export const MAX_FAULTS = 50;
 export const MAX_LOSSES = 1_024;
 export const MAX_EVIDENCE = 1_024;
-/** The code of the faults that the comparison of files finds. */
-export const MISSING_FILE = "missing-file";
-/** The code of the fault for a loss that a defect makes fatal, if no other fault names that defect. */
-export const FAILOVER_FAILS = "failover-fails";
 
 const text = Type.String({ maxLength: MAX_READINESS_CHARACTERS });
 

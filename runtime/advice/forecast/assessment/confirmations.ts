@@ -3,7 +3,8 @@
 //
 // Time alone confirms nothing, because the lists of the nodes differ in age. All nodes must have looked again.
 
-import { FAILOVER_FAILS, type Fault, MISSING_FILE, type Readiness } from "../../../model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, MISSING_FILE } from "../../../model/status/fault-codes.ts";
+import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
 import { faultKey } from "../readiness.ts";
 
 /** How long an edit may take to reach all nodes. */

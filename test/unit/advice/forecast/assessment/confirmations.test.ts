@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Confirmations, ROLLOUT_MS } from "../../../../../runtime/advice/forecast/assessment/confirmations.ts";
 import { NOT_ASSESSED } from "../../../../../runtime/advice/forecast/readiness.ts";
-import { FAILOVER_FAILS, type Fault, MISSING_FILE } from "../../../../../runtime/model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, MISSING_FILE } from "../../../../../runtime/model/status/fault-codes.ts";
+import type { Fault } from "../../../../../runtime/model/status/readiness-schema.ts";
 
 const MISSING = { code: MISSING_FILE, node: "n2", text: "", command: "systole compare web" };
 const OTHER = { ...MISSING, code: "preflight", command: "systole what-if" };
