@@ -4,9 +4,9 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
 import type { CibVersion, QuorumState } from "../../../kernel/messages.ts";
-import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
+import { type Fault, MAX_FAULTS, type Readiness } from "../../../model/status/readiness-schema.ts";
 import type { Basis, Publication } from "../../../protocol/peer/readiness.ts";
-import { NOT_ASSESSED } from "../readiness.ts";
+import { faultKey, NOT_ASSESSED } from "../readiness.ts";
 import { differsForAssessment, viewKey } from "./basis.ts";
 
 export interface ClusterState {
@@ -60,13 +60,23 @@ export class ReadinessBoard {
     if (publication.readiness.isCurrent) this.#faults = publication.readiness.faults;
   }
 
+  /** Adds the faults that another member knows. True if one of them is new. */
+  adopt(faults: readonly Fault[]): boolean {
+    const known = new Set(this.#faults.map(faultKey));
+    const added = faults.filter((fault) => !known.has(faultKey(fault)));
+    this.#faults = [...this.#faults, ...added].slice(0, MAX_FAULTS);
+    return added.length > 0;
+  }
+
   /** Of the last assessment, even if that is outdated. */
   get faults(): readonly Fault[] {
     return this.#faults;
   }
 
   get readiness(): Readiness {
-    if (this.#latest === undefined) return NOT_ASSESSED;
+    const outdated = { ...NOT_ASSESSED, faults: this.#faults };
+    if (this.#latest === undefined) return outdated;
+
     const { basis, readiness, receivedMs, validForMs } = this.#latest;
     const elapsedMs = this.#nowMs() - receivedMs;
     const isCurrent =
@@ -74,6 +84,6 @@ export class ReadinessBoard {
       basis.view === this.#view &&
       compareVersions(basis.version, this.#since) >= 0 &&
       elapsedMs <= validForMs;
-    return isCurrent ? aged(readiness, elapsedMs) : { ...NOT_ASSESSED, faults: this.#faults };
+    return isCurrent ? aged(readiness, elapsedMs) : outdated;
   }
 }

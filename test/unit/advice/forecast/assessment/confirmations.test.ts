@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Confirmations, ROLLOUT_MS } from "../../../../../runtime/advice/forecast/assessment/confirmations.ts";
 import { NOT_ASSESSED } from "../../../../../runtime/advice/forecast/readiness.ts";
-import { FAILOVER_FAILS, type Fault, MISSING_FILE } from "../../../../../runtime/model/status/readiness-schema.ts";
+import { FAILOVER_FAILS, MISSING_FILE } from "../../../../../runtime/model/status/fault-codes.ts";
+import type { Fault } from "../../../../../runtime/model/status/readiness-schema.ts";
 
 const MISSING = { code: MISSING_FILE, node: "n2", text: "", command: "systole compare web" };
 const OTHER = { ...MISSING, code: "preflight", command: "systole what-if" };
@@ -71,4 +72,11 @@ test("a poll is due when the minute ends, until the nodes have looked again", as
 
 test("other faults do not wait, nor those of the previous coordinator", async () => {
   assert.deepEqual((await polled([0], [OTHER, MISSING], [], [MISSING])).polls, [[OTHER, MISSING]]);
+});
+
+test("a failover that still fails when the last fault ends is a fault at once", async () => {
+  const failing = { ...MISSING, code: FAILOVER_FAILS, command: "systole what-if n2" };
+  assert.deepEqual((await polled([0, 1], [failing], [], [OTHER])).polls, [[failing], [failing]]);
+  assert.deepEqual((await polled([0], [OTHER, failing], [], [OTHER])).polls, [[OTHER]]);
+  assert.deepEqual((await polled([0], [MISSING], [], [OTHER])).polls, [[]]);
 });
