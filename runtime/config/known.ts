@@ -587,6 +587,7 @@ export type MetaName =
   | "container-attribute-target"
   | "critical"
   | "failure-timeout"
+  | "unknown-timeout"
   | "follow-carrier"
   | "globally-unique"
   | "interleave"
@@ -613,8 +614,7 @@ export type MetaName =
   | "requires"
   | "resource-stickiness"
   | "stateless"
-  | "target-role"
-  | "unknown-timeout";
+  | "target-role";
 
 /** Properties of the cluster. */
 export type PropertyName =

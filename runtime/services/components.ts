@@ -8,7 +8,7 @@ import type { ConfigurationProblem } from "../kernel/messages.ts";
 import { given } from "../kernel/objects.ts";
 import { operationParameterNames } from "../model/cib/operation-parameters.ts";
 import { placementOn } from "../model/cib/placement.ts";
-import { unknownTimeoutMs } from "../model/history/unknown-state.ts";
+import { unknownTimeoutMs } from "../model/history/unknown-timeout.ts";
 import { quorumRequestOf } from "../model/records/quorum.ts";
 import { nodeName } from "../model/values/wording.ts";
 import { ArbiterMonitor } from "./arbiter/monitor.ts";

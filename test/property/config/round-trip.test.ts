@@ -15,7 +15,9 @@ import { runs } from "../../runs.ts";
 import { evaluate } from "../../unit/model/as-code/evaluate.ts";
 import { randomCib } from "./random-configuration.ts";
 
-const SEEDS = Array.from({ length: runs(150) }, (_, seed) => seed);
+/** With fewer, a rare form may occur in none. */
+const MIN_SEEDS = 40;
+const SEEDS = Array.from({ length: Math.max(runs(150), MIN_SEEDS) }, (_, seed) => seed);
 const agents: Agents = () => ({ timeouts: { start: "10s", monitor: "5" } });
 
 const configurationIn = (cib: Element): Element => childNamed(cib, "configuration") ?? element("configuration");

@@ -14,6 +14,7 @@ const EXCEPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^model\/plugins\/foreign-agents\.ts$/, "foreign agents of the same names, and their replacements"],
   [/^(cli\/(import|demo)\/|launcher\/sample-node\.ts$)/, "generate configurations"],
   [/^cli\/(commands\/([\w-]+\/command|project)|selection)\.ts$|\/stonith_admin\.ts$/, "examples in the help"],
+  [/^cli\/fork\/originals\.ts$/, "the tests of their forks"],
   [/^cli\/failover-choices\.ts$/, "advises cheap fence devices"],
   [/^standalone\/fence-agent\/adapters\//, "export a device under the name of a foreign agent"],
   [/^(client\/drill\/endpoints|protocol\/peer\/service-check)\.ts$/, "protocols and server processes, under any agent"],
