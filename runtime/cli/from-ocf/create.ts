@@ -51,7 +51,7 @@ export async function createFromOcf(
   if (kind !== "resource-agent" || provider === undefined || type === undefined)
     throw new SystoleError(
       "request-invalid",
-      `Cannot create the ${kind} ${name} from ${reference}. --from takes a bundled plugin, such as systole:nginx, or, for a resource-agent, an OCF agent, such as ocf:heartbeat:Dummy.`,
+      `Cannot create the ${kind} ${name} from ${reference}. --from takes a bundled plugin (systole:NAME), or, for a resource-agent, an OCF agent, such as ocf:heartbeat:Dummy.`,
     );
 
   const path = join(root, "resource.d", provider, type);

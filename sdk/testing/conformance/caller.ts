@@ -120,6 +120,8 @@ export async function callPlugin<Context extends DollarContext>(
   // Lets unawaited work surface.
   await nextTurn();
   await nextTurn();
+  call.closeConnections();
+  await nextTurn();
 
   const last = call.requests.at(-1);
   if (blocking.longestMs > BLOCKED_MS) {

@@ -52,6 +52,7 @@ export interface RecorderOptions {
 
 /** Capabilities that need no permission. */
 const UNRESTRICTED = ["state", "crypto", "sleep", "log", "remainingMs"];
+const CONNECTS: ReadonlySet<string> = new Set(["tcp.connect", "unix.connect"]);
 /** A plugin that ignores its signal is suspended after this many capability calls. */
 const MAX_CALLS_AFTER_SIGNAL = 200;
 
@@ -77,6 +78,8 @@ export class CallRecorder {
   readonly #options: RecorderOptions;
   readonly #controller = new AbortController();
   readonly #resolved: ResolvedNames;
+  /** Also those that an abort has kept from the plugin. */
+  readonly #connections: unknown[] = [];
   #hasReturned = false;
   /**
    * An error or a deadline ends a function while its other branches still run, as in `Promise.all`. A node refuses
@@ -117,6 +120,14 @@ export class CallRecorder {
 
     this.#hasReturned = true;
     this.#wasCutShort = hasFailed || this.signal.aborted || this.requests.some(({ isFaulted }) => isFaulted);
+  }
+
+  /** As on a node, the connections of a call end with it. */
+  closeConnections(): void {
+    for (const opening of this.#connections.splice(0))
+      Promise.resolve(opening)
+        .then((connection) => Object(connection).close())
+        .catch(() => undefined);
   }
 
   context<Context extends DollarContext>(world: Context): Context {
@@ -191,9 +202,11 @@ export class CallRecorder {
     const forward = async (args: readonly unknown[]): Promise<unknown> => {
       // On the call's clock, concurrent waits overlap as in a cluster.
       if (request.name === "sleep") return await this.clock.wait(Number(args[0]), !this.#options.isTimed);
-      return request.name.startsWith("state.")
-        ? accessState(this.#options.state, request.name, request.args)
-        : await send(args);
+      if (request.name.startsWith("state.")) return accessState(this.#options.state, request.name, request.args);
+
+      const sent = send(args);
+      if (CONNECTS.has(request.name)) this.#connections.push(sent);
+      return await sent;
     };
     const tampering = isTampering(fault) ? fault : undefined;
     const result = await this.#unlessAborted(perform({ call: request, tampering, send: forward, wait }));

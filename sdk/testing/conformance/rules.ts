@@ -175,7 +175,7 @@ export const AGENT_RULES = {
   "ignores-warnings": {
     law: "A warning on stderr must not change the result of a command that succeeds.",
     why: "Programs begin to warn after an upgrade, and a healthy service would fail on every node. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
-    unreached: "the plugin runs no program that could warn",
+    unreached: "the plugin runs no program that could warn, and whose fake prints nothing on stderr",
   },
   "reads-whole-replies": {
     law: "A reply must be read to its end, in however many pieces it arrives.",
@@ -287,7 +287,8 @@ export const DEVICE_RULES = {
   "off-is-true": {
     law: '`power` must return "off" only when the machine is off.',
     why: "The cluster then starts its services elsewhere. If the machine still runs, data is destroyed.",
-    unreached: "the world does not show the real state; return `{ world, power }`",
+    unreached:
+      "the kit has seen no machine read as off in a world that shows the real state, as `{ world, power }` does",
   },
   "off-is-seen": {
     law: "`power` must query the device each time, and never rely on state that `setPower` has stored.",
@@ -324,7 +325,7 @@ export const DEVICE_RULES = {
   "logs-out": {
     law: "A function that logs out of the device must do so after an error too.",
     why: "Devices allow few sessions. Once failed calls have used them up, no fence can log in. Log out in a `finally`.",
-    unreached: "the kit has seen no HTTP request between a login and a logout",
+    unreached: "the kit has recognised no login and logout by the method and path of an HTTP request",
   },
   "ends-in-time": {
     law: AGENT_RULES["ends-in-time"].law,
@@ -334,7 +335,7 @@ export const DEVICE_RULES = {
   "ignores-warnings": {
     law: AGENT_RULES["ignores-warnings"].law,
     why: "Programs begin to warn after an upgrade, and every fence would fail. Read `stdout`: `text()`, `lines()` and `json()` of `$` include stderr.",
-    unreached: "the plugin runs no program that could warn",
+    unreached: "the plugin runs no program that could warn, and whose fake prints nothing on stderr",
   },
   "reads-whole-replies": AGENT_RULES["reads-whole-replies"],
   "switches-off": {
@@ -384,7 +385,10 @@ export const DEVICE_RULES = {
     faultless: true,
   },
   "nothing-after-the-signal": AGENT_RULES["nothing-after-the-signal"],
-  "can-be-cut-off": AGENT_RULES["can-be-cut-off"],
+  "can-be-cut-off": {
+    law: AGENT_RULES["can-be-cut-off"].law,
+    why: "That happens at each deadline, and whenever a node dies. If the next call fails, so does the fence.",
+  },
   "keeps-parameters": AGENT_RULES["keeps-parameters"],
 } as const satisfies Readonly<Record<string, KitRule>>;
 

@@ -1,4 +1,4 @@
-// Fence devices that switch with a delay.
+// Fence devices that switch with a delay, or serve one session at a time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -75,4 +75,45 @@ test("a machine may run on for the settle time", async () => {
 test("edition 2 only warns of a driver that does not wait for the switch", async () => {
   const report = await conform({ reads: "memory", delayMs: 0 }, 2);
   assert.deepEqual([findingsIn(report), report.warnings?.map(({ rule }) => rule)], [[], ["waits-for-the-switch"]]);
+});
+
+test("a device with one session is free again after each call, also one that was aborted as it connected", async () => {
+  const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+  const ask = async ({ tcp }, line: string): Promise<string> => {
+    const connection = await tcp.connect({ host: "192.0.2.50", port: 23 });
+    await connection.write(encoder.encode(line));
+    let reply = "";
+    while (!reply.endsWith("\n")) reply += decoder.decode((await connection.read()) ?? assert.fail("It has hung up."));
+    if (!/^(on|off)\n$/.test(reply)) throw new AgentError("generic", "The switch refuses.");
+    return reply.trim();
+  };
+  const driver = defineFenceDevice({
+    name: "case",
+    summary: "A switch",
+    parameters: Type.Object({}),
+    permissions: { net: ["192.0.2.50:23/tcp"] },
+    power: async (target, ctx) => ((await ask(ctx, `read ${target}`)) === "off" ? "off" : "on"),
+    setPower: async (target, want, ctx) => void (await ask(ctx, `${want} ${target}`)),
+  });
+
+  const world = () => {
+    const outlets = new Outlets(["victim", "bystander"]);
+    let isBusy = false;
+    const serve = async (connection) => {
+      if (isBusy) return;
+      isBusy = true;
+      try {
+        for (let bytes = await connection.read(); bytes !== undefined; bytes = await connection.read()) {
+          const [verb, name = ""] = decoder.decode(bytes).split(" ");
+          if (verb === "on" || verb === "off") outlets.switch(name, verb);
+          await connection.write(encoder.encode(`${outlets.actualPower(name) ?? "error"}\n`));
+        }
+      } finally {
+        isBusy = false;
+      }
+    };
+    const power = (name: string) => outlets.actualPower(name) ?? "on";
+    return { world: createFakeWorld({ servers: { "192.0.2.50:23": serve } }), power };
+  };
+  assert.deepEqual(findingsIn(await conformFenceDevice(driver, { edition: 3, world })), []);
 });
