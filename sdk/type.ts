@@ -12,6 +12,7 @@ export const Type = {
   Enum: TypeBox.Enum,
   Integer: TypeBox.Integer,
   Literal: TypeBox.Literal,
+  Null: TypeBox.Null,
   Number: TypeBox.Number,
   Object: TypeBox.Object,
   Optional: TypeBox.Optional,

@@ -61,10 +61,13 @@ export type FakeContext<Parameters> = BaseContext<Parameters> & Capabilities<Req
 
 /** An in-memory environment for a plugin, which records what the plugin did. */
 export interface FakeWorld {
-  /** Creates the context of one call. `intervalMs` makes it a recurring monitor. */
+  /**
+   * Creates the context of one call. `intervalMs` makes it a recurring monitor. `defaultTimeoutMs` lengthens the default of
+   * the world's `timeoutMs`.
+   */
   context<Parameters>(
     params: Parameters,
-    options?: { readonly aborted?: boolean; readonly intervalMs?: number },
+    options?: { readonly aborted?: boolean; readonly intervalMs?: number; readonly defaultTimeoutMs?: number },
   ): FakeContext<Parameters>;
   /** Elapsed virtual time. */
   nowMs(): number;
@@ -231,10 +234,10 @@ export function createFakeWorld(options: FakeWorldOptions = {}): FakeWorld {
 
   const context = <Parameters>(
     params: Parameters,
-    { aborted = false, intervalMs = 0 } = {},
+    { aborted = false, intervalMs = 0, defaultTimeoutMs = 0 } = {},
   ): FakeContext<Parameters> => {
     const controller = new AbortController();
-    const deadlineMs = clockMs + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+    const deadlineMs = clockMs + (options.timeoutMs ?? Math.max(DEFAULT_TIMEOUT_MS, defaultTimeoutMs));
     if (aborted) controller.abort(new Error("The call was aborted."));
     const guard = async (): Promise<void> => {
       controller.signal.throwIfAborted();

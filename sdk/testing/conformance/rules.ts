@@ -163,7 +163,7 @@ export const AGENT_RULES = {
     unreached: "`monitor` sends the service no request",
   },
   "frozen-is-failed": {
-    law: "`monitor` must fail a service that never answers.",
+    law: "`monitor` must fail a service that never answers. If only an API is silent, it may return { unknown }.",
     why: "A live process is not enough: the cluster would never recover a frozen service.",
     unreached: "`monitor` sends the service no request",
   },
@@ -239,7 +239,7 @@ export const AGENT_RULES = {
   "reloadable-needs-no-restart": {
     law: "Without `reload`, a `reloadable` parameter must not affect how the daemon is started, and `stop` must work with its new value.",
     why: "The service runs on as it was started. It would never get the new value, or could not be stopped any more.",
-    unreached: "no such parameter has a value that the kit can vary",
+    unreached: "no such parameter has a value that the kit can vary, and that the fakes accept",
   },
   "watch-answers": {
     law: "`watch` must return a list of processes, units, links, addresses and mounts, and change nothing.",

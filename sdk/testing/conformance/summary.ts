@@ -13,10 +13,11 @@ function formatSummary({ plugin, verdicts }: ConformanceReport): string {
   return `${plugin}: ${count("kept")} passed, ${count("broken")} failed, ${count("unchecked")} not checked.`;
 }
 
-/** Without the advice that repeats why a rule was not checked. */
+/** Without the notes that only say why a rule was not checked. A probable mistake is shown in any case. */
 function formatAdvice({ verdicts, advice = [] }: ConformanceReport): string[] {
+  const reasons = verdicts.flatMap((verdict) => (verdict.is === "unchecked" ? verdict.because : []));
   return advice
-    .filter((text) => !verdicts.some((verdict) => verdict.is === "unchecked" && text.endsWith(verdict.because)))
+    .filter((text) => !reasons.some((reason) => text !== reason && text.endsWith(reason)))
     .map((text) => `Advice: ${text}`);
 }
 

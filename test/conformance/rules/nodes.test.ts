@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AgentError, type Context, defineResourceAgent, Type } from "systole/sdk";
+import { AgentError, type Context, defineResourceAgent, Secret, Type } from "systole/sdk";
 import {
   type ConformanceReport,
   conformResourceAgent,
@@ -194,4 +194,41 @@ test("a monitor that cannot tell without its software gets advice", async () => 
   const report = await conformResourceAgent(agent, { edition: 3, world: machine });
   assert.deepEqual(brokenIn(report), []);
   assert.equal(report.verdicts.find(({ rule }) => rule === "probes-without-software")?.is, "unchecked");
+});
+
+test("an agent may have a reloadable token, and an API as slow as its timeouts say", async () => {
+  const request = async ({ fetch, params }, method: string): Promise<string> => {
+    const { status, text } = await fetch(`${REMOTE}/member`, { method, headers: { authorization: params.token } });
+    if (status !== 200 || !["in", "out"].includes(text)) throw new AgentError("generic", `The API answered ${status}.`);
+    return text;
+  };
+  const change = async (ctx, method: string, wanted: string): Promise<void> => {
+    await request(ctx, method);
+    while ((await request(ctx, "GET")) !== wanted) await ctx.sleep(20_000);
+  };
+  const agent = defineResourceAgent({
+    name: "case",
+    summary: "A member of a pool",
+    parameters: Type.Object({ token: Secret("API token") }),
+    permissions: { net: [`${REMOTE}/member`] },
+    timeouts: { start: "3min", stop: "3min" },
+    reloadable: ["token"],
+    monitor: async (ctx) => ((await request(ctx, "GET")) === "in" ? "running" : "stopped"),
+    start: (ctx) => change(ctx, "PUT", "in"),
+    stop: (ctx) => change(ctx, "DELETE", "out"),
+  });
+
+  const world = () => {
+    let inAtMs = Number.POSITIVE_INFINITY;
+    const serve = ({ method, headers }) => {
+      if (headers.authorization !== "good-token") return { status: 401 };
+      if (method === "PUT") inAtMs = Math.min(inAtMs, fake.nowMs() + 70_000);
+      if (method === "DELETE") inAtMs = Number.POSITIVE_INFINITY;
+      return { text: fake.nowMs() >= inAtMs ? "in" : "out" };
+    };
+    const fake = createFakeWorld({ origins: { [REMOTE]: serve } });
+    return fake;
+  };
+  const setup = { edition: 3, parameters: { token: "good-token" }, secondNode: false, world } as const;
+  assert.deepEqual(findingsIn(await conformResourceAgent(agent, setup)), []);
 });

@@ -1,10 +1,19 @@
 // Scenarios for changed parameters and for optional agent features: reload, notify and migration.
 
 import { Value } from "typebox/value";
-import { type CapabilityCall, channelOf, formatCall, serializeReplies, serializeRequest } from "../capability-call.ts";
+import { lackOf } from "../../unscripted.ts";
+import type { CallResult } from "../caller.ts";
+import {
+  type CapabilityCall,
+  channelOf,
+  formatCall,
+  serializeReplies,
+  serializeRequest,
+  serverOf,
+} from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
 import { NotChecked } from "../finding.ts";
-import type { CallOptions, ParameterValues } from "../harness.ts";
+import { type CallOptions, isSecret, type ParameterValues } from "../harness.ts";
 import { changed } from "../names.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
 import { prepareFor, type ScenarioContext, type Scenarios, TRIAL } from "./setup.ts";
@@ -83,6 +92,14 @@ function otherValue(schema: unknown, value: unknown): unknown {
   return typeof value === "string" && /[A-Za-z0-9]/.test(value) ? changed(value) : undefined;
 }
 
+/** A fake server is right to refuse a credential or an address that the kit has made up. */
+function isRefused({ call, outcome }: CallResult, schema: unknown): boolean {
+  const isRefusal = (request: CapabilityCall): boolean =>
+    serverOf(request) !== undefined &&
+    (lackOf(request.error) !== undefined || request.reply?.code === 401 || request.reply?.code === 403);
+  return "error" in outcome && (isSecret(schema) || call.requests.some(isRefusal));
+}
+
 export const RELOADABLE_SCENARIOS: Scenarios = {
   async "reloadable-needs-no-restart"({ enter }) {
     const rule = "reloadable-needs-no-restart";
@@ -104,9 +121,11 @@ export const RELOADABLE_SCENARIOS: Scenarios = {
 
       const agent = await enter();
       await agent.start();
-      await agent.call("stop", { params, isTrial: true });
+      const stop = await agent.call("stop", { params, isTrial: true });
+      if (isRefused(stop, spec.parameters.properties[name])) continue;
+
       recordEvidence();
-      await agent.expectState(rule, "stopped", `after \`stop\` with another ${name}`);
+      await agent.expectState(rule, "stopped", `after \`stop\` with another ${name}, which the kit has made up`);
     }
   },
 };

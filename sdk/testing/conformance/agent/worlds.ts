@@ -1,7 +1,8 @@
 // Chooses the fake world of an agent's scenarios: the author's, and what the kit derives from the declarations.
 
-import { createFakeWorld } from "../../fakes.ts";
+import { createFakeWorld, type FakeWorld } from "../../fakes.ts";
 import { withoutEvidence } from "../evidence.ts";
+import { timeoutMsOf } from "../timeouts.ts";
 import { addDeclaredFiles, declarationsOf, withDeclaredFakes } from "./daemon-world.ts";
 import { AgentHarness, type AgentHarnessOptions } from "./harness.ts";
 import type { AgentWorld } from "./service.ts";
@@ -16,11 +17,23 @@ async function startsIn(subject: Subject, fake: AgentWorld): Promise<boolean> {
   );
 }
 
+/** Since edition 3, a fake may take as long as the agent says that its operations do. */
+function withDeclaredTimeouts({ spec, setup }: Subject, given: AgentWorld): AgentWorld {
+  const { start, stop, promote, demote } = spec.timeouts ?? {};
+  const declared = [start, stop, promote, demote].filter((timeout) => timeout !== undefined);
+  if ((setup.edition ?? 1) < 3 || declared.length === 0) return given;
+
+  const defaultTimeoutMs = Math.max(...declared.map(timeoutMsOf));
+  const machine = "world" in given ? given.world : given;
+  const context: FakeWorld["context"] = (params, options) => machine.context(params, { defaultTimeoutMs, ...options });
+  return "world" in given ? { ...given, world: { ...machine, context } } : { ...machine, context };
+}
+
 /** Resolves with the function that creates the world of each scenario. */
 export async function worldFactoryOf(subject: Subject): Promise<() => AgentWorld> {
   const { spec, setup, params } = subject;
   const declared = declarationsOf(spec);
-  const create = (): AgentWorld => setup.world?.() ?? createFakeWorld();
+  const create = (): AgentWorld => withDeclaredTimeouts(subject, setup.world?.() ?? createFakeWorld());
   if (declared === undefined) return create;
 
   if (setup.world === undefined || !(await startsIn(subject, create())))
