@@ -5,7 +5,7 @@ import { OCF, ocfResultText, withoutDegradation } from "../../model/cib/ocf-code
 import { isUncallable } from "../../model/history/stop-rules.ts";
 import { unknownStateText } from "../../model/history/unknown-state.ts";
 import { counted, listed, plural } from "../../model/values/wording.ts";
-import { isFoundActive, isFoundUnknown } from "../executor/history.ts";
+import { isFoundActive, isFoundUnknown, UNKNOWN_NOTE } from "../executor/history.ts";
 import { isSurvivedReload } from "../executor/run.ts";
 import { isProbeOperation, type OperationResult } from "../operation.ts";
 import type { GraphAction, TransitionGraph } from "../transition.ts";
@@ -44,6 +44,7 @@ export function formatResult(result: OperationResult, node: string, failed: bool
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
   if (isFoundUnknown(result)) return unknownStateText(subject, node, result.reason);
+  if (UNKNOWN_NOTE in operation.meta) return `${subject} counts as running on ${node}, as before. ${result.reason}`;
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
   if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;

@@ -1,10 +1,13 @@
-// Monitors that cannot tell. Such an answer counts as the last known state, until it has lasted for `unknown-timeout`.
+// Monitors that cannot tell. Such an answer counts as the last known state.
 //
-//   operation          last known state   result
-//   any monitor        running, promoted  that state, degraded
-//   any monitor        failed             failed
-//   recurring monitor  none               what the plan expects
-//   probe              none               unknown: the scheduler starts and promotes no copy
+//   last known state   operation          result                                              after `unknown-timeout`
+//   running, promoted  any monitor        that state, degraded                                failed
+//   failed             any monitor        failed                                              failed
+//   none               probe              unknown: the scheduler starts and promotes no copy  the same
+//   none               recurring monitor  what the plan expects                               failed, if it should run
+//
+// The limit is only for a service that runs. A failure on a standby would count as a second copy, so the cluster would
+// stop the healthy one, and fence the standby on a guess.
 //
 // The history marks these results, and the executor repeats such a probe. A read-back is no monitor operation: it goes
 // on until it gets a state.
@@ -35,12 +38,14 @@ export function judgeOutcome(
   if (outcome.outcome === "state") resource.unknownSinceMs = undefined;
   if (!isUnknownAnswer(outcome) || running?.run.operation.action !== "monitor") return outcome;
 
-  resource.unknownSinceMs ??= nowMs;
-  const elapsedMs = nowMs - resource.unknownSinceMs;
-  const timeoutMs = timeoutOf?.(resource.id) ?? 0;
-  const hasExpired = timeoutMs > 0 && elapsedMs >= timeoutMs;
-
   const { reason, lastState, isAnswer: _, ...notes } = outcome;
+  const { operation } = running.run;
+  const shouldRun = lastState !== undefined || expectedRc(operation) !== OCF.notRunning;
+  if (shouldRun) resource.unknownSinceMs ??= nowMs;
+
+  const elapsedMs = nowMs - (resource.unknownSinceMs ?? nowMs);
+  const timeoutMs = timeoutOf?.(resource.id) ?? 0;
+  const hasExpired = shouldRun && timeoutMs > 0 && elapsedMs >= timeoutMs;
   if (hasExpired || lastState === "failed") {
     const expiry = `Its monitor could not tell for ${Math.round(elapsedMs / 1000)} s (${UNKNOWN_TIMEOUT}): ${reason}`;
     const code = stateCode("failed", resource.promoted || lastState === "promoted");
@@ -48,7 +53,7 @@ export function judgeOutcome(
   }
 
   running.isAssumed = true;
-  const code = assumedCode(lastState, running.run.operation);
+  const code = assumedCode(lastState, operation);
   return { ...notes, outcome: "exit", code, reason: unknownText(reason) };
 }
 

@@ -120,18 +120,25 @@ test("a correction of the parameters is probed at once", () => {
   assert.deepEqual([site.hosts("app"), problems(site)], [[3], []]);
 });
 
-test("a new resource that can never tell is blocked after the limit, and can be deleted before", () => {
-  for (const isDeleted of [false, true]) {
-    const site = new Site({ agent: "plugin" });
-    blind(site);
-    site.configure({ hasDb: true });
-    site.settle();
-    if (isDeleted) site.configure({ hasDb: false });
-    site.run(LIMIT_MS);
-    site.settle();
-    assert.deepEqual(site.fenced, []);
-    assert.equal(problems(site)[0], isDeleted ? undefined : "resource-blocked db");
-  }
+test("a new resource that can never tell waits without a limit, and can be deleted", () => {
+  const site = new Site({ agent: "plugin" });
+  blind(site);
+  site.configure({ hasDb: true });
+  site.run(2 * LIMIT_MS);
+  assert.deepEqual([site.done, problems(site)[0]], [[], "resource-unknown db"]);
+
+  site.configure({ hasDb: false });
+  site.settle();
+  assert.deepEqual([site.fenced, problems(site)], [[], []]);
+});
+
+test("after a cleanup, the limit fails only the node that runs the service", () => {
+  const site = running({ onFail: "block" });
+  site.settle();
+  blind(site);
+  site.cleanUp();
+  site.run(2 * LIMIT_MS);
+  assert.deepEqual([site.done, site.fenced], [["stop app n3", "stop db n3"], []]);
 });
 
 test("a cleanup keeps the service and what runs on it, and the standbys hold a failover", () => {
@@ -151,13 +158,13 @@ test("a cleanup keeps the service and what runs on it, and the standbys hold a f
   assert.equal(site.hosts("app").length, 1);
 });
 
-test("a standby that returns meanwhile disturbs nothing, and its loss ends its hold", () => {
+test("a standby that returns meanwhile disturbs nothing, however long, and its loss ends its hold", () => {
   const site = running();
   site.powerOff(2);
   site.settle();
   blind(site, [2]);
   site.powerOn();
-  site.settle();
+  site.run(2 * LIMIT_MS);
   assert.deepEqual([site.done, problems(site)], [[], ["instance-unknown db"]]);
 
   site.powerOff(2);
