@@ -118,6 +118,10 @@ test("chunks hold their imports in variables, instead of looking them up at each
   );
 });
 
+test("no line break divides a code in the pack", () => {
+  assert.doesNotMatch(readFileSync(join(DIST, "systole.pack"), "latin1"), /"[a-z0-9-]+\\\n[a-z0-9-]+"/);
+});
+
 test("a command works without its code cache, and ignores one that is of another build or cut short", async () => {
   const { cachePath } = new PackedProgram(pathToFileURL(`${DIST}/`).href, "systole");
   const outcome = async () => {

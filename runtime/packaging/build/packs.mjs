@@ -55,6 +55,14 @@ function withPlainImports(text) {
   });
 }
 
+/**
+ * esbuild also breaks a line within a string. A code such as "not-found" stays whole, so that a search of the pack finds
+ * it. That shifts the next line against its source map by those few columns.
+ */
+function withWholeCodes(text) {
+  return text.replace(/(?<="[a-z0-9-]+)\\\n([a-z0-9-]+)(?=")/g, "$1\\\n");
+}
+
 /** Converts a chunk to a function. `banner` defines `require`, which the launcher passes instead. */
 function convertChunk(text, map, banner) {
   const source = withPlainImports(withPlainExports(text.replace(banner, banner.replace(/.+/g, ""))));
@@ -72,7 +80,7 @@ export async function packProgram(outdir, name, outputFiles, banner) {
   const convert = async (file) => {
     const { code, map } = await convertChunk(texts.get(file), texts.get(`${file}.map`), banner);
     writeFileSync(join(mapDirectory, `${file}.map`), map);
-    return [`./${file}`, Buffer.from(code)];
+    return [`./${file}`, Buffer.from(withWholeCodes(code))];
   };
   const chunks = new Map(await Promise.all([...texts.keys()].filter((file) => file.endsWith(".mjs")).map(convert)));
 
