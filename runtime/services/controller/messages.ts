@@ -44,7 +44,8 @@ export function formatResult(result: OperationResult, node: string, failed: bool
     return done === undefined ? undefined : `${subject} ${done} on ${node} (${operation.action} took ${tookMs} ms)`;
   }
   if (isFoundUnknown(result)) return unknownStateText(subject, node, result.reason);
-  if (UNKNOWN_NOTE in operation.meta) return `${subject} counts as running on ${node}, as before. ${result.reason}`;
+  if (isFoundActive(result) && UNKNOWN_NOTE in operation.meta)
+    return `${subject} counts as running on ${node}, as before. ${result.reason}`;
   if (isFoundActive(result)) return `A ${formatProbe(result, node)}`;
   if (isProbeOperation(operation)) {
     return `probe of ${subject} on ${node}: ${formatExitCode(result)}${detail(result)}`;
