@@ -208,7 +208,7 @@ function withLeftRunning(
 
 /**
  * Drops offline nodes' histories. One that still shows active resources was not fenced (that clears it), so the node
- * becomes unclean. Services that were left running stay, also without fencing.
+ * becomes unclean. Services that were left running stay, also without fencing, and so do probes that could not tell.
  */
 function markUncleanNodes(
   nodes: readonly NodeFacts[],
@@ -228,7 +228,9 @@ function markUncleanNodes(
     return suspect === undefined ? node : { ...node, state: "unclean", reason: `${suspect} may still be active there` };
   });
   const left = new Set(nodes.filter(({ leftRunning }) => leftRunning !== undefined).map(({ name }) => name));
-  const kept = histories.filter(({ node }) => !off.has(node) || suspects.has(node) || left.has(node));
+  const kept = histories.filter(
+    ({ node, activity }) => !off.has(node) || suspects.has(node) || left.has(node) || activity.unknown,
+  );
   return { nodes: settled, histories: kept };
 }
 

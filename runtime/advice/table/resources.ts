@@ -40,13 +40,13 @@ const degraded =
   });
 
 function unknownState(id: string, activities: readonly Activity[]) {
-  const { node, degraded: why = "" } = activities[0] ?? {};
+  const { node = "", degraded: why = "" } = activities[0] ?? {};
   const nodes = named(activities.map((activity) => activity.node));
   return {
     title: `The state of ${id} on ${nodes} is unknown`,
     message: unknownStateText(id, nodes, why),
     cause: sentence(why),
-    fix: `Repair that. The probe is repeated, and until it can tell, ${id} is started and promoted nowhere.`,
+    fix: `Repair that. The probe is repeated, and until it can tell, ${id} is started and promoted nowhere. If you are sure that it does not run there, use "${commandLine("resource", "release", id, "--node", node)}", or for a node that is off "${commandLine("fence", "confirm", node)}".`,
     resource: id,
     node,
   };

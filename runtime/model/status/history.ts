@@ -81,7 +81,7 @@ export function readHistory(resource: Element, node: string, context: HistoryCon
 
   const seenRole = spared === "probe" ? "Stopped" : evidentRole(state, finished, context);
   const isStarting = pending?.operation === "start" || pending?.operation === "migrate_from";
-  const unknown = seenRole === "Stopped" && !isStarting && !hasLeft ? state.unknown : undefined;
+  const unknown = seenRole === "Stopped" && !isStarting ? state.unknown : undefined;
   const degraded = unknown ?? state.degraded;
   const activity: Activity = {
     node,

@@ -118,7 +118,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         break;
       case "history-clear":
         this.#clear(input.resource, nowMs);
-        if (input.release) this.#release(input.resource);
+        if (input.release) this.#release(input.resource, nowMs);
         break;
       case "operation-noted":
         this.#unacknowledged.delete(input.callId);
@@ -322,14 +322,15 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   /** Follows `#clear`. An operation in progress keeps its record, since its result brings the history back. */
-  #release(id: string): void {
-    const managed = this.#resources.get(id);
+  #release(id: string, nowMs: number): void {
+    const managed = this.#managed(id);
+    managed.releasedMs = nowMs;
     const resource = this.#unobserved.get(id);
-    if (resource === undefined || (managed?.running && endsRecurring(managed.running.run.operation))) return;
+    if (resource === undefined || (managed.running && endsRecurring(managed.running.run.operation))) return;
 
     this.#unobserved.delete(id);
     this.#progress.forget(id);
-    if (managed !== undefined) managed.active = false;
+    managed.active = false;
     const call = releaseCall(this.#config.nextCallId(), resource);
     this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
   }

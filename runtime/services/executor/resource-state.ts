@@ -54,6 +54,8 @@ export interface ResourceState {
   observed: Observation | undefined;
   /** The first of the answers in a row with which its monitor could not tell. */
   unknownSinceMs: number | undefined;
+  /** When an operator last declared that it does not run here. */
+  releasedMs?: number;
   promoted: boolean;
   /** It may be running here. */
   active: boolean;

@@ -7,7 +7,7 @@
 //   none               recurring monitor  what the plan expects                               failed, if it should run
 //
 // The limit is only for a service that runs. A failure on a standby would count as a second copy, so the cluster would
-// stop the healthy one, and fence the standby on a guess.
+// stop the healthy one, and fence the standby on a guess. Only an operator, by a release, says that nothing runs there.
 //
 // The history marks these results, and the executor repeats such a probe. A read-back is no monitor operation: it goes
 // on until it gets a state.
@@ -20,6 +20,9 @@ import type { ExecutorConfig } from "./contract.ts";
 import { expectedRc, UNKNOWN_NOTE } from "./history.ts";
 import { stateCode } from "./ocf.ts";
 import type { ResourceState } from "./resource-state.ts";
+
+/** The probe that follows a release begins within this time, unless the resource is deleted. */
+const RELEASE_MS = 60_000;
 
 type UnknownAnswer = Extract<AgentOutcome, { outcome: "unknown" }>;
 
@@ -41,6 +44,11 @@ export function judgeOutcome(
   const { reason, lastState, isAnswer: _, ...notes } = outcome;
   const { operation } = running.run;
   const shouldRun = lastState !== undefined || expectedRc(operation) !== OCF.notRunning;
+  const isReleased = running.run.startedMs - (resource.releasedMs ?? Number.NEGATIVE_INFINITY) < RELEASE_MS;
+  // From a probe, this code means that nothing runs, and bans the resource from the node until a cleanup.
+  if (isReleased && !shouldRun && isProbeOperation(operation))
+    return { ...notes, outcome: "exit", code: OCF.invalidParameter, reason: unknownText(reason) };
+
   if (shouldRun) resource.unknownSinceMs ??= nowMs;
 
   const elapsedMs = nowMs - (resource.unknownSinceMs ?? nowMs);

@@ -86,6 +86,18 @@ test("a preference and a restart wait until it can tell", () => {
   }
 });
 
+test("so do they while only a standby cannot tell, because the start would be held", () => {
+  for (const change of [{ home: "n1" }, { size: "2" }]) {
+    const site = running();
+    blind(site, [2]);
+    site.cleanUp({ resource: "db", node: "n2" });
+    site.settle();
+    site.configure(change);
+    site.settle();
+    assert.deepEqual([site.done, problems(site)], [[], ["instance-unknown db"]]);
+  }
+});
+
 test("a probe holds only its resource and those that need it, until it can tell", () => {
   const site = new Site({ agent: "plugin" });
   blind(site, [2]);
@@ -221,4 +233,35 @@ test("whatever happens meanwhile, nothing runs twice, and no hold outlasts the o
     if (site.status.failures.length > 0) assert.doesNotMatch(open.join(), /unknown|degraded/, `seed ${seed}`);
     else assert.deepEqual([site.hosts("app").length, open], [1, []], `seed ${seed}`);
   }
+});
+
+test("a clean stop of the node does not end its hold, and costs no healthy copy", () => {
+  const site = running();
+  blind(site, [2]);
+  site.cleanUp({ resource: "db", node: "n2" });
+  site.settle();
+  site.input(2, { type: "shutdown" });
+  site.settle();
+  site.silence(2);
+  site.view([1, 3], "left");
+  site.settle();
+
+  site.configure({ home: "n1", score: "-100" });
+  site.settle();
+  assert.deepEqual([site.hosts("db"), site.fenced, problems(site)], [[3], [], ["instance-unknown db"]]);
+});
+
+test("a release ends the hold, and keeps the resource off that node", () => {
+  const site = running();
+  blind(site, [2]);
+  site.cleanUp({ resource: "db", node: "n2" });
+  site.settle();
+  site.powerOff(3);
+  site.configure({ home: "n2" });
+  site.settle();
+  assert.deepEqual(site.hosts("db"), []);
+
+  site.cleanUp({ resource: "db", node: "n2", release: true });
+  site.settle();
+  assert.deepEqual([site.hosts("app"), site.fenced], [[1], []]);
 });

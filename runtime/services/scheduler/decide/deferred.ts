@@ -2,7 +2,7 @@
 
 import type { Decisions } from "../explain/decisions.ts";
 import { mustNotMigrate } from "../observe/broken-migrations.ts";
-import { blindnessOf, factOn } from "../observe/queries.ts";
+import { blindnessOf, copiesOf, factOn, isUnknown } from "../observe/queries.ts";
 import { type BlockedStep, chainOf, type Premise, type RoleStep } from "../steps/step.ts";
 
 /** Another service cannot recover without the step. */
@@ -34,7 +34,11 @@ function blindSteps({ steps: { paths } }: Decisions, steps: readonly RoleStep[])
 
   return steps.flatMap((step) => {
     const { instance, node } = step;
-    const kind = blindnessOf(factOn(instance, node));
-    return kind !== undefined && canWait(step) ? { ...step, blocked: { kind, instance, node } } : [];
+    const kind = blindnessOf(instance, factOn(instance, node));
+    if (kind === undefined || !canWait(step)) return [];
+
+    const isHere = kind === "uncallable" || factOn(instance, node)?.isAssumed;
+    const unknown = isHere ? undefined : copiesOf(instance).flatMap(({ facts }) => facts.filter(isUnknown))[0];
+    return { ...step, blocked: { kind, instance, node: unknown?.node ?? node } };
   });
 }

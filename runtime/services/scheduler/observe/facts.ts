@@ -63,7 +63,7 @@ export function readFact(
   const active = isActive(state);
   const needsRecovery = failed?.recovery === "restart-host" || (active && failed?.recovery !== "ignore");
 
-  const isAssumed = state.unknown !== undefined && (node.presence !== "offline" || survey.distrusted.has(node));
+  const isAssumed = state.unknown !== undefined;
   const isComparable = node.presence === "online" && !service.orphan;
   const agentChanged = isComparable && history.element !== undefined && hasOtherAgent(primitive, history.element);
   const drift = driftOf(definitions, primitive, history, state.expired);

@@ -1,6 +1,6 @@
 // Questions about the observed state that several stages ask.
 
-import { flatMap, NONE, sortInPlace } from "../../../kernel/objects.ts";
+import { flatMap, memoize, NONE, sortInPlace } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Blindness, Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
@@ -128,8 +128,19 @@ export function isFrozenPartition({ quorate, definitions }: Observation): boolea
   return !quorate && definitions.properties.noQuorumPolicy === "freeze";
 }
 
-/** Why no monitor could confirm an action on an active instance. */
-export function blindnessOf(fact: Fact | undefined): Blindness | undefined {
+/** The primitives of a service whose probe cannot tell on some node. */
+const heldIn = memoize((service: Service) => {
+  const held = instancesIn(service).filter(({ facts }) => facts.some(isUnknown));
+  return new Set(held.map(({ primitive }) => primitive));
+});
+
+export function isUnknown({ isAssumed, role }: Fact): boolean {
+  return isAssumed === true && role === "Stopped";
+}
+
+/** Why an active instance that is stopped now would not come back: no monitor could confirm it, or its start is held. */
+export function blindnessOf({ service, primitive }: Instance, fact: Fact | undefined): Blindness | undefined {
   if (fact?.uncallable) return "uncallable";
-  return fact?.isAssumed && fact.role !== "Stopped" ? "unknown-state" : undefined;
+  if (fact === undefined || fact.role === "Stopped") return undefined;
+  return fact.isAssumed || heldIn(service).has(primitive) ? "unknown-state" : undefined;
 }

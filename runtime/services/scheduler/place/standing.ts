@@ -195,7 +195,7 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
   }
 
   // A mere preference is not worth the fence that a move would take.
-  const blindness = blindnessOf(current);
+  const blindness = blindnessOf(instance, current);
   if (current !== undefined && blindness !== undefined)
     append(terms, instance, termOn(nodes, { kind: blindness, instance }, current.node, INFINITY));
 

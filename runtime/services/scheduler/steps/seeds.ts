@@ -2,7 +2,7 @@
 
 import { flatMap, NONE } from "../../../kernel/objects.ts";
 import { mayRunServices } from "../../../model/records/remote-access.ts";
-import { copiesOf, hostsOf, instancesIn } from "../observe/queries.ts";
+import { copiesOf, hostsOf, instancesIn, isUnknown } from "../observe/queries.ts";
 import type { Fact } from "../observe/state.ts";
 import { mayReplace, successorsOf } from "../observe/successors.ts";
 import { ranked } from "../place/lists.ts";
@@ -202,8 +202,8 @@ function stuckOrphans({ cluster, fences }: Situation): Ground[] {
 /** A copy may be the primary if no probe could read it, or if it waits for a fence: its demotion may have failed too. */
 function unknownRoles({ cluster }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
-    const isUnknown = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
-    const fact = holder.service.pool?.promotable ? holder.facts.find(isUnknown) : undefined;
+    const hasUnknownRole = ({ spared, fence }: Fact) => spared === "probe" || fence === "waits";
+    const fact = holder.service.pool?.promotable ? holder.facts.find(hasUnknownRole) : undefined;
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "failure", instance: holder, fact };
@@ -214,7 +214,7 @@ function unknownRoles({ cluster }: Situation): Ground[] {
 /** The resource may run, in any role, on a node whose probe cannot tell. */
 function unknownStates({ cluster }: Situation): Ground[] {
   return flatMap(cluster.instances, (holder) => {
-    const fact = holder.facts.find(({ isAssumed, role }) => isAssumed && role === "Stopped");
+    const fact = holder.facts.find(isUnknown);
     if (fact === undefined) return NONE;
 
     const premise: Premise = { kind: "unknown-state", instance: holder, node: fact.node };

@@ -128,7 +128,7 @@ const SOURCES: { readonly [K in Kind]: (context: Context, source: Of<K>) => Reas
     return withElement(cause("not-allowed", text, { option, node }), propertyElement(cluster, option));
   },
   uncallable: () => cause("agent-uncallable", "its agent cannot be called, so it stays unless it has to leave"),
-  "unknown-state": () => cause("state-unknown", "its monitor cannot tell, so it stays unless it has to leave"),
+  "unknown-state": () => cause("state-unknown", "a monitor of it cannot tell, so it stays unless it has to leave"),
   frozen: ({ cluster, instance }) => {
     const state = instance.frozen === "failed" ? "blocked" : "not managed";
     return cause("unmanaged", `it is ${state}, so it stays as it is`, { because: frozenReasons(cluster, instance) });
