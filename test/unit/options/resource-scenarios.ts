@@ -159,6 +159,16 @@ const FAILURES: Scenarios = {
     unset: "n2",
     values: { "20s": "n1" },
   },
+  "unknown-timeout": {
+    run: (meta) => {
+      const cluster = withMeta(meta);
+      const outcome = { outcome: "unknown", reason: "The API is down.", isAnswer: true } as const;
+      cluster.onAgentCall = (_node, { intervalMs }) => (intervalMs > 0 ? outcome : undefined);
+      return cluster.pass(45_000).nodesOf("stop", "web").length > 0 ? "recovered" : "left alone";
+    },
+    unset: "left alone",
+    values: { "20s": "recovered" },
+  },
   "migration-threshold": { run: (meta) => hosts(withMeta(meta).crash()), unset: "n1", values: { 1: "n2" } },
   "multiple-active": {
     run: (meta) => {
