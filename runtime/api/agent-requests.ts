@@ -28,18 +28,18 @@ export async function handleAgentRequest(
   const { resource, call } = question;
   const record = (text: string): void => deps.host.emit({ ...operatorEvent(text), node, resource });
   if (call.verb === "action") record(`${who} requested the action "${call.action}" of ${resource} on ${node}`);
-  const outcome = await forward(deps, node, question);
+  const outcome = await forwardAgentRequest(deps, node, question);
   if (call.verb === "action") {
     const result = outcome.outcome === "done" ? `is done: ${outcome.text}` : `is not confirmed: ${outcome.reason}`;
     record(`The action "${call.action}" of ${resource} on ${node} ${result}`);
-  } else if (outcome.outcome === "refused" && outcome.code === "agent-refused") {
+  } else if (call.verb !== "monitor" && outcome.outcome === "refused" && outcome.code === "agent-refused") {
     const what = call.verb === "veto" ? "a switchover" : `a stop on ${call.nodes.join(", ")}`;
     record(`${resource} on ${node} vetoes ${what} requested by ${who}: ${outcome.reason}`);
   }
   return outcome;
 }
 
-async function forward(
+export async function forwardAgentRequest(
   { host, config, findRemote }: AgentRequestDeps,
   node: string,
   question: PeerAgentRequest,

@@ -99,6 +99,7 @@ export const EVENT_CODES = [
   "because",
   "begins",
   "cluster-starts",
+  "lifetime-ended",
   "degraded",
   "stray-address",
   "stray-copy",

@@ -71,4 +71,6 @@ export const FEATURES = {
   surveyDetails: 8,
   /** A node tells another the faults that it knows. */
   knownFaults: 8,
+  /** A coordinator ends a standby or a maintenance that has a lifetime, and a node runs a monitor on request. */
+  lifetimes: 8,
 } as const;

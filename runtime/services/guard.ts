@@ -18,6 +18,7 @@ import { FENCE_WAITS } from "../model/fencing/waits.ts";
 import { withActivations } from "../model/records/activation.ts";
 import { remoteKeyRecords, SECRET_REQUEST } from "../model/records/cluster-secrets.ts";
 import { holdOf } from "../model/records/cluster-stop.ts";
+import { withoutEndedLifetimes } from "../model/records/lifetimes.ts";
 import { withNewResources } from "../model/records/never-run.ts";
 import { WATCHDOG_PROMISE } from "../model/records/node-records.ts";
 import { rosterOf } from "../model/records/roster.ts";
@@ -79,7 +80,8 @@ function guardConfiguration(
     node !== undefined && !isListed(wanted, node.attributes["id"] ?? "");
   const isUndone = ({ kind }: SafetyRecord) => kind === PLUGIN_LOCK && UNDO_OF_OLDER_CLIENT.test(request.why);
   const mayChange = (record: SafetyRecord) => targeted.has(record.name) || isOfRemovedNode(record) || isUndone(record);
-  return withNewResources(previous, withActivations(previous, keepSafetyState(wanted, previous, mayChange).cib));
+  const kept = withoutEndedLifetimes(keepSafetyState(wanted, previous, mayChange).cib);
+  return withNewResources(previous, withActivations(previous, kept));
 }
 
 /**

@@ -47,7 +47,7 @@ export interface AgentRequest {
   readonly resource: string;
   /** For the agent on this remote node instead, whose connection this node owns. */
   readonly remote?: string;
-  readonly verb: RequestVerb | "stop";
+  readonly verb: RequestVerb | "monitor" | "stop";
   /** With `stop`, which is only for a stray copy: its agent. */
   readonly stray?: ResourceIdentity;
   readonly meta: Readonly<Record<string, string>>;

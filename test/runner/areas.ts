@@ -70,8 +70,9 @@ export const AREAS = {
     gate: ["process/observers", "process/alerts", "process/metrics", "process/readiness", "process/availability"],
   },
   operation: {
-    paths: /interop\/(change-warnings|compare|drill|patch|restart-checks)|process\/patch|defects|administration/,
-    gate: ["interop/compare", "process/patch", "interop/administration"],
+    paths:
+      /interop\/(change-warnings|compare|drill|patch|restart-checks)|process\/(patch|lifetimes)|defects|administration/,
+    gate: ["interop/compare", "process/patch", "process/lifetimes", "interop/administration"],
   },
   commands: {
     paths: /cli\/|client|api\/|config|verbs|wait|crash-loop|operations|examples|startup|concurrent-writes/,

@@ -11,6 +11,7 @@ import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { lifetimesIn } from "../../model/records/lifetimes.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
@@ -79,6 +80,7 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
   const faults = [
     ...ofQuorum,
     ...patchFaults(snapshot),
+    ...maintenanceFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
@@ -113,6 +115,17 @@ function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
 function patchFaults({ report }: Snapshot): Fault[] {
   const text = patchFailure(report.cib, report.epochMs);
   return text === undefined ? [] : [{ code: "patch-halted", text, command: commandLine("patch", "--status") }];
+}
+
+function maintenanceFaults({ report }: Snapshot): Fault[] {
+  return lifetimesIn(report.cib).flatMap(({ node, until, objection }) => {
+    if (objection === undefined) return [];
+
+    const remedy = 'After a change by hand, "systole resource cleanup" records the present state.';
+    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on: ${objection} ${remedy}`;
+    const command = commandLine("maintenance", "off", ...(node === undefined ? [] : ["--node", node]), "--plan");
+    return { code: "maintenance-overdue", text, command, ...given({ node }) };
+  });
 }
 
 function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {

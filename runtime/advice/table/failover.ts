@@ -32,6 +32,7 @@ export const FAULTS = {
   "other-filesystem": { ...row("A device holds another file system on a node."), blocks: ["patch", "drill"] },
   "drill-failed": row("The last drill of a service has failed on a node."),
   "fence-device": row("A fence device fails, or would switch the wrong machine."),
+  "maintenance-overdue": row("The lifetime of a maintenance is over, but its end would start or stop something."),
   arbiter: row("A node cannot reach the arbiter."),
   "quorum-device": row("Corosync's quorum device gives no vote."),
   capacity: { ...row("The other nodes lack the capacity for a service."), followsPlannedWork: true },

@@ -17,6 +17,7 @@ import type { Log } from "../../os/log.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
 import type { EventQuery } from "../../protocol/peer/events.ts";
 import type { OwnEvent } from "../../services/messages.ts";
+import { observeLifetimes } from "./lifetimes.ts";
 import { observePreflights, type PreflightObserverDeps } from "./preflights.ts";
 import { ReadinessService, type ReadinessServiceDeps } from "./readiness.ts";
 
@@ -40,6 +41,7 @@ export async function attachObservers(deps: ReportingDeps) {
   const explanations = observers.attach("explanations", (scope) => observePlans(scope, deps));
   const preflights = observers.attach("preflights", (scope) => observePreflights(scope, deps));
   const readiness = observers.attach("readiness", (scope) => new ReadinessService(scope, deps));
+  observers.attach("lifetimes", (scope) => observeLifetimes(scope, deps));
 
   const recorder = new Recorder({
     ...deps,

@@ -5,7 +5,11 @@ import { assess } from "../../advice/forecast/assess.ts";
 import type { Snapshot } from "../../advice/forecast/predict.ts";
 import { metricSteps } from "../../advice/metrics/metrics.ts";
 import type { Counts } from "../../advice/metrics/statistics.ts";
+import { releasedFences } from "../../client/change/dangers.ts";
+import { planChange } from "../../client/change/plan.ts";
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
 import type { AvailabilityRecord } from "../../model/records/availability/record.ts";
 import type { Steps } from "../../model/steps.ts";
 import { optionsAt } from "../../node/planner/plans.ts";
@@ -37,6 +41,7 @@ const JOBS = {
     assessed?: StatusReport["readiness"],
   ) => metricSteps({ ...report, cib }, counts, record, assessed),
   outages: (cib: Element, query: WithoutCib<OutageQuery>) => findOutages({ ...query, cib }, localZone),
+  consequences,
   causes: (cib: Element, epochMs: number) => explain(cib, epochMs, disturbances),
   why: (cib: Element, epochMs: number, resource: string) =>
     explain(cib, epochMs, ({ placements }) => placementsOf(resource, placements)),
@@ -51,6 +56,20 @@ export type JobResult<Name extends JobName> =
 export interface Job<Name extends JobName = JobName> {
   readonly name: Name;
   readonly params: JobParams<Name>;
+}
+
+/** What the cluster would do because of the edits, as the lines of a preview. */
+function* consequences(cib: Element, edits: readonly CibEdit[]): Steps<string[]> {
+  const edited = applyEdits(cib, edits);
+  if (!edited.ok) return [];
+
+  const { actions } = planChange(cib, edited.cib);
+  yield;
+  const lines = actions.flatMap(({ blocked, verb, subject, detail }) =>
+    blocked ? [] : `${verb} ${subject}${detail && ` (${detail})`}`,
+  );
+  const fences = releasedFences({ before: cib, after: edited.cib }).map(({ subject }) => `Fence ${subject}`);
+  return [...fences, ...lines];
 }
 
 function* explain<Result>(cib: Element, epochMs: number, read: (plan: Schedule) => Result): Steps<Result> {

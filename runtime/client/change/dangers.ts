@@ -73,7 +73,7 @@ async function fencedNodes({ before, after }: CibPair): Promise<Problem[]> {
 }
 
 /** The fences that have waited only for the maintenance that the change ends. */
-function releasedFences({ before, after }: CibPair): Problem[] {
+export function releasedFences({ before, after }: CibPair): Problem[] {
   if (!nodeStates(before).some((state) => fenceObstacleIn(state) === "maintenance")) return [];
 
   const configuration = configurationAt(after, momentNow());

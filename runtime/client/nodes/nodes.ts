@@ -1,27 +1,62 @@
 // Standby, maintenance and attributes of nodes.
 
+import { FEATURES } from "../../kernel/release.ts";
 import {
   maintenanceEdits,
+  modeEdits,
   nodeAttributeEdits,
   nodePairs,
   onlineEdits,
   standbyEdits,
 } from "../../model/edits/cluster.ts";
 import { findAnyNode, findNodeAmong } from "../../model/edits/plan.ts";
+import type { Mode } from "../../model/records/lifetimes.ts";
 import type { NodeStatus } from "../../model/status/schema.ts";
-import { orThrow } from "../../os/errors.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
-import { Change } from "../change/change.ts";
+import { Change, type ChangeSpec } from "../change/change.ts";
 import type { Connection } from "../connection.ts";
+import { endOfLifetime } from "../lifetime.ts";
+import { requireUpgraded } from "../older-nodes.ts";
 import { readStatus } from "../read-status.ts";
 import { queryCib, type Session, sendRequest } from "../session.ts";
 
+export interface ModeOptions {
+  /** When the mode ends by itself: `30min`, `PT1H`. Default: never, even if it had a lifetime. */
+  readonly lifetime?: string | undefined;
+}
+
 /** Moves all resources off the node, by default the connected one. */
-export function standby(session: Session, node = session.hello.node): Change {
+export function standby(session: Session, node = session.hello.node, options: ModeOptions = {}): Change {
+  return vacating(session, node, beginMode(session, "standby", node, options));
+}
+
+/** Like `standby` for the connected node, but keeps the lifetime of a standby that is in force. */
+export function drainNode(session: Session): Change {
+  const { node } = session.hello;
+  return vacating(session, node, (cib) => standbyEdits(cib, node));
+}
+
+function vacating(session: Session, node: string, edit: ChangeSpec["edit"]): Change {
   return new Change(session, {
-    edit: (cib) => standbyEdits(cib, node),
+    edit,
     goal: (cib) => ({ kind: "vacated", node: orThrow(findAnyNode(cib, node)).name }),
   });
+}
+
+function beginMode(
+  session: Session,
+  mode: Mode,
+  node: string | undefined,
+  { lifetime }: ModeOptions,
+): ChangeSpec["edit"] {
+  if (lifetime === undefined) return (cib) => modeEdits(cib, mode, node);
+
+  const until = endOfLifetime(lifetime);
+  return async (cib) => {
+    await requireUpgraded(session, `end a ${mode} by itself`, FEATURES.lifetimes);
+    return modeEdits(cib, mode, node, until);
+  };
 }
 
 export function online(session: Session, node = session.hello.node): Change {
@@ -29,8 +64,11 @@ export function online(session: Session, node = session.hello.node): Change {
 }
 
 /** Without `node`, applies to the whole cluster. */
-export function setMaintenance(session: Session, enabled: boolean, node?: string): Change {
-  return new Change(session, { edit: (cib) => maintenanceEdits(cib, enabled, node) });
+export function setMaintenance(session: Session, enabled: boolean, node?: string, options: ModeOptions = {}): Change {
+  if (enabled) return new Change(session, { edit: beginMode(session, "maintenance", node, options) });
+  if (options.lifetime !== undefined)
+    throw new SystoleError("usage", 'Only "maintenance on" takes a lifetime, so nothing was changed.');
+  return new Change(session, { edit: (cib) => maintenanceEdits(cib, false, node) });
 }
 
 /** The status of one node, with its permanent and transient attributes. */
@@ -75,11 +113,18 @@ export const nodeOperations = ({
   flag,
   signal,
   options,
+  strict,
 }: Binder) => ({
   get: bind(getNode),
-  standby: checked(standby, "standby(node)", optional(text)),
+  standby: checked(standby, "standby(node, options)", optional(text), optional(strict({ lifetime: text }))),
   online: checked(online, "online(node)", optional(text)),
-  setMaintenance: checked(setMaintenance, "setMaintenance(enabled, node)", flag, optional(text)),
+  setMaintenance: checked(
+    setMaintenance,
+    "setMaintenance(enabled, node, options)",
+    flag,
+    optional(text),
+    optional(strict({ lifetime: text })),
+  ),
   setAttribute: checked(setAttribute, "setAttribute(node, name, value)", text, text, textOrUndefined),
   setTransientAttribute: checked(
     setTransientAttribute,

@@ -13,7 +13,7 @@ import { errorText, hasCode, orThrow, refused, SystoleError } from "../../os/err
 import { Change } from "../change/change.ts";
 import type { Applied } from "../change/types.ts";
 import { isVeto } from "../change/veto.ts";
-import { standby } from "../nodes/nodes.ts";
+import { drainNode } from "../nodes/nodes.ts";
 import { cleanupResources } from "../resources/control.ts";
 import { temporary } from "../resources/rolling-steps.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -92,7 +92,7 @@ export class Turn {
         if (predecessor !== undefined)
           return temporary(problem("turn-awaited", `${predecessor} runs less, so it may go first.`));
 
-        const { veto } = await standby(session).preview();
+        const { veto } = await drainNode(session).preview();
         if (veto !== undefined) throw veto;
         await writeRecord(
           session,
@@ -120,7 +120,7 @@ export class Turn {
   /** After a veto, another node may be the one that can be spared. */
   async #enterStandby(session: Session): Promise<Applied> {
     try {
-      return await standby(session).apply({ reason: "systole patch" });
+      return await drainNode(session).apply({ reason: "systole patch" });
     } catch (error) {
       if (error instanceof SystoleError && isVeto(error)) await this.leave();
       throw error;

@@ -3,14 +3,14 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
-import { activeHosts, clearEdits, expiryAt, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
+import { activeHosts, clearEdits, moveEdits, onlyNodeOf } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, type Refused } from "../../model/edits/plan.ts";
 import { clusterStatus } from "../../model/status.ts";
-import { parseIntervalMs, parseIsoDuration, parseMilliseconds } from "../../model/values/duration.ts";
-import { orThrow, SystoleError } from "../../os/errors.ts";
+import { orThrow } from "../../os/errors.ts";
 import type { Binder } from "../binding/binder.ts";
 import { Change } from "../change/change.ts";
 import type { Drill, DrillOptions } from "../drill/types.ts";
+import { endOfLifetime } from "../lifetime.ts";
 import type { Session } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 
@@ -26,7 +26,7 @@ export interface MoveOptions {
 }
 
 export function moveResource(session: Session, id: string, { lifetime, ...target }: MoveOptions = {}): Change {
-  const until = lifetime === undefined ? undefined : endOf(lifetime);
+  const until = lifetime === undefined ? undefined : endOfLifetime(lifetime);
   return new Change(session, {
     edit: (cib) => refusedInBundle(cib, id, target.to) ?? moveEdits(cib, id, { ...target, ...given({ until }) }),
     goal: (cib) => moveGoal(cib, id, target),
@@ -77,20 +77,6 @@ function hasReplicaOn(cib: Element, resource: string, node: string): boolean {
 async function drill(session: Session, id: string, options?: DrillOptions): Promise<Drill> {
   // The scheduler is large.
   return (await import("../drill/drill.ts")).planDrill(session, id, options);
-}
-
-function endOf(lifetime: string): string {
-  const known = lifetime.startsWith("P")
-    ? parseIsoDuration(lifetime) !== undefined
-    : parseMilliseconds(lifetime) !== undefined;
-  const milliseconds = parseIntervalMs(lifetime);
-  if (!known || milliseconds === 0) {
-    throw new SystoleError(
-      "invalid-duration",
-      `"${lifetime}" is not a duration, so nothing was moved. Give one such as 30min or PT1H.`,
-    );
-  }
-  return expiryAt(Date.now() + milliseconds);
 }
 
 export const moveOperations = ({ checked, optional, text, texts, integer, flag, strict }: Binder) => ({

@@ -7,6 +7,7 @@ import { filterChildren, mapChildren, mapChildrenNamed } from "../cib/sections.t
 import { KEPT } from "../edits/cluster-stop.ts";
 import { isAgentName, isAgentWritten, referencedIds } from "../records/agent-written.ts";
 import { HOLD } from "../records/cluster-stop.ts";
+import { isLifetimeName } from "../records/lifetimes.ts";
 import { safetyKindOf } from "../records/safety-state.ts";
 
 export const OPTION_SETS: ReadonlySet<string> = new Set([
@@ -87,7 +88,9 @@ const isClusterState: PairTest = (pair, place) => {
   const name = nameOf(pair);
   if (place.section === "crm_config") return CLUSTER_STATE.test(name) && !name.startsWith(KEPT);
   if (place.section === "resources") return isResourceRecord(pair, place);
-  return name === "standby" || name === "maintenance" || safetyKindOf("node", name) !== undefined;
+  return (
+    name === "standby" || name === "maintenance" || isLifetimeName(name) || safetyKindOf("node", name) !== undefined
+  );
 };
 
 /**

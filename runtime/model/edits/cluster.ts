@@ -1,12 +1,14 @@
 // Edits for nodes and the cluster: standby, maintenance, permanent node attributes, cluster properties.
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { given } from "../../kernel/objects.ts";
 import { lastWritten } from "../cib/moment.ts";
 import { propertiesOf } from "../cib/properties.ts";
 import { isConnected, remoteNodes } from "../cib/remote-nodes.ts";
 import { NODES } from "../cib/sections.ts";
 import { nodeState, transientSets } from "../cib/status-section.ts";
 import { didYouMean } from "../nearest.ts";
+import { flagName, lifetimeName, type Setting } from "../records/lifetimes.ts";
 import { INTEGER } from "../validate/values.ts";
 import { isTrue } from "../values/text.ts";
 import {
@@ -18,7 +20,17 @@ import {
   readOptions,
   setOption,
 } from "./options.ts";
-import { type AnyNode, type EditResult, findAnyNode, nodeEntry, nodeEntryEdits, plan } from "./plan.ts";
+import {
+  type AnyNode,
+  type EditResult,
+  findAnyNode,
+  joinPlans,
+  nodeEntry,
+  nodeEntryEdits,
+  plan,
+  planInTurn,
+  type Refused,
+} from "./plan.ts";
 
 export { clusterProperties, propertiesEdits, propertyEdits } from "./options.ts";
 
@@ -131,6 +143,51 @@ export function maintenanceEdits(cib: Element, wanted: boolean, node?: string): 
     ? setOption(cib, optionTarget, "maintenance-mode", "true")
     : deleteOption(optionTarget, "maintenance-mode");
   return plan(edits, `The cluster is now ${labels}.`, notes);
+}
+
+/** The nvpairs of a setting. */
+function settingTarget(cib: Element, { node }: Setting): OptionTarget | Refused {
+  const found = node === undefined ? undefined : findAnyNode(cib, node);
+  if (found === undefined) return propertyTarget(cib);
+  return "refused" in found ? found : nodeTarget(found);
+}
+
+/** Begins standby or maintenance. It lasts until `until`, or else until it is ended, whatever its lifetime was before. */
+export function modeEdits(cib: Element, mode: Setting["mode"], name?: string, until?: string): EditResult {
+  const node = name === undefined ? undefined : findAnyNode(cib, name);
+  if (node !== undefined && "refused" in node) return node;
+
+  const setting = { mode, ...given({ node: node?.name }) };
+  const flagEdits = (now: Element) =>
+    mode === "standby" && node !== undefined ? standbyEdits(now, node.name) : maintenanceEdits(now, true, node?.name);
+  const parts = planInTurn(cib, [flagEdits, (now: Element) => lifetimeEdits(now, setting, until)], (now, step) =>
+    step(now),
+  );
+  if ("refused" in parts) return parts;
+  return joinPlans(parts, parts.flatMap(({ summary }) => summary || []).join(" "));
+}
+
+function lifetimeEdits(cib: Element, setting: Setting, until: string | undefined): EditResult {
+  const optionTarget = settingTarget(cib, setting);
+  if ("refused" in optionTarget) return optionTarget;
+
+  const name = lifetimeName(setting.mode);
+  if (until === undefined) {
+    const edits = deleteOption(optionTarget, name);
+    return plan(edits, edits.length === 0 ? "" : "That no longer ends by itself.");
+  }
+
+  const condition = setting.mode === "standby" ? "" : ", unless the cluster would then start or stop anything";
+  return plan(setOption(cib, optionTarget, name, until), `That ends at ${until}${condition}.`);
+}
+
+/** Clears the flag whose lifetime is over. Unlike the commands, it ignores what else keeps a node in that mode. */
+export function modeEndEdits(cib: Element, setting: Setting): EditResult {
+  const optionTarget = settingTarget(cib, setting);
+  if ("refused" in optionTarget) return optionTarget;
+
+  const edits = [flagName(setting), lifetimeName(setting.mode)].flatMap((name) => deleteOption(optionTarget, name));
+  return plan(edits, "");
 }
 
 export function nodePairs(node: AnyNode, kind: NodePairs): Record<string, string> {

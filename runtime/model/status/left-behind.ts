@@ -11,6 +11,7 @@ import { configSection } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
 import { HOLD, holdOf } from "../records/cluster-stop.ts";
 import { handoverId } from "../records/handover.ts";
+import { lifetimeOf } from "../records/lifetimes.ts";
 import { parseInstant, type ZoneOffset } from "../values/iso8601.ts";
 import type { RuleInput } from "../values/rule.ts";
 import { isTrue, parseBoolean } from "../values/text.ts";
@@ -22,9 +23,18 @@ export function leftBehind(cib: Element, epochMs: number, zoneMinutes: ZoneOffse
   const written = configSection(cib, "constraints");
   return [
     ...stoppedCluster(cib),
-    ...optionLeftovers(configurationAt(cib, momentAt(epochMs, zoneMinutes))),
+    ...optionLeftovers(configurationAt(cib, momentAt(epochMs, zoneMinutes))).map((override) => withEnd(override, cib)),
     ...childrenNamed(written, "rsc_location").flatMap((location) => moveLeftover(location, epochMs)),
   ];
+}
+
+function withEnd(override: Override, cib: Element): Override {
+  const { kind, node, resource, text } = override;
+  if ((kind !== "standby" && kind !== "maintenance") || resource !== undefined) return override;
+
+  const lifetime = lifetimeOf(cib, { mode: kind, ...given({ node }) });
+  const hasEnd = lifetime !== undefined && lifetime.objection === undefined;
+  return hasEnd ? { ...override, text: `${text} until ${lifetime.until}` } : override;
 }
 
 function stoppedCluster(cib: Element): Override[] {

@@ -79,6 +79,8 @@ function requestOf(call: PeerAgentRequest["call"]): Pick<AgentRequest, "verb" | 
   switch (call.verb) {
     case "action":
       return { verb: "action", meta: { action: call.action } };
+    case "monitor":
+      return { verb: "monitor", meta: {} };
     case "veto":
       return { verb: "veto", meta: given({ target: call.target, preview: call.isPreview && "true" }) };
     case "veto-stop":

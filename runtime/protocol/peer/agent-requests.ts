@@ -1,4 +1,4 @@
-// Schema of an operator action or a veto for one resource instance.
+// Schema of an operator action, a veto or an unrecorded monitor for one resource instance.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -16,6 +16,8 @@ export const agentRequestSchema = closed({
   resource: id,
   call: Type.Union([
     closed({ verb: Type.Literal("action"), action: id }),
+    /** The text of its outcome is `stopped`, `running` or `promoted`. */
+    closed({ verb: Type.Literal("monitor") }),
     closed({ verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: onlyTrue }),
     closed({
       verb: Type.Literal("veto-stop"),

@@ -89,6 +89,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         managed.awaited = { id, untilMs };
         return id;
       },
+      placementOf: (resource) => this.#placementOf(resource),
       markDirty: (managed) => this.#busy.markDirty(managed),
       emit: (effect) => this.#effects.push(effect),
     });

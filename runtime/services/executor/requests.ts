@@ -1,20 +1,33 @@
-// Operator actions, vetoes and stops of stray copies: single agent calls that leave no history and cannot fail the
-// resource.
+// Operator actions, vetoes, unrecorded monitors and stops of stray copies: single agent calls that leave no history and
+// cannot fail the resource.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
 
+import type { Placement } from "../../../sdk/mod.ts";
 import type { ErrorCode } from "../../kernel/error-codes.ts";
 import { earliest } from "../../kernel/machine.ts";
+import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, STRAY_STOP } from "../calls.ts";
 import type { AgentRequest, RequestOutcome } from "../messages.ts";
 import type { Operation } from "../operation.ts";
+import { exitStatusOf } from "./ocf.ts";
+import { withPlacement } from "./placement-meta.ts";
 import { ABORT_GRACE_MS, isIdle, newResourceState, type ResourceState } from "./resource-state.ts";
 
 export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
 export const YIELD_AFTER_MS = 5000;
+
+/** An active service gets a recurring monitor, because a probe that finds it stopped would end its start record. */
+const MONITOR_INTERVAL_MS = 10_000;
+
+const STATES: ReadonlyMap<number, string> = new Map([
+  [OCF.notRunning, "stopped"],
+  [OCF.ok, "running"],
+  [OCF.promoted, "promoted"],
+]);
 
 /** A request with the resource's configured parameters on this node. */
 export interface ConfiguredRequest extends AgentRequest {
@@ -32,6 +45,7 @@ export interface RequestDeps {
   readonly resources: Map<string, ResourceState>;
   /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
   readonly occupy: (managed: ResourceState, untilMs: number) => number;
+  readonly placementOf: (resource: string) => Placement | undefined;
   readonly markDirty: (managed: ResourceState) => void;
   readonly emit: (effect: RequestEffect) => void;
 }
@@ -64,7 +78,8 @@ export class Requests {
   /** The verb of the request that this call belonged to, if any. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
-    if (pending !== undefined) this.#respond(pending, responseOf(outcome));
+    if (pending !== undefined)
+      this.#respond(pending, pending.request.verb === "monitor" ? stateOf(outcome, pending) : responseOf(outcome));
     return pending?.request.verb;
   }
 
@@ -96,7 +111,7 @@ export class Requests {
 
     const managed = this.#instanceOf(request.resource);
     const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : managed?.latest;
-    const isAction = request.verb !== "veto";
+    const isAction = request.verb !== "veto" && request.verb !== "monitor";
 
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
@@ -120,9 +135,10 @@ export class Requests {
         parameters: managed.active ? parameters : request.parameters,
         meta: { ...withoutNotification(meta), ...request.meta },
         timeoutMs: deadlineMs - nowMs,
-        intervalMs: 0,
+        intervalMs: request.verb === "monitor" && managed.active ? MONITOR_INTERVAL_MS : 0,
       };
-      this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call });
+      const placement = request.verb === "monitor" ? this.#deps.placementOf(resource.id) : undefined;
+      this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement) });
     }
   }
 
@@ -162,12 +178,22 @@ function yieldAtMs({ call }: PendingRequest): number | undefined {
 }
 
 function nameOf({ verb, meta }: AgentRequest): string {
-  if (verb === "stop") return "The stop";
+  if (verb === "stop" || verb === "monitor") return `The ${verb}`;
   return verb === "veto" ? "The switchover check" : `The action ${meta["action"]}`;
 }
 
 function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !name.startsWith("notify_")));
+}
+
+/** As with a probe, an agent that cannot run here has started nothing here. */
+function stateOf(outcome: AgentOutcome, { call }: PendingRequest): RequestOutcome {
+  const { rc, status, reason } = exitStatusOf(outcome, false);
+  if (status !== "done") return responseOf(outcome);
+
+  const isUnusable = call?.managed.active === false && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
+  const text = isUnusable ? "stopped" : STATES.get(withoutDegradation(rc));
+  return text === undefined ? { outcome: "refused", code: "agent-refused", reason } : { outcome: "done", text };
 }
 
 function responseOf(outcome: AgentOutcome): RequestOutcome {

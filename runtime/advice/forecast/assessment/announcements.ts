@@ -8,6 +8,9 @@ import { FAULTS } from "../../table/failover.ts";
 const MAX_NAMED = 3;
 const EXPECTED = Object.entries(FAULTS).flatMap(([code, row]) => ("followsPlannedWork" in row ? code : []));
 
+/** These are read from the CIB, so they are never unseen. If one were kept, the next would not alert. */
+const FROM_CIB = ["patch-halted", "maintenance-overdue"];
+
 export class Announcements {
   /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */
   #announced: ReadonlyMap<string, boolean> = new Map();
@@ -23,9 +26,8 @@ export class Announcements {
     const isPlanned = (fault: Fault) =>
       hasPlannedWork && EXPECTED.includes(fault.code) && before.get(keyOf(fault)) !== false;
     const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
-    // A halt is read from the CIB, so it is never unseen. If it were kept, the next one would not alert.
     const isSettled = isComplete && unconfirmed.length === 0;
-    const unseen = isSettled ? [] : [...before].filter(([key]) => key !== keyOf({ code: "patch-halted" }));
+    const unseen = isSettled ? [] : [...before].filter(([key]) => !FROM_CIB.some((code) => key.startsWith(`${code} `)));
     this.#announced = new Map([...unseen, ...present]);
 
     const added = faults.filter((fault) => before.get(keyOf(fault)) !== isPlanned(fault));

@@ -63,9 +63,10 @@ const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted", Rule>> = {
   capacity: (coverage, subject) => coverage.missesPlacement(subject),
   replication: (coverage, subject) => coverage.missesPlacement(subject, REPLICA_DOUBTS),
   "failover-fails": (coverage, subject) => coverage.missesLoss(subject),
-  // Every view tells the vote, and the CIB the halt.
+  // Every view tells the vote, and the CIB the other two.
   "quorum-device": missesNothing,
   "patch-halted": missesNothing,
+  "maintenance-overdue": missesNothing,
   "failover-at-risk": missesAnything,
 };
 const RULES_BY_CODE: ReadonlyMap<string, Rule> = new Map(Object.entries(RULES));

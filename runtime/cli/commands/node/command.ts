@@ -1,6 +1,7 @@
 // Defines `systole standby`, `online`, `maintenance`, `stop`, `attribute` and `fence`.
 
 import { Option } from "commander";
+import type { ModeOptions } from "../../../client/nodes/nodes.ts";
 import { commandGroup, forceSwitchover, nodeVerb, readVerb, waitVerb, withIdleWait } from "../../options.ts";
 import { levelCommand } from "../fence-device/command.ts";
 
@@ -9,18 +10,24 @@ const handlers = () => import("./handlers.ts");
 const fencing = () => import("../fencing/handlers.ts");
 
 export const nodeCommands = [
-  waitVerb("standby", "put a node in standby: move all resources off it", ["systole standby node2"])
+  waitVerb("standby", "put a node in standby: move all resources off it", [
+    "systole standby node2",
+    "systole standby node2 --lifetime 2h",
+  ])
     .argument("[node]", "name of the node; by default the local node")
-    .changes(nodes, "standby"),
+    .option("--lifetime <duration>", "end the standby after this time, such as 30min or PT1H")
+    .changes(nodes, "standby", ({ lifetime }: ModeOptions, node) => [node, { lifetime }]),
   waitVerb("online", "take a node out of standby", ["systole online node2"])
     .argument("[node]", "name of the node; by default the local node")
     .changes(nodes, "online"),
   waitVerb("maintenance", "suspend resource management on a node or the whole cluster", [
     "systole maintenance on",
+    "systole maintenance on --lifetime 2h",
     "systole maintenance off --node node2",
   ])
     .argument("<on|off>", "whether maintenance is on")
     .option("--node <node>", "only this node; without it, the whole cluster")
+    .option("--lifetime <duration>", "end the maintenance after this time, unless that would start or stop anything")
     .runs(handlers, "runMaintenance"),
   nodeVerb("stop", "move all resources off the local node, and stop it", [
     "systole stop",

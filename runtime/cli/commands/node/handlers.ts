@@ -3,6 +3,7 @@
 import {
   getNode,
   getUtilization,
+  type ModeOptions,
   setAttribute,
   setMaintenance,
   setTransientAttribute,
@@ -21,12 +22,12 @@ import { type ChangeOptions, printResult, withClient } from "../../session.ts";
 
 export function runMaintenance(
   io: CliIo,
-  flags: ChangeOptions & { readonly node?: string },
+  flags: ChangeOptions & ModeOptions & { readonly node?: string },
   state: string,
 ): Promise<void> {
   if (state !== "on" && state !== "off")
     throw usage(`Maintenance must be "on" or "off", not "${state}", so nothing was changed.`);
-  return runChange(io, flags, (session) => setMaintenance(session, state === "on", flags.node));
+  return runChange(io, flags, (session) => setMaintenance(session, state === "on", flags.node, flags));
 }
 
 export interface StopNodeFlags extends ChangeOptions {

@@ -161,7 +161,7 @@ export function targetsOn(cib: Element, node: string, moment: Moment): Map<strin
 const HISTORY_CONTEXT = { promotable: true, failureTimeoutMs: 0, epochMs: 0, fencing: true };
 /** Of the instances of a unique clone, the later in this list counts. */
 const PRECEDENCE: readonly Presence[] = ["stopped", "unsettled", "running", "promoted"];
-const presenceOf = memoize(readPresence);
+export const presenceOf = memoize(readPresence);
 
 function readPresence(history: Element): readonly [id: string, Presence] {
   const { base, activity } = readHistory(history, "", HISTORY_CONTEXT);

@@ -1,0 +1,106 @@
+// Decides whether a standby or a maintenance may end by itself.
+//
+// A standby always may. In maintenance, an operator may have started or stopped anything, so each service is probed
+// first. These probes are not recorded: if only one node is in maintenance, the cluster would act on them at once.
+
+import type { Element } from "../../kernel/cib/element.ts";
+import type { CibEdit } from "../../kernel/messages.ts";
+import { configurationAt } from "../../model/cib/configuration.ts";
+import { idOf } from "../../model/cib/elements.ts";
+import { remoteNodes } from "../../model/cib/remote-nodes.ts";
+import { baseId } from "../../model/cib/resources.ts";
+import { nodeStates } from "../../model/cib/status-section.ts";
+import { modeEndEdits } from "../../model/edits/cluster.ts";
+import { historiesOf } from "../../model/history/entries.ts";
+import type { Lifetime } from "../../model/records/lifetimes.ts";
+import { type Presence, presenceOf } from "../../model/records/preflight/targets.ts";
+import { primitivesById } from "../../model/records/preflight.ts";
+import { findRemoteRoute } from "../../node/rpc/remote-nodes.ts";
+import { concurrencyLimit } from "../../os/concurrency.ts";
+import { orThrow } from "../../os/errors.ts";
+import { momentNow } from "../../os/time-zone.ts";
+import { forwardAgentRequest } from "../agent-requests.ts";
+import type { LifetimeDeps } from "./lifetimes.ts";
+
+/** Three times the default timeout of a monitor. */
+const PROBE_TIMEOUT_MS = 60_000;
+const CONCURRENT_PROBES = 8;
+/** Further findings are only counted. */
+const MAX_NAMED = 3;
+
+type Verdict = { readonly edits: readonly CibEdit[] } | { readonly objection: string };
+
+interface Instance {
+  readonly id: string;
+  readonly node: string;
+  readonly recorded: Presence;
+}
+
+/** Undefined if it is too early to tell. */
+export async function checkEnd(
+  lifetime: Lifetime,
+  cib: Element,
+  deps: LifetimeDeps,
+  signal: AbortSignal,
+): Promise<Verdict | undefined> {
+  const { host, jobs } = deps;
+  const { edits } = orThrow(modeEndEdits(cib, lifetime));
+  if (lifetime.mode === "standby") return { edits };
+  // In a crash loop, a transition waits for the backoff nearly all the time.
+  if (host.machine.transition !== undefined && host.machine.inFlight.length > 0) return undefined;
+
+  const differences = await probeAll(instancesIn(cib, lifetime.node), deps);
+  if (differences.length > 0) return { objection: `${listed(differences)}.` };
+
+  const actions = await jobs.run({ name: "consequences", params: [edits] }, host.cib, signal);
+  return actions.length === 0 ? { edits } : { objection: `its end would cause ${listed(actions)}.` };
+}
+
+/** The services on the node and its guests, or on all online nodes. What has failed or is deleted shows in the plan. */
+function instancesIn(cib: Element, onlyNode: string | undefined): Instance[] {
+  const primitives = primitivesById(configurationAt(cib, momentNow()));
+  const remotes = remoteNodes(cib);
+  const held = nodeStates(cib).find(({ attributes }) => attributes["uname"] === onlyNode);
+  const runsOnHeld = (resource: string | undefined) =>
+    historiesOf(held).some((history) => idOf(history) === resource && presenceOf(history)[1] !== "stopped");
+
+  return nodeStates(cib).flatMap((state) => {
+    const { uname: node = "", in_ccm: isOnline } = state.attributes;
+    const isMeant = onlyNode === undefined || node === onlyNode || runsOnHeld(remotes.get(node)?.host);
+    if (isOnline !== "true" || !isMeant) return [];
+
+    return historiesOf(state).flatMap((history) => {
+      const [id, [, recorded]] = [idOf(history), presenceOf(history)];
+      const isService = primitives.has(baseId(id)) && history.attributes["class"] !== "stonith" && !remotes.has(id);
+      return isService && recorded !== "unsettled" ? { id, node, recorded } : [];
+    });
+  });
+}
+
+/** The differences from the status. A few suffice, so that hung agents do not delay the alert. */
+async function probeAll(instances: readonly Instance[], deps: LifetimeDeps): Promise<string[]> {
+  const limit = concurrencyLimit(CONCURRENT_PROBES);
+  const differences: string[] = [];
+
+  const probeOne = async (instance: Instance): Promise<void> => {
+    const difference = differences.length > MAX_NAMED ? undefined : await probe(instance, deps);
+    if (difference !== undefined) differences.push(difference);
+  };
+  await Promise.all(instances.map((instance) => limit(() => probeOne(instance))));
+  return differences.sort();
+}
+
+/** Every reader sees the result, so it does not quote the agent. */
+async function probe({ id, node, recorded }: Instance, { host, config }: LifetimeDeps): Promise<string | undefined> {
+  const route = { host, config, findRemote: (name: string) => findRemoteRoute(host, name) };
+  const question = { resource: id, call: { verb: "monitor" }, timeoutMs: PROBE_TIMEOUT_MS } as const;
+  const answer = await forwardAgentRequest(route, node, question);
+
+  if (answer.outcome === "done")
+    return answer.text === recorded ? undefined : `${id} is ${answer.text} on ${node}, where it was ${recorded}`;
+  return answer.code === "agent-refused" ? `the probe of ${id} on ${node} fails` : `${id} on ${node} cannot be probed`;
+}
+
+function listed(items: readonly string[]): string {
+  return [...items.slice(0, MAX_NAMED), ...(items.length > MAX_NAMED ? ["and more"] : [])].join("; ");
+}
