@@ -29,6 +29,7 @@ import type { NodeConfig } from "./node/config/config.ts";
 import { KeyFiles } from "./node/config/key-files.ts";
 import { NodeSettings } from "./node/config/node-settings.ts";
 import { pluginSettings } from "./node/config/plugin-settings.ts";
+import { reloadConfig } from "./node/config/reload.ts";
 import { refuseForeignManager } from "./node/diagnostics/foreign-cluster-manager.ts";
 import { checkMachine } from "./node/diagnostics/health-check.ts";
 import { KnownSecrets } from "./node/diagnostics/known-secrets.ts";
@@ -56,6 +57,7 @@ import { scheduleOutputExpiry } from "./node/output-expiry.ts";
 import { Planner } from "./node/planner/planner.ts";
 import type { RemoteKeys } from "./node/remote/keys.ts";
 import { logRun } from "./node/restarts.ts";
+import { serveLogLevel } from "./node/rpc/log-level.ts";
 import { loadSecretFiles, startSecretService } from "./node/secrets/service.ts";
 import { openStore, STORE_DIRECTORY } from "./node/store/store.ts";
 import { TicketFile } from "./node/store/ticket-file.ts";
@@ -78,8 +80,8 @@ import { machineObservers } from "./services/observers.ts";
 export interface RunningNode {
   readonly log: ProcessLog;
   workload(): Workload;
-  /** Reopens the log and the audit file after log rotation. */
-  reopenFiles(): void;
+  /** Reopens the log and the audit file after log rotation, and applies the settings that need no restart. */
+  reload(): void;
   /** Moves resources away, leaves the view, and resolves `ended`. */
   shutdown(): void;
   /** The process must exit with this code (os/errors.ts). */
@@ -308,7 +310,7 @@ function formatStarted({ self, cluster }: NodeConfig, { startedMs }: NodeStart):
   return `Node ${self.name} of cluster ${cluster} has started in ${tookMs} ms (Systole ${buildVersion()}).`;
 }
 
-/** Reports the node's state to systemd. Returns the function for a reload, which reopens the log and the audit file. */
+/** Reports the node's state to systemd. Returns the function for a reload. */
 function openService(
   { config, host, network, audit, observers }: Pick<ServerDeps, "observers" | "config" | "host" | "network" | "audit">,
   { log, manager }: ProcessParts,
@@ -325,9 +327,12 @@ function openService(
       givenUpMs: STARVATION_FACTOR * config.mainSilenceMs + config.detectionTimeoutMs,
     });
   closers.push(() => service?.close());
+  serveLogLevel(host.rpc, log);
   return () => {
     log.reopen();
     audit?.reopen();
+    reloadConfig(config, log);
+    host.events.changed();
     service?.reloaded();
   };
 }
@@ -338,7 +343,7 @@ async function assemble(
   start: NodeStart,
   parts: ProcessParts,
   closers: Closers,
-): Promise<Pick<RunningNode, "shutdown" | "ended" | "reopenFiles" | "workload">> {
+): Promise<Pick<RunningNode, "shutdown" | "ended" | "reload" | "workload">> {
   const { self, nodes, mainSilenceMs } = config;
   const { log, secrets } = parts;
 
@@ -434,7 +439,7 @@ async function assemble(
   closers.push(scheduleOutputExpiry({ host, plugins, timers: realTimers }), endIfOutdated(start, host, network));
 
   log.write("info", formatStarted(config, start), { code: "started", ...here });
-  const reopenFiles = openService(served, parts, closers);
+  const reload = openService(served, parts, closers);
   const workload = () => ({ hasLargeWork: isLarge(host.cib), changes: versionOf(host.cib).epoch });
-  return { ended, shutdown: () => host.shutdown(), reopenFiles, workload };
+  return { ended, shutdown: () => host.shutdown(), reload, workload };
 }

@@ -11,8 +11,8 @@ import { followWorkload } from "./os/processes/own-memory.ts";
 import { raisePriority } from "./os/scheduling-priority.ts";
 
 /**
- * Runs a node until it stops. The first SIGTERM or SIGINT stops it gracefully, a second one at once. SIGHUP reopens its
- * log and audit file. `audit` overrides the configured audit file.
+ * Runs a node until it stops. The first SIGTERM or SIGINT stops it gracefully, a second one at once. SIGHUP reloads it.
+ * `audit` overrides the configured audit file.
  * @returns the exit code; the process must exit now.
  * @throws SystoleError when it cannot start.
  */
@@ -48,7 +48,7 @@ export async function runNode(configFile: string, audit?: string): Promise<numbe
   const { code, text, withServices } = end;
   if (code === EXIT.ok) node.log.write("info", text, { code: "ended", exit: code });
   else node.log.writeLast("error", text, { code: "ended", exit: code });
-  if (code === EXIT.config) saveExitReason(config.socket, text);
+  if (code === EXIT.config) saveExitReason(config.socket, text, end.isRemoved);
   if (withServices) await killNodeProcesses(config.stateDirectory);
   // A failed node must not linger: its peers rely on its silence.
   if (code === EXIT.ok) {
@@ -68,8 +68,10 @@ function hasRun(stateDirectory: string): boolean {
 function handleSignals(first: RunningNode): (next: RunningNode) => void {
   let node = first;
   process.on("SIGHUP", () => {
-    node.reopenFiles();
-    node.log.write("info", "SIGHUP: the log file and the audit file were reopened.", { code: "log-reopened" });
+    node.reload();
+    node.log.write("info", "SIGHUP: the log file and the audit file were reopened, and the node's file was read.", {
+      code: "log-reopened",
+    });
   });
   let stopping = false;
   for (const [signal, code] of Object.entries(STOP_SIGNALS)) {
@@ -78,7 +80,7 @@ function handleSignals(first: RunningNode): (next: RunningNode) => void {
         stopping = true;
         node.log.write(
           "info",
-          `${signal}: resources move away, then this node stops. A second signal stops it at once.`,
+          `${signal}: managed resources move away, then this node stops. A second signal stops it at once.`,
           { code: "stopping" },
         );
         node.shutdown();

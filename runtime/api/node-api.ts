@@ -27,6 +27,7 @@ import { collectActivity } from "../node/rpc/activity.ts";
 import { collectEvents } from "../node/rpc/events.ts";
 import { collectHealthChecks } from "../node/rpc/health-check.ts";
 import { collectLinks } from "../node/rpc/links.ts";
+import { collectLogLevels } from "../node/rpc/log-level.ts";
 import { collectObservations } from "../node/rpc/observations.ts";
 import { collectPending } from "../node/rpc/pending.ts";
 import { collectTrials } from "../node/rpc/plugin-trial.ts";
@@ -48,6 +49,7 @@ import type { Caller } from "./access.ts";
 import type { HandledMethod } from "./acl/limited.ts";
 import { AgentChanges } from "./agent-changes.ts";
 import { handleAgentRequest } from "./agent-requests.ts";
+import { alertProgramProblems } from "./alert-check.ts";
 import { withBoothAsAgent } from "./booth-access.ts";
 import { ChangeCheck } from "./change-check.ts";
 import { fencingBoard } from "./fencing-board.ts";
@@ -98,6 +100,8 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       // Reading a bundle starts a process.
       problems: [
         ...(await findProblems(deps, configuration, caller.role === "change" ? candidates : [])),
+        // The check tells which files exist.
+        ...(caller.role === "change" ? await alertProgramProblems(deps.plugins, configuration, host.cib) : []),
         ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])).map(
           ({ command: _, ...problem }) => problem,
         ),
@@ -118,6 +122,8 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
       return runClusterTool(withBoothAsAgent(query, caller), caller, { ...handlers, ...deps, agentChanges });
     },
     links: async () => ({ transport: config.transport.name, nodes: await collectLinks(host.rpc, config.nodes) }),
+    "log-level": (params) => collectLogLevels(host, config.nodes, params),
+    "log-level-set": (params) => collectLogLevels(host, config.nodes, params),
     "resource-output": async (query) =>
       (await collectRemoteOutput(host, query)) ??
       (await (await import("../node/rpc/output.ts")).collectOutput(host.rpc, config.nodes, query)),

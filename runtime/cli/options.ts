@@ -91,13 +91,13 @@ export function withIfMissing(command: Command): void {
   command.option("--if-missing", "if it exists as given, succeed without a change");
 }
 
-/** Every command that changes something takes both --wait and --no-wait. Its help shows the one that has an effect. */
-export function acceptWait(command: Command): void {
+/** Every command that changes something takes --yes, --wait and --no-wait. Its help shows those that have an effect. */
+export function acceptCommonFlags(command: Command): void {
   const has = (flag: string) => command.options.some(({ long }) => long === flag);
   // Harmless commands only read, unless they create or start something. Groups have no --json.
   const isChanging = harmlessCommands.has(command) ? has("--if-missing") || has("--reason") : has("--json");
   if (!isChanging) return;
 
   // In this order: a --no-wait that comes first makes waiting the default.
-  for (const flag of ["--wait", "--no-wait"]) if (!has(flag)) command.addOption(new Option(flag).hideHelp());
+  for (const flag of ["--yes", "--wait", "--no-wait"]) if (!has(flag)) command.addOption(new Option(flag).hideHelp());
 }

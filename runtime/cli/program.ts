@@ -9,7 +9,7 @@ import { aliasHelp, withoutAlias } from "./aliases.ts";
 import { type AnyDefinition, commandAt, Definition, withMembers } from "./definition.ts";
 import { exitCodesText, type FailureReport, reportOf } from "./failure.ts";
 import type { CliIo } from "./io.ts";
-import { acceptWait, offerForce } from "./options.ts";
+import { acceptCommonFlags, offerForce } from "./options.ts";
 
 const MAX_HELP_WIDTH = 110;
 
@@ -35,6 +35,7 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
     ["what-if", async () => (await import("./commands/what-if/command.ts")).whatIfCommand],
     ["drill", async () => (await import("./commands/drill/command.ts")).drillCommand],
     ["compare", async () => (await import("./commands/compare/command.ts")).compareCommand],
+    ["log-level", async () => (await import("./commands/log-level/command.ts")).logLevelCommand],
     ["simulate", async () => new Definition(lazySimulateCommand).harmless()],
     ["report", async () => (await import("./report/command.ts")).reportCommand],
   ],
@@ -158,7 +159,7 @@ function prepare(command: Command, io: CliIo): Command {
   const helpWidth = Math.min(io.columns, MAX_HELP_WIDTH);
   for (const each of withMembers(command)) {
     each.configureHelp({ helpWidth, sortSubcommands: false, showGlobalOptions: false });
-    acceptWait(each);
+    acceptCommonFlags(each);
     each.exitOverride();
     each.configureOutput({ writeOut: io.out, writeErr: () => {}, getOutHasColors: () => false });
   }

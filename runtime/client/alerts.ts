@@ -1,14 +1,10 @@
 // Lists, creates, deletes and tests alerts.
 
-import { statSync } from "node:fs";
-import { isAbsolute } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { cautions } from "../advice/table.ts";
 import { childNamed, childrenNamed, type Element } from "../kernel/cib/element.ts";
 import { addAlert, alertsOf, findAlert, hasAlertFlag, type NewAlert, removeAlert } from "../model/edits/alert.ts";
 import { type AlertKind, FAILURES_ONLY, OUTAGE_ENDS } from "../model/edits/alert-kinds.ts";
 import { type EditPlan, plan } from "../model/edits/plan.ts";
-import { systemCode } from "../os/errors.ts";
 import { type Pairs, toPairs } from "./arguments.ts";
 import type { Binder } from "./binding/binder.ts";
 import { checkAgents } from "./change/agent-check.ts";
@@ -53,25 +49,9 @@ export function createAlert(session: Session, options: AlertOptions): Change {
   const alert = { id, path, recipients, params: toPairs(options.parameters), kinds, failuresOnly, outageEnds };
   return new Change(session, {
     edit: (cib) => (options.ifMissing && existingAlert(cib, alert)) || addAlert(cib, alert),
-    check: checkAgents(session, force),
-    problems: path.startsWith("systole:") ? [] : cautions(programWarnings(path)),
+    check: checkAgents(session, force, ({ text }) => text),
     force,
   });
-}
-
-/** Only warnings: the program may be installed later, or on the other nodes. */
-function programWarnings(path: string): string[] {
-  const warn = (why: string) => [`The alert program ${path} cannot run here: ${why}`];
-  if (!isAbsolute(path)) return warn("its path is not absolute. Remove the alert, and add it with the full path.");
-
-  try {
-    const file = statSync(path);
-    if (file.isFile() && (file.mode & 0o111) !== 0) return [];
-    return warn("it is not an executable file. Make it executable (chmod 755) on each node.");
-  } catch (error) {
-    // The node may see what this user may not.
-    return systemCode(error) === "EACCES" ? [] : warn("this machine does not have it. Install it on each node.");
-  }
 }
 
 function existingAlert(cib: Element, request: NewAlert): EditPlan | undefined {

@@ -154,6 +154,7 @@ export const ERROR_CODES = {
   "members-refused": ["failed", "The membership or key change was refused or is incomplete."],
   "secret-unstored": ["failed", "A member could not store the secret, so it was not changed."],
   "quorum-loss": ["failed", "Stopping the node would cost the cluster its quorum."],
+  "cluster-active": ["failed", "The node is running, or its cluster may still count on it."],
   unmanaged: ["failed", "The resource is unmanaged or in maintenance."],
   running: ["failed", "The operation needs a stopped resource."],
   stopped: ["failed", "The operation needs a running or enabled resource."],

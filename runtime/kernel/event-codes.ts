@@ -199,6 +199,7 @@ export const EVENT_CODES = [
   "gap",
   "invited",
   "log-reopened",
+  "log-level",
   "metrics",
   "corosync-unit",
   "ordinary-priority",

@@ -12,6 +12,7 @@ const MAX_LINKS = 8;
 
 /** The pattern for names of clusters, nodes and plugins. */
 export const NAME = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$";
+export const NAME_RULE = 'up to 64 letters, digits, ".", "_" and "-", with a letter or digit at both ends';
 
 export const nodeEntrySchema = closed({
   id: Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 }),

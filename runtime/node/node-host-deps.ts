@@ -40,6 +40,8 @@ export interface NodeEnd {
   readonly text: string;
   /** Also kill the processes that the node has started. */
   readonly withServices: boolean;
+  /** The node was removed from the cluster, or replaced. */
+  readonly isRemoved?: boolean;
   /** The process goes on with a new incarnation instead of exiting. */
   readonly restarts?: boolean;
 }

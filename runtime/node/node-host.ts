@@ -490,9 +490,15 @@ export class NodeHost {
    * Gives the peers time to receive a leave message. Without it they would wait for the detection timeout, and fence
    * this node.
    */
-  #exit({ code, text, withServices = false, lingerMs = 0 }: Extract<NodeEffect, { type: "exit" }>): void {
+  #exit({
+    code,
+    text,
+    withServices = false,
+    lingerMs = 0,
+    isRemoved = false,
+  }: Extract<NodeEffect, { type: "exit" }>): void {
     this.#outbox.flush();
-    const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices };
+    const end = { code: code === EXIT.ok ? EXIT.ok : (this.#diskExit ?? code), text, withServices, isRemoved };
     this.#last = end;
     const waitMs = this.#leaving ? this.#deps.longestLeaveMs + LEAVE_MARGIN_MS : lingerMs;
     if (waitMs > 0) this.#exitTimer ??= setTimeout(() => this.#end(end), waitMs);

@@ -1,6 +1,6 @@
 // Stores why a node refused to run in a file beside its control socket, so that clients can show the reason.
 
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tryOrUndefined } from "./best-effort.ts";
 
 const MAX_CHARACTERS = 4_096;
@@ -9,9 +9,15 @@ function fileBeside(socket: string): string {
   return `${socket}.last-words`;
 }
 
+/** An empty file. */
+function removalMark(socket: string): string {
+  return `${socket}.removed`;
+}
+
 /** Do not call after a disk failure: the write could block the exit, and the peers rely on this node's silence. */
-export function saveExitReason(socket: string, text: string): void {
+export function saveExitReason(socket: string, text: string, isRemoved = false): void {
   try {
+    if (isRemoved) writeFileSync(removalMark(socket), "", { mode: 0o600 });
     writeFileSync(fileBeside(socket), text.slice(0, MAX_CHARACTERS), { mode: 0o600 });
   } catch {
     // The log has it too.
@@ -19,7 +25,13 @@ export function saveExitReason(socket: string, text: string): void {
 }
 
 export function clearExitReason(socket: string): void {
-  rmSync(fileBeside(socket), { force: true });
+  for (const file of [removalMark(socket), fileBeside(socket)]) rmSync(file, { force: true });
+}
+
+/** Whether the last node has exited because it was removed from its cluster, or replaced. */
+export function wasRemoved(socket: string): boolean {
+  // An earlier release clears only the reason.
+  return existsSync(removalMark(socket)) && existsSync(fileBeside(socket));
 }
 
 /** Undefined if there is none, or it is unreadable. */

@@ -13,6 +13,7 @@ import type { EventCoding } from "../kernel/event-codes.ts";
 import { asLines, escapeControls } from "../model/one-line.ts";
 import { nowMs } from "./clock.ts";
 import { errorText, systemCode } from "./errors.ts";
+import { type LogLevel, LogLevels } from "./log-levels.ts";
 import { setNonBlocking } from "./native.ts";
 
 /** How long the final flush waits for a reader. */
@@ -20,7 +21,7 @@ const FLUSH_TIMEOUT_MS = 500;
 
 const MAX_BACKLOG_BYTES = 4 * 1024 * 1024;
 
-export type LogLevel = "debug" | "info" | "warn" | "error";
+export type { LogLevel };
 
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>> &
   (EventCoding | { readonly code?: never });
@@ -34,6 +35,7 @@ export interface Log {
 }
 
 export interface ProcessLog extends Log {
+  readonly levels: LogLevels;
   /**
    * Flushes, and writes the line before it returns. An ordinary write may still be in flight when the process exits.
    */
@@ -84,8 +86,10 @@ function createLog(options: LogOptions): ProcessLog {
   // A closed pipe or a full disk must not stop the node; the next line retries.
   destination.on("error", () => {});
 
-  const write = writerOf(options, (line) => destination.write(line));
+  const levels = new LogLevels(options.level);
+  const write = writerOf(options, levels, (line) => destination.write(line));
   return {
+    levels,
     write(level, text, fields) {
       if (!silent) write(level, text, fields);
     },
@@ -96,7 +100,7 @@ function createLog(options: LogOptions): ProcessLog {
         try {
           if (place === STDERR) setNonBlocking(STDERR);
           const descriptor = typeof place === "string" ? openFile(place) : place;
-          return writerOf(options, (line) => writeSync(descriptor, line))(level, text, fields);
+          return writerOf(options, levels, (line) => writeSync(descriptor, line))(level, text, fields);
         } catch {
           // Nobody may read stderr either.
         }
@@ -160,12 +164,12 @@ function openStderr(): number {
   }
 }
 
-function writerOf({ node, level, format, redact }: LogOptions, emit: (line: string) => void): Log["write"] {
+function writerOf({ node, format, redact }: LogOptions, levels: LogLevels, emit: (line: string) => void): Log["write"] {
   const stream = { write: (line: string) => emit(escapeControls(format === "json" ? line : humanLine(line))) };
-  const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, stream);
+  const logger = pino({ level: "debug", base: { node }, timestamp: pino.stdTimeFunctions.isoTime }, stream);
 
   return (level, text, fields = {}) => {
-    if (logger.isLevelEnabled(level)) logger[level](fields, redactOrWithhold(text, redact));
+    if (levels.allows(level)) logger[level](fields, redactOrWithhold(text, redact));
   };
 }
 

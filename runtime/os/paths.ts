@@ -5,6 +5,8 @@ export const DEFAULT_SOCKET = "/run/systole/control.sock";
 /** A node's configuration and key. */
 export const DEFAULT_DIRECTORY = "/etc/systole";
 
+export const DEFAULT_STATE_DIRECTORY = "/var/lib/systole";
+
 /** The configuration of a remote node's daemon. */
 export const DEFAULT_REMOTE_CONFIG = `${DEFAULT_DIRECTORY}/remote.json`;
 

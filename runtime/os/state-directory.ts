@@ -128,6 +128,12 @@ function takeLock(path: string): string {
   );
 }
 
+/** The running process that has locked the directory. Changes nothing. */
+export function lockHolder(path: string): ProcessIdentity | undefined {
+  const holder = parseHolder(readOr(join(path, LOCK_FILE), ""));
+  return holder !== undefined && lives(holder) ? holder : undefined;
+}
+
 function alreadyRunning(path: string, holder: ProcessIdentity): SystoleError {
   return new SystoleError(
     "already-running",

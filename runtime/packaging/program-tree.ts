@@ -140,6 +140,7 @@ export async function putProgram(
   putNode(release, node);
   if (hasCaches) await putCaches(release, architecture);
 
+  put(release, "bin/prune-copies", join(OWN, "debian/prune-copies"), 0o755);
   put(tree, "usr/bin/systole", join(OWN, "debian/systole"), 0o755);
   for (const unit of ["systole.service", "systole-patch.service", "systole-remote.service", "systole-web.service"])
     put(tree, `usr/lib/systemd/system/${unit}`, join(OWN, unit));

@@ -2,7 +2,7 @@
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
-import { NAME, nodeListSchema } from "../model/node-list.ts";
+import { NAME, NAME_RULE, nodeListSchema } from "../model/node-list.ts";
 import { closed } from "../model/values/schema.ts";
 
 const MAX_TRUSTED_KEYS = 64;
@@ -10,6 +10,13 @@ const MAX_TRUSTED_KEYS = 64;
 const VARIABLE_NAME = "^[A-Za-z_][A-Za-z0-9_]*$";
 /** A zero byte would end the variable. */
 const VARIABLE_VALUE = "^[^\\x00]*$";
+
+/** What each pattern demands, phrased to follow the key. */
+export const PATTERN_RULES: ReadonlyMap<string, string> = new Map([
+  [NAME, `is not a valid name (${NAME_RULE})`],
+  [VARIABLE_NAME, 'has an invalid name of a variable (letters, digits and "_", with no digit first)'],
+  [VARIABLE_VALUE, "contains a zero byte"],
+]);
 
 const name = Type.String({ pattern: NAME });
 const path = Type.String({ minLength: 1, maxLength: 4096 });

@@ -228,4 +228,6 @@ export type NodeEffect =
       readonly withServices?: boolean;
       /** Keeps the network thread running this long, to deliver the last messages. */
       readonly lingerMs?: number;
+      /** The node was removed from the cluster, or replaced. */
+      readonly isRemoved?: boolean;
     };

@@ -451,10 +451,16 @@ class ClusterNode implements NodeMachine {
     else this.#stop(departure);
   }
 
-  #stop({ code, text, leavesCleanly, withServices = false }: NodeExit, lingerMs?: number): void {
+  #stop({ code, text, leavesCleanly, withServices = false, isRemoved }: NodeExit, lingerMs?: number): void {
     this.#report({ kind: "view", code: "exit", text, severity: code === 0 ? "info" : "error", node: this.#name });
     if (leavesCleanly) this.#emit({ type: "leave" });
-    this.#emit({ type: "exit", code, text, ...(withServices ? { withServices } : {}), ...given({ lingerMs }) });
+    this.#emit({
+      type: "exit",
+      code,
+      text,
+      ...(withServices ? { withServices } : {}),
+      ...given({ lingerMs, isRemoved }),
+    });
     this.#isStopped = true;
     this.#router.drop();
   }

@@ -40,6 +40,8 @@ export interface NodeExit {
   readonly leavesCleanly: boolean;
   /** Kill the services that are still running. */
   readonly withServices?: boolean;
+  /** The node was removed from the cluster, or replaced. */
+  readonly isRemoved?: boolean;
 }
 
 export interface ShutdownDeps {
@@ -83,16 +85,17 @@ export class Shutdown {
    */
   dismiss(code: string, text: string): NodeExit | undefined {
     const stopsServices = this.#dismissal !== undefined || this.#deps.kernel.standing?.unfenced === true;
-    if (code !== "node-removed" || !stopsServices) return this.#dismissed(text);
+    const isRemoved = code === "node-removed";
+    if (!isRemoved || !stopsServices) return this.#dismissed(text, isRemoved);
 
     this.#dismissal = text;
     return undefined;
   }
 
-  #dismissed(text: string): NodeExit {
+  #dismissed(text: string, isRemoved: boolean): NodeExit {
     const { active } = this.#deps.executor;
     const left = active.length === 0 ? "" : ` Stop what may still run here: ${active.join(", ")}.`;
-    return { code: CONFIG_EXIT, text: `${text}${left}`, leavesCleanly: true };
+    return { code: CONFIG_EXIT, text: `${text}${left}`, leavesCleanly: true, ...(isRemoved && { isRemoved }) };
   }
 
   /** True if `systole cluster stop` or its removal requires this node to shut down, and it has not begun. */
@@ -123,7 +126,7 @@ export class Shutdown {
 
   decide(nowMs: number): NodeExit | undefined {
     const exit = this.#departure(nowMs);
-    return exit === undefined || this.#dismissal === undefined ? exit : this.#dismissed(this.#dismissal);
+    return exit === undefined || this.#dismissal === undefined ? exit : this.#dismissed(this.#dismissal, true);
   }
 
   /**

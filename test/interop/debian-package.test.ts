@@ -184,6 +184,7 @@ test("the package installs, upgrades while a service runs, and is removed", { sk
   await cluster.together(...cluster.nodes);
   await cluster.runs(one, "app", (on) => on === "n1");
   assert.notEqual(program(), before.program);
+  assert.equal(run("sh", "-c", "ls -d /usr/lib/systole/copy.*"), run("realpath", "/usr/lib/systole/current"));
   assert.deepEqual(await processesOf(cluster, one, "sleep"), service, "the same process");
   const crmMon = () => run("env", "--ignore-environment", "/usr/sbin/crm_mon", "-1");
   await eventually(() => /app\s.*Started n1/.test(crmMon()), "crm_mon shows the service", { state: crmMon });

@@ -136,4 +136,11 @@ test("systole patch", async (t) => {
     assert.equal(await patch(n2, "--timeout", "2s", "--", "touch", marker), "still-working");
     assert.equal(existsSync(marker), false);
   });
+
+  await t.test("a run without quorum has nothing to withdraw", async () => {
+    cluster.signal(n1, "SIGTERM");
+    await cluster.ended(n1);
+    const patching = patchNode({ socket: n2.socketPath, run: async () => {}, timeoutMs: 1_000 });
+    await assert.rejects(patching, { code: "still-working", details: [] });
+  });
 });

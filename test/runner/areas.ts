@@ -86,8 +86,8 @@ export const AREAS = {
     paths: /migrat|move-(from|to)|import|keepalived/,
     gate: ["interop/move-from-pacemaker", "process/import"],
   },
-  node: { paths: /node\/|os\/|real-time\/|refusals|hung-share|launcher/, gate: ["real-time/busy-failover"] },
-  packages: { paths: /packag|build-version/, gate: ["interop/tools-package", "interop/node-package"] },
+  node: { paths: /node\/|os\/|real-time\/|refusals|hung-share|launcher|log-level/, gate: ["real-time/busy-failover"] },
+  packages: { paths: /packag|build-version|uninstall/, gate: ["interop/tools-package", "interop/node-package"] },
   manual: {
     paths: /docs|readme|tutorial|demo|two-node-site|interop\/(total-loss|patch\.)/,
     gate: ["interop/tutorial"],

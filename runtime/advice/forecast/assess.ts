@@ -14,7 +14,8 @@ import { commandLine } from "../../model/command-line.ts";
 import { patchFailure } from "../../model/records/patch-turn.ts";
 import { straysIn } from "../../model/records/preflight/strays.ts";
 import { preflightOf, primitivesById } from "../../model/records/preflight.ts";
-import { FAILOVER_FAILS } from "../../model/status/fault-codes.ts";
+import { DISK_LOW_ATTRIBUTE } from "../../model/status/disk.ts";
+import { DISK_LOW, FAILOVER_FAILS } from "../../model/status/fault-codes.ts";
 import {
   type Fault,
   MAX_FAULTS,
@@ -24,8 +25,11 @@ import {
 } from "../../model/status/readiness-schema.ts";
 import type { Steps } from "../../model/steps.ts";
 import { localZone } from "../../os/time-zone.ts";
+import { transientAttribute } from "../../services/attributes/edits.ts";
+import { problemParagraph } from "../problem.ts";
 import { failedDrills } from "../standbys/evidence.ts";
 import { LocalData } from "../standbys/local-data.ts";
+import { problem } from "../table.ts";
 import { unexaminedFaults } from "./assessment/unexamined.ts";
 import { vetoFaults } from "./candidates.ts";
 import { clockFaults } from "./clocks.ts";
@@ -79,6 +83,7 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
   const faults = [
     ...ofQuorum,
     ...patchFaults(snapshot),
+    ...diskFaults(snapshot),
     ...predicted.losses.flatMap(deviceFaults),
     ...vetoFaults(snapshot.report.cib),
     ...(yield* preflightFaults(snapshot)),
@@ -113,6 +118,15 @@ function quorumFaults({ report, observations = [] }: Snapshot): Fault[] {
 function patchFaults({ report }: Snapshot): Fault[] {
   const text = patchFailure(report.cib, report.epochMs);
   return text === undefined ? [] : [{ code: "patch-halted", text, command: commandLine("patch", "--status") }];
+}
+
+/** A node that cannot write its store leaves the cluster at the next change, and a failover is one. */
+function diskFaults({ report }: Snapshot): Fault[] {
+  return membersOf(report).flatMap(({ id, name: node }) => {
+    const freeBelowMiB = Number(transientAttribute(report.cib, `${id}`, DISK_LOW_ATTRIBUTE));
+    if (!(freeBelowMiB > 0)) return [];
+    return [{ code: DISK_LOW, node, text: problemParagraph(problem(DISK_LOW, node, freeBelowMiB)), command: "df -h" }];
+  });
 }
 
 function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {

@@ -7,6 +7,7 @@ import { configurationAt } from "../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../model/cib/moment.ts";
 import { propertiesOf } from "../../model/cib/properties.ts";
 import { sharedAddresses } from "../../model/cib/virtual-ips.ts";
+import { DISK_LOW } from "../../model/status/fault-codes.ts";
 import { named } from "../../model/status/format.ts";
 import type { Problem } from "../../model/status/problem-schema.ts";
 import type { Fault } from "../../model/status/readiness-schema.ts";
@@ -73,7 +74,8 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   ];
 
   const status = yield* examinedStatus(report.cib, report.standing, extras, ofNode);
-  const isReported = ({ code }: Fault) => status.reportedProblems?.some((found) => found.code === code);
+  const isReported = ({ code }: Fault) =>
+    code === DISK_LOW || status.reportedProblems?.some((found) => found.code === code);
   const faults = report.readiness?.faults.filter((fault) => !isReported(fault)) ?? [];
   return {
     ...status,

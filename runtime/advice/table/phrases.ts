@@ -21,6 +21,7 @@ export function because(reason: string | undefined): string {
 }
 
 export function lastFenceText({ device, cause }: FencingRecord): string {
+  if (cause?.code === "confirmed") return "It was confirmed off by an operator.";
   return sentence(`It was last fenced${device === undefined ? "" : ` through ${device}`}${because(cause?.text)}`);
 }
 

@@ -59,7 +59,7 @@ export function observeMetrics(scope: ObserverScope, { config, report, reporting
     result: (result) => statistics.addResult(result),
     monitored: (resource, _, tookMs) => statistics.add(resource, "monitor", tookMs),
     changed() {
-      if (config.metrics?.address === at?.address) return;
+      if (config.metrics?.address === at?.address && config.metrics?.port === at?.port) return;
       server?.close();
       at = config.metrics;
       server = at && openMetricsServer(scope, { at, compute, log });
@@ -108,7 +108,7 @@ export function openMetricsServer(scope: ObserverScope, { at, compute, log }: Me
   server.on("request", (request, response) => scope.run(() => serve(request, response)));
   server.on("connection", (socket) => scope.run(() => admit(socket)));
   server.on("error", (error) => {
-    const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node keeps running. Correct "metrics" in its configuration, and restart it.`;
+    const text = `The metrics cannot be read at ${at.address} port ${at.port} (${errorText(error)}). The node keeps running. Correct "metrics" in its configuration, and reload it.`;
     log.write("warn", text, { code: "metrics" });
   });
   server.listen({ host: at.address, port: at.port });

@@ -89,7 +89,14 @@ export async function heartbeatNodes(
     if (address !== undefined) resolved.set(name, address);
   }
 
-  const networks = mediaOf(lines).map((medium, at) => addressesIn(medium, names, own, at === 0, local, resolved));
+  // An address in a ucast line belongs to that line's network, and to no other.
+  const media = mediaOf(lines);
+  const networks = media.map((medium, at) => {
+    const isElsewhere = (address: string) =>
+      !medium.peers.includes(address) && media.some(({ peers }) => peers.includes(address));
+    const candidates = new Map([...resolved].filter(([, address]) => !isElsewhere(address)));
+    return addressesIn(medium, names, own, at === 0, local, candidates);
+  });
   return names.map((name) => ({
     name,
     line: places.get(name) ?? 0,

@@ -14,8 +14,10 @@ export function nodeFileProblem(text: string): string | undefined {
     parseConfig(text, "that would be written");
     return undefined;
   } catch (error) {
-    if (error instanceof SystoleError) return error.message;
-    throw error;
+    if (!(error instanceof SystoleError)) throw error;
+    const { fault } = error.data;
+    if (typeof fault !== "string") return error.message;
+    return `The result would be invalid: ${fault}. Correct the file that you import, or give each node's addresses: --address NAME=IP`;
   }
 }
 

@@ -85,12 +85,12 @@ function refusal(code: string, text: string, details: readonly string[] = []): S
     : invalidData({ relayed: code }, text, details);
 }
 
-export function checkAgents(connection: Connection, force: boolean): Check {
+export function checkAgents(connection: Connection, force: boolean, format = problemText): Check {
   return async (now, next) => {
     const [running, configuration] = [now, next].map((cib) => childNamed(cib, "configuration"));
     return configuration === undefined
       ? []
-      : refuseUnusable(connection, configuration, running, { force, isTargeted: true });
+      : refuseUnusable(connection, configuration, running, { force, isTargeted: true, format });
   };
 }
 

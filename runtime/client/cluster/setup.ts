@@ -3,7 +3,7 @@
 import { accessSync, constants, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { NAME } from "../../model/node-list.ts";
+import { NAME, NAME_RULE } from "../../model/node-list.ts";
 import { type NodeConfig, parseConfig, parseConfigFile } from "../../node/config/config.ts";
 import { generationFile } from "../../node/config/generation.ts";
 import { newKey, writeKeyFile } from "../../node/config/key.ts";
@@ -11,7 +11,7 @@ import { formatNodeFile } from "../../node/config/node-file.ts";
 import { checkConfiguredPlugins } from "../../node/config/plugin-check.ts";
 import { STORE_DIRECTORY } from "../../node/store/store.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
-import { DEFAULT_DIRECTORY } from "../../os/paths.ts";
+import { DEFAULT_DIRECTORY, DEFAULT_STATE_DIRECTORY } from "../../os/paths.ts";
 import { readToken } from "../../protocol/joining.ts";
 import { requestJoin } from "./join-request.ts";
 import { isLocalAddress, localAddresses } from "./local-addresses.ts";
@@ -41,7 +41,7 @@ function nameOf(options: MachineOptions): string {
 
 export function checkedName(name: string, remedy: string): string {
   if (new RegExp(NAME).test(name)) return name;
-  const text = `"${name}" cannot be a name, so nothing was changed. ${remedy}: up to 64 letters, digits, ".", "_" and "-", with a letter or digit at both ends.`;
+  const text = `"${name}" cannot be a name, so nothing was changed. ${remedy}: ${NAME_RULE}.`;
   throw new SystoleError("usage", text);
 }
 
@@ -51,9 +51,10 @@ function newConfigPath(options: MachineOptions): string {
   const file = join(directory, "node.json");
   const chosen = options.settings?.findLast(({ path }) => path[0] === "stateDirectory")?.value;
   const data = resolve(directory, typeof chosen === "string" ? chosen : pathsOf(options).stateDirectory);
+  const destroy = `systole cluster destroy${directory === DEFAULT_DIRECTORY ? "" : ` --dir ${directory}`}`;
 
   if (existsSync(file)) {
-    const remedy = `Its node is started with "systole node ${file}". If it has left that cluster, delete ${file}, ${join(directory, KEY)} and ${data} first`;
+    const remedy = `Its node is started with "systole node ${file}". If it has left that cluster, run "${destroy}" first`;
     throw refused(
       "file-exists",
       `${file} exists already: this machine belongs to a cluster. Nothing was changed. ${remedy}.`,
@@ -71,7 +72,7 @@ function newConfigPath(options: MachineOptions): string {
 
   const left = [join(directory, KEY), join(data, STORE_DIRECTORY)].filter((path) => existsSync(path));
   if (left.length === 0) return file;
-  const text = `An earlier cluster, or an attempt that was interrupted, has left ${left.join(" and ")} here. Nothing was changed. Delete this first.`;
+  const text = `An earlier cluster, or an attempt that was interrupted, has left ${left.join(" and ")} here. Nothing was changed. If "${destroy}" was interrupted, repeat it. Otherwise move this away first.`;
   throw refused("file-exists", text);
 }
 
@@ -132,7 +133,7 @@ function writeFiles(file: string, text: string, key: Uint8Array, generation?: nu
 /** The default directory uses the system paths for state and socket; any other directory is self-contained. */
 export function pathsOf({ directory = DEFAULT_DIRECTORY }: MachineOptions) {
   return resolve(directory) === DEFAULT_DIRECTORY
-    ? { keyFile: KEY, stateDirectory: "/var/lib/systole" }
+    ? { keyFile: KEY, stateDirectory: DEFAULT_STATE_DIRECTORY }
     : { keyFile: KEY, stateDirectory: "state", socket: "control.sock" };
 }
 

@@ -92,9 +92,13 @@ export function departureDangers(input: QuorumInput, name: string): Problem[] {
     return fencingDangers(report, moment, name, staying).map((text) => problem("fencing-lost", text, name));
   if (outlook.code === "last-node") return [];
 
-  const { noQuorumPolicy } = propertiesOf(report.cib, moment);
+  const { noQuorumPolicy, maintenance } = propertiesOf(report.cib, moment);
   const keepsServices = noQuorumPolicy === "freeze" || noQuorumPolicy === "ignore";
-  const effect = keepsServices ? "Nothing is started or recovered there" : "Services stop there";
+  const managed = keepsServices ? "Nothing is started or recovered there" : "Services stop there";
+  const effect =
+    maintenance && (noQuorumPolicy === "stop" || noQuorumPolicy === "demote")
+      ? "Services keep running in maintenance, which cannot be ended"
+      : managed;
   const votes = `${outlook.votes} of ${outlook.expectedVotes} votes`;
   const text = `Without ${name}, quorum ${outlook.code === "unknown" ? "may be" : "is"} lost on ${someNames(staying)} (${votes}). ${effect} until it is back (no-quorum-policy is ${noQuorumPolicy}).`;
   return [problem("quorum-lost", text, name)];

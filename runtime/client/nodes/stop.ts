@@ -41,6 +41,8 @@ export interface StoppingNode {
   readonly node: string;
   /** The node waits beside nodes of an older release. It manages no services, so it stops and moves none. */
   readonly isWaiting?: boolean;
+  /** The node or the cluster is in maintenance, so no service stops or moves. */
+  readonly isInMaintenance?: boolean;
   /** The unmanaged resources that keep running. */
   readonly leftRunning: readonly string[];
   /** The services that stop and wait for the node (shutdown-lock). */
@@ -69,6 +71,7 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
   return {
     node,
     isWaiting,
+    isInMaintenance: report !== undefined && isInMaintenance(report),
     leftRunning: kept,
     locked: cib === undefined ? [] : lockableOn(cib, node).filter((id) => !kept.includes(id)),
     async announced() {
@@ -83,6 +86,11 @@ export async function stopNode(session: Session, options: StopNodeOptions = {}):
       return awaitGoal(session, { before, after: before }, goal, waitOptions);
     },
   };
+}
+
+function isInMaintenance(report: StatusReport): boolean {
+  const { maintenance, nodes } = statusOfReport(report);
+  return maintenance || nodes.some((node) => node.name === report.node.name && node.maintenance);
 }
 
 function lockableOn(cib: Element, node: string): string[] {

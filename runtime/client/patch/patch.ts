@@ -165,10 +165,11 @@ async function undrain(turn: Turn, { onProgress }: LinkOptions): Promise<void> {
 async function withdraw(turn: Turn, cause: unknown): Promise<never> {
   const details: string[] = [];
   try {
-    await turn.undrain();
-    await turn.leave();
+    if (turn.claim === "turn") await turn.undrain();
+    if (turn.claim !== undefined) await turn.leave();
   } catch (error) {
-    details.push(`"systole status" shows whether it still has the turn. It could not withdraw: ${errorText(error)}`);
+    const state = turn.claim === "turn" ? "still has the turn" : "is still in the queue";
+    details.push(`"systole patch --status" shows whether it ${state}. It could not withdraw: ${errorText(error)}`);
   }
 
   if (!(cause instanceof SystoleError)) throw cause;

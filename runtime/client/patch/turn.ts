@@ -51,15 +51,35 @@ const HEALTHY_MS = 2_000;
 const PROBATION_MS = 5_000;
 const MAX_HALT_CHARACTERS = 600;
 
+/** What a run has asked for in the record. */
+type Claim = "queue" | "turn";
+
 export class Turn {
   readonly id: string;
   readonly node: string;
   readonly #link: Link;
+  #claim: Claim | undefined;
 
   constructor(link: Link, { id, node }: Pick<PatchTurn, "id" | "node">) {
     this.id = id;
     this.node = node;
     this.#link = link;
+  }
+
+  /** Undefined if this run has written nothing. A write with an unknown outcome counts. */
+  get claim(): Claim | undefined {
+    return this.#claim;
+  }
+
+  async #write(claim: Claim, ...write: Parameters<typeof writeRecord>): Promise<void> {
+    const before = this.#claim;
+    this.#claim = before === "turn" ? before : claim;
+    try {
+      await writeRecord(...write);
+    } catch (error) {
+      if (hasCode(error, "not-allowed") || hasCode(error, "stale")) this.#claim = before;
+      throw error;
+    }
   }
 
   /** Waits in the queue, takes the turn, and puts the node in standby. */
@@ -82,7 +102,9 @@ export class Turn {
       // After a write with an unknown outcome, it may have the turn already.
       if (record.turn?.id !== id) {
         if (record.turn !== undefined) readySinceMs = undefined;
-        const obstacle = await queueObstacle(state, session, record);
+        const obstacle = await queueObstacle(state, record, () =>
+          this.#write("queue", session, cib, withWaiter(record, node), `${node} waits for its turn to be patched.`),
+        );
         if (obstacle !== undefined) return obstacle;
 
         const nowMs = performance.now();
@@ -94,7 +116,8 @@ export class Turn {
 
         const { veto } = await standby(session).preview();
         if (veto !== undefined) throw veto;
-        await writeRecord(
+        await this.#write(
+          "turn",
           session,
           cib,
           withTurn(record, this.#beginning(state)),
@@ -253,7 +276,7 @@ export class Turn {
 }
 
 /** Joins the queue, unless waiting cannot help. Returns what the node waits for. */
-async function queueObstacle(state: State, session: Session, record: PatchRecord) {
+async function queueObstacle(state: State, record: PatchRecord, joinQueue: () => Promise<void>) {
   const { node, now, report } = state;
   const { turn, waiting } = record;
   if (!report.standing.primary) return quorumObstacle(node);
@@ -262,7 +285,7 @@ async function queueObstacle(state: State, session: Session, record: PatchRecord
   if (obstacle?.isFinal) return obstacle;
 
   if (!waiting.includes(node)) {
-    await writeRecord(session, now.cib, withWaiter(record, node), `${node} waits for its turn to be patched.`);
+    await joinQueue();
     return RETRY;
   }
   if (turn === undefined) return obstacle;

@@ -321,21 +321,20 @@ function primaryReason(
   missing: readonly MissingMember[],
   arbiter: QuorumVerdict["arbiter"],
 ): string {
-  const away = missing.map((member) => `${nameOf(config, member.id)} (${ABSENCE_TEXT[member.account]})`);
-  const rest = away.length > 0 ? `; absent members of the previous primary view: ${away.join(", ")}` : "";
+  const away = missing.map((member) => `; ${nameOf(config, member.id)} ${ABSENCE_TEXT[member.account]}`);
   const device = count.device > 0 ? `, ${count.device} more from the quorum device,` : "";
   const vote =
     arbiter === "granted"
       ? ", and the arbiter's vote makes it a majority"
       : `${device} and ${count.quorumVotes} are needed`;
-  return `Quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${vote}${rest}.`;
+  return `Quorum: ${count.votes} of ${count.expectedVotes} expected votes are here${vote}${away.join("")}.`;
 }
 
 const ABSENCE_TEXT: Readonly<Record<AbsenceCause, string>> = {
-  left: "left cleanly",
-  fenced: "confirmed off",
-  outvoted: "outvoted by the majority here",
-  "loss-accepted": "assumed off, because acceptLoss is set",
+  left: "has left cleanly",
+  fenced: "is confirmed off",
+  outvoted: "is absent, and cannot have quorum",
+  "loss-accepted": "is assumed off, because acceptLoss is set",
   unaccounted: "may still be active",
 };
 

@@ -198,6 +198,12 @@ const FENCED: Readonly<Record<string, string>> = {
 
 /** "12:00:01 node3 was switched off (through p3, by node1, 812 ms)" */
 export function formatFencing(record: FencingRecord): StyledText {
+  if (record.cause?.code === "confirmed")
+    return {
+      text: `${clockTime(record.epochMs)} ${record.target} was confirmed off by an operator`,
+      tone: FENCING_TONES.done,
+    };
+
   const action = FENCED[record.action] ?? `fenced (${record.action})`;
   const what = {
     pending: `${record.target} is being ${action}`,

@@ -19,7 +19,7 @@ import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { AGENT_DIRECTORIES, DEFAULT_SOCKET, FENCE_DIRECTORIES } from "../../os/paths.ts";
 import type { ArbiterSetting } from "../../plugin-host/contracts.ts";
 import { readTrustedKey, type SignatureRules } from "../../plugin-host/signatures.ts";
-import { type ConfigFile, configSchema, type MachineFile } from "../../protocol/config-schema.ts";
+import { type ConfigFile, configSchema, type MachineFile, PATTERN_RULES } from "../../protocol/config-schema.ts";
 import type { VoteSettings } from "../../services/validation.ts";
 import type { WatchdogSettings } from "../fencing/watchdog-device.ts";
 
@@ -175,6 +175,7 @@ export function invalid(file: string, where: string, what: string): SystoleError
   return new SystoleError(
     "config-invalid",
     `In the configuration ${file}, ${place}${what}, so the node does not start. Correct it.`,
+    { data: { fault: `${place}${what}` } },
   );
 }
 
@@ -250,7 +251,16 @@ export function validateConfig<Schema extends TSchema>(schema: Schema, value: un
     .map((part) => (/^\d+$/.test(part) ? `[${part}]` : `.${part}`))
     .join("")
     .replace(/^\./, "");
-  throw invalid(file, where === "" ? "the top level" : `"${where}"`, first?.message ?? "is wrong");
+  throw invalid(
+    file,
+    where === "" ? "the top level" : `"${where}"`,
+    first === undefined ? "is wrong" : reasonOf(first),
+  );
+}
+
+/** The validator's own message would quote a pattern. */
+function reasonOf({ params, message }: { readonly params: object; readonly message: string }): string {
+  return ("pattern" in params && PATTERN_RULES.get(String(params.pattern))) || message;
 }
 
 function refuseContradictions(config: ConfigFile, file: string): void {

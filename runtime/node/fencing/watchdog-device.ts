@@ -19,6 +19,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { getSystemErrorName } from "node:util";
 import type { WatchdogDevice } from "../../kernel/watchdog/types.ts";
+import { tryOrUndefined } from "../../os/best-effort.ts";
 import { errorText, SystoleError, systemCode } from "../../os/errors.ts";
 import { controlDevice, nativeProblem } from "../../os/native.ts";
 import { bootId, processFacts } from "../../os/processes/find.ts";
@@ -183,18 +184,18 @@ function bootIdentity(isPipe: boolean): string {
   return isPipe ? `${readlinkSync("/proc/self/ns/pid")} ${processFacts(1)?.startTicks}\n` : `${bootId()}\n`;
 }
 
+/** Whether a node has armed the watchdog since the last reset, and has not disarmed it. */
+export function isWatchdogArmed(stateDirectory: string): boolean {
+  const marked = tryOrUndefined(() => readFileSync(join(stateDirectory, MARKER_FILE), "utf8"));
+  return marked !== undefined && (marked === bootIdentity(true) || marked === bootIdentity(false));
+}
+
 /**
  * Refuses the start on a machine that its watchdog is about to reset.
  * @throws SystoleError `watchdog`
  */
 export function refuseBeforeReset(stateDirectory: string): void {
-  let marked: string;
-  try {
-    marked = readFileSync(join(stateDirectory, MARKER_FILE), "utf8");
-  } catch {
-    return;
-  }
-  if (marked !== bootIdentity(true) && marked !== bootIdentity(false)) {
+  if (!isWatchdogArmed(stateDirectory)) {
     rmSync(join(stateDirectory, MARKER_FILE), { force: true });
     return;
   }

@@ -54,6 +54,11 @@ export class BootMemory {
     else tryOrUndefined(() => this.#isSafe() && rmSync(file, { force: true }));
   }
 
+  /** Those that may run. */
+  resources(): readonly string[] {
+    return this.#isSafe() ? openStateStore(this.#directory).instances() : [];
+  }
+
   /**
    * Puts back the state files that have lost their start record, and returns their resources. Call it before the plugin
    * host opens. Throws if one cannot be written.
@@ -66,8 +71,7 @@ export class BootMemory {
     for (const id of states.instances())
       if (records.mayRun(id)) this.#write(fileOf(this.#directory, id), readFileSync(fileOf(directory, id), "utf8"));
 
-    const copies = this.#isSafe() ? openStateStore(this.#directory).instances() : [];
-    const lost = copies.filter((id) => !records.mayRun(id));
+    const lost = this.resources().filter((id) => !records.mayRun(id));
     for (const id of lost) {
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       writeFileAtomic(fileOf(directory, id), readFileSync(fileOf(this.#directory, id)), { mode: 0o600 });

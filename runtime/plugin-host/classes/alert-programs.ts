@@ -9,6 +9,7 @@ import { type RunContext, runCommand } from "../../os/programs/run.ts";
 import { findAccount } from "../../os/programs/user.ts";
 import type { AlertSink } from "../../services/calls.ts";
 import { statusNumber } from "../../services/executor/history.ts";
+import { ResourceError } from "../plugin-error.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
 export interface AlertPrograms {
@@ -118,10 +119,22 @@ export async function runAlertProgram(
 ): Promise<void> {
   const text = `Programs for alerts come from ${directories.join(", ") || "nowhere"} ("alertFolders" in this node's configuration); plugins are written systole:NAME.`;
   const program = await allowedProgram({ subject: id, path, settings: parameters }, { directories, text });
-  if (alert === undefined) return;
   const user = unprivileged(nobody);
+  const context = { ...deps, ...given({ user }) };
+  if (alert === undefined) return await requireExecutable(id, program, context);
+
   const env = { HOME: "/", ...environment, ...parameters, ...alertVariables(alert, version) };
-  await runCommand(program, [], { env }, { ...deps, ...given({ user }) });
+  await runCommand(program, [], { env }, context);
+}
+
+/** Asks the kernel as the program's user, so that the directories above it and ACLs count too. */
+async function requireExecutable(subject: string, program: string, context: RunContext): Promise<void> {
+  if (context.user === undefined) return;
+  const { code } = await runCommand("test", ["-x", program], { allowFailure: true }, context);
+  if (code === 0) return;
+
+  const text = `the program ${program} runs as the user with the id ${context.user.uid}, who may not execute it. Allow that for the file and its directories (chmod 755).`;
+  throw new ResourceError("privileges", subject, text);
 }
 
 /** Pacemaker's user, or nobody. Undefined if this node is not root. */

@@ -30,6 +30,7 @@ import {
   versionSchema,
 } from "../peer/kernel.ts";
 import { heardSchema } from "../peer/links.ts";
+import { levelChangeSchema, logLevelsSchema } from "../peer/log-level.ts";
 import { nodeReportSchema } from "../peer/node-report.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import {
@@ -79,6 +80,16 @@ export const API_LIMITS = {
 } as const;
 
 const texts = Type.Array(Type.String());
+
+const memberLevelsSchema = closed({
+  nodes: Type.Array(
+    closed({
+      node: Type.String(),
+      state: Type.Enum(["answered", "absent", "silent", "too-old"]),
+      levels: Type.Optional(logLevelsSchema),
+    }),
+  ),
+});
 
 const problemSchema = closed({
   severity: Type.Union([Type.Literal("error"), Type.Literal("warning")]),
@@ -315,6 +326,18 @@ export const API = {
   },
   /** Asks every member when it last heard each other node on each link. */
   links: { params: empty, result: linksSchema, access: { role: "readOnly", acl: "reads-all" } },
+  /** Asks each member, or only `node`, for its log level. */
+  "log-level": {
+    params: closed({ node: Type.Optional(text) }),
+    result: memberLevelsSchema,
+    access: { role: "readOnly", acl: "reads-all" },
+  },
+  /** Changes the log level of each member, or only of `node`, until the lifetime or the node's process ends. */
+  "log-level-set": {
+    params: closed({ node: Type.Optional(text), change: levelChangeSchema }),
+    result: memberLevelsSchema,
+    access: { role: "change", acl: "writes-all" },
+  },
   /** Asks the coordinator for its transition and its pending operations. `activity` is absent if it is silent. */
   activity: {
     params: empty,

@@ -19,6 +19,7 @@ import { eventQuerySchema, MAX_EVENTS } from "./events.ts";
 import { machineResultSchema, unitInspectionSchema, unitRequest } from "./health-check.ts";
 import { versionSchema } from "./kernel.ts";
 import { heardSchema } from "./links.ts";
+import { levelChangeSchema, logLevelsSchema } from "./log-level.ts";
 import { nodeReportSchema } from "./node-report.ts";
 import { outputQuerySchema, outputsSchema } from "./output.ts";
 import { knownMachinesSchema, machineSchema, POWER_CHECK_TIMEOUT_MS, powerReadingsSchema } from "./power-status.ts";
@@ -133,6 +134,12 @@ const METHODS = {
   activity: { params: {}, result: activitySchema.properties, timeoutMs: 300, isDiagnostic: true },
   /** Tells when each peer was last heard on each link. */
   links: { params: {}, result: heardSchema.properties, timeoutMs: 2_000, isDiagnostic: true },
+  /** Tells the peer's log level, after the change if there is one. */
+  logLevel: {
+    params: { change: Type.Optional(levelChangeSchema) },
+    result: logLevelsSchema.properties,
+    timeoutMs: 2_000,
+  },
   /** Reads the output of services. The timeout covers a log file and a secret on file systems that hang. */
   output: {
     params: { query: outputQuerySchema },

@@ -56,6 +56,10 @@ export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
   const is = action === "on" ? "on" : "off";
   const done = `${target} is ${is}: ${device ?? "its device"} confirmed it after ${Math.round(durationMs)} ms`;
   const why = reason === "" ? "no reason given" : reason;
+  const success =
+    cause?.code === "confirmed"
+      ? `${target} counts as off, as an operator has confirmed`
+      : `${done} (${action}: ${why})`;
   const wanted = cause === undefined ? "" : ` (it was to be fenced because ${cause.text})`;
   return {
     kind: "fencing",
@@ -65,7 +69,7 @@ export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
     ...given({ device, by }),
     durationMs,
     reason,
-    text: ok ? `${done} (${action}: ${why})` : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
+    text: ok ? success : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
   };
 }
 

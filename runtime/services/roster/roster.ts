@@ -482,7 +482,7 @@ export class RosterService implements Machine<RosterInput, RosterEffect> {
   }
 
   #selfTerminate(cause: string): void {
-    const how = `To add this machine again, delete its configuration, key and state directory, and run "systole cluster invite" on a node of the cluster`;
+    const how = `To add this machine again, run "systole cluster destroy" on it, and "systole cluster invite" on a node of the cluster`;
     this.#effects.push({ type: "self-terminate", code: "node-removed", text: `${cause}, so it stops. ${how}.` });
   }
 }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "commander";
 import { commandAt, harmlessCommands, withMembers } from "../../../runtime/cli/definition.ts";
-import { acceptWait } from "../../../runtime/cli/options.ts";
+import { acceptCommonFlags } from "../../../runtime/cli/options.ts";
 import { createProgram, outline, runCli } from "../../../runtime/cli/program.ts";
 import { SILENT } from "../../docs/commands-page.ts";
 
@@ -48,7 +48,7 @@ test("every creating command takes --if-missing", () => {
   assert.deepEqual(creating.filter((command) => !hasFlag(command, "--if-missing")).map(nameOf), []);
 });
 
-test("every changing command takes --wait and --no-wait, and keeps its default", async () => {
+test("every changing command takes --yes, --wait and --no-wait, and keeps its default", async () => {
   const changing = withMembers(await createProgram(SILENT)).filter(
     (command) =>
       /^(create|start|init|join)$/.test(command.name()) ||
@@ -58,7 +58,8 @@ test("every changing command takes --wait and --no-wait, and keeps its default",
 
   for (const command of changing) {
     const waitsByDefault = command.getOptionValue("wait");
-    acceptWait(command);
+    acceptCommonFlags(command);
+    assert.deepEqual(command.parseOptions(["--yes"]).unknown, [], nameOf(command));
 
     const values = [[], ["--no-wait"], ["--wait"]].map((flags) => {
       command.parseOptions(flags);

@@ -133,6 +133,15 @@ for (const command of ["maintenance on", "maintenance on --node n1", "resource u
   });
 }
 
+test("in maintenance, the stop of a node without services announces no move and no stop", async (t) => {
+  const node = await cluster(t);
+  stopsWithNextChange(node, "1");
+  await node.run("maintenance on");
+  const { code, err } = await node.run("stop");
+  assert.equal(code, 0, err);
+  assert.doesNotMatch(err, /keeps running, unmanaged|move away|Services stop/);
+});
+
 test("cluster start does not count a service on an unclean node as running", async (t) => {
   const node = await cluster(t, true);
   stopsWithNextChange(node, "1", "2");

@@ -47,7 +47,7 @@ const missesAnything: Rule = (coverage) => coverage.missesAnything();
 const missesNothing: Rule = () => false;
 
 /** A new code does not compile without a rule. */
-const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted", Rule>> = {
+const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted" | "disk-low", Rule>> = {
   preflight: (coverage, subject) => coverage.missesCheck(subject),
   restart: (coverage, subject) => coverage.missesCheck(subject),
   "local-data": (coverage, subject) => coverage.missesData(subject),
@@ -63,6 +63,7 @@ const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted", Rule>> = {
   capacity: (coverage, subject) => coverage.missesPlacement(subject),
   replication: (coverage, subject) => coverage.missesPlacement(subject, REPLICA_DOUBTS),
   "failover-fails": (coverage, subject) => coverage.missesLoss(subject),
+  "disk-low": (coverage, subject) => coverage.missesNode(subject),
   // Every view tells the vote, and the CIB the halt.
   "quorum-device": missesNothing,
   "patch-halted": missesNothing,
@@ -183,6 +184,10 @@ class Coverage {
 
   missesClock(subject: Subject): boolean {
     return this.#observationsOf(subject).includes(undefined);
+  }
+
+  missesNode({ node }: Subject): boolean {
+    return this.#nodes.includes(node) && !this.#online.includes(node);
   }
 
   /** A primary is asked only about running replicas, and not in maintenance. A new refusal stands after a minute. */

@@ -30,7 +30,7 @@ function machineOptions(command: Command): Command {
     .option("--no-start", "only write the files");
 }
 
-export const clusterCommand = commandGroup("cluster", "create, join, stop and start a cluster", [
+export const clusterCommand = commandGroup("cluster", "create, join, stop, start and destroy a cluster", [
   verb("init", "create a new cluster on this machine, and print the command to join it", [
     "systole cluster init shop",
     "systole cluster init shop --address 192.0.2.1 --address 198.51.100.1",
@@ -83,6 +83,15 @@ export const clusterCommand = commandGroup("cluster", "create, join, stop and st
     .option("--without <node,...>", "do not wait for these nodes: their services start elsewhere")
     .option("--no-wait", "do not wait until all services run")
     .runs(handlers, "runStart"),
+  verb("destroy", "take this machine out of a stopped cluster, or after its removal; deletes nothing", [
+    "systole cluster destroy --plan",
+    "systole cluster destroy",
+  ])
+    .option("--dir <directory>", "where the node's files are", DEFAULT_DIRECTORY)
+    .option("--keep-services", "go ahead although the node has left services running")
+    .option("--plan", "only show what would change")
+    .option("--yes", "do not ask for confirmation")
+    .runs(() => import("./destroy.ts"), "runDestroy"),
   nodeVerb("quorum", "show or change how a tie between two halves is decided; services keep running", [
     "systole cluster quorum",
     "systole cluster quorum fence --plan",

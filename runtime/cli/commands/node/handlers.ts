@@ -41,6 +41,7 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
     const {
       node,
       isWaiting,
+      isInMaintenance,
       leftRunning: kept,
       locked,
       announced,
@@ -52,7 +53,8 @@ export async function runStop(io: CliIo, flags: StopNodeFlags): Promise<void> {
     const stopping = `${[`${node} is stopping`, ...staying].join("; ")}.`;
     if (!flags.wait && !(await announced())) io.err(`Warning: the cluster has not recorded the stop of ${node} yet.\n`);
     if (!flags.wait) return printResult(io, flags, { node, stopped: false }, stopping);
-    const first = keepServices || isWaiting ? "its services keep running" : "its resources move away first";
+    const managed = isInMaintenance ? "in maintenance, no service stops or moves" : "its resources move away first";
+    const first = keepServices || isWaiting ? "its services keep running" : managed;
     if (!flags.json) io.err(`${keepServices || staying.length === 0 ? `${node} is stopping: ${first}.` : stopping}\n`);
     printResult(io, flags, { node, stopped: true }, await settled(options));
   });

@@ -17,7 +17,6 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
 
   const total = health.resources.reduce((sum, { count }) => sum + count, 0);
   const running = health.resources.find(({ word }) => word === "running")?.count ?? 0;
-  const others = health.resources.filter(({ word }) => word !== "running");
   const unfenceable = status.nodes.filter((node) => node.unfenceable !== undefined).length;
 
   return (
@@ -36,8 +35,7 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
           {remotes.length > 0 && `; ${connected} of ${counted(remotes.length, "remote node")} online`}
         </Stat>
         <Stat name="Resources" section="resources" value={running} of={total} unit="running">
-          {others.map(({ word, count }) => `${thousands(count)} ${word}`).join(", ") ||
-            (total === 0 ? "None configured" : "None stopped or failed")}
+          {resourcesText(health, status)}
         </Stat>
         <Stat
           name="Quorum"
@@ -75,6 +73,17 @@ export function HealthSummary({ snapshot: { status, health } }: { snapshot: Snap
       )}
     </section>
   );
+}
+
+/** A clone counts as running while any instance runs, so its failures are counted apart. */
+function resourcesText({ resources }: Snapshot["health"], { failures }: Snapshot["status"]): string {
+  if (resources.length === 0) return "None configured";
+
+  const failed = new Set(failures.map(({ resource }) => resource)).size;
+  const parts = resources
+    .filter(({ word }) => word !== "running")
+    .map(({ word, count }) => `${thousands(count)} ${word}`);
+  return [...parts, ...(failed === 0 ? [] : [`${thousands(failed)} with failures`])].join(", ") || "No failures";
 }
 
 function quorumText({ quorate, unfenced }: Snapshot["status"]["quorum"]): string {

@@ -311,6 +311,7 @@ function formatFence(record: FenceRecord, ok: boolean, cib: Element): string {
       : `${target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${text}. Resources that require it do not start there`;
   }
 
+  if (cause?.code === "confirmed") return `${target} counts as off, as an operator has confirmed`;
   return ok
     ? `${target} is off: ${confirmation}${cause === undefined ? "" : ` (${cause.text})`}`
     : `fencing of ${target} failed (${text}); its resources are not recovered until it is confirmed off. Repair the device, or power ${target} off and confirm it with "systole fence confirm ${target}"`;

@@ -81,7 +81,8 @@ export class PlannedFences {
       this.retries.succeeded(record.target);
       for (const { id } of waiting) run?.confirm(id);
       // An operator's fence or confirmation makes the planned fence unnecessary.
-      if (waiting.length === 0) context.replan(`${record.target} is off`);
+      if (waiting.length === 0)
+        context.replan(`${record.target} was ${record.action === "on" ? "unfenced" : "fenced"}`);
       return;
     }
 

@@ -102,7 +102,7 @@ describe("quorum", () => {
         [5, "outvoted"],
       ],
     );
-    assert.match(verdict.reason, /3 of 5 expected votes.*node4 \(outvoted/);
+    assert.match(verdict.reason, /3 of 5 expected votes.*node4 is absent/);
   });
 
   it("a minority is not quorate, and says what is missing", () => {

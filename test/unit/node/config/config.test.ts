@@ -118,7 +118,7 @@ test("an unknown key is named with its path and a suggestion", () => {
 test("a missing or wrong value is named with its path", () => {
   const { cluster: _, ...without } = good();
   refused(without, "config-invalid", /cluster/);
-  refused({ ...good(), cluster: "a b" }, "config-invalid", /"cluster"/);
+  refused({ ...good(), cluster: "a b" }, "config-invalid", /"cluster" [^^$]*$/);
   const port = good();
   Object.assign(port.nodes[2]?.links[0] ?? {}, { port: 70_000 });
   refused(port, "config-invalid", /"nodes\[2\]\.links\[0\]\.port"/);

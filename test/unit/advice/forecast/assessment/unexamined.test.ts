@@ -233,3 +233,9 @@ test("a fault with an unknown code stays until every loss is known to be survive
     [1, 1, 0],
   );
 });
+
+test("a full disk is a fault, which stays while its node is offline", () => {
+  const full = observedSnapshot(clusterOf({ after: (cluster) => setAttribute(cluster, 2, "#state-disk-low", "10") }));
+  const states = { freed: observedSnapshot(clusterOf()), offline: observedSnapshot(clusterOf(OFFLINE)) };
+  assert.deepEqual(keptIn("disk-low", full, states), ["offline"]);
+});
