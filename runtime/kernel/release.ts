@@ -73,4 +73,6 @@ export const FEATURES = {
   knownFaults: 8,
   /** A coordinator ends a standby or a maintenance that has a lifetime, and a node runs a monitor on request. */
   lifetimes: 8,
+  /** A node changes its log level on request. */
+  logLevel: 8,
 } as const;

@@ -1,6 +1,7 @@
 // The parts of sentences from which table.ts composes its problems.
 
 import { commandLine } from "../../model/command-line.ts";
+import { confirmerOf } from "../../model/fencing/confirmations.ts";
 import { failedOperationTexts, named, sentence } from "../../model/status/format.ts";
 import type { ClusterStatus, FailedOperation, Failure, FencingRecord, NodeStatus } from "../../model/status/schema.ts";
 import { capitalized, plural } from "../../model/values/wording.ts";
@@ -21,6 +22,9 @@ export function because(reason: string | undefined): string {
 }
 
 export function lastFenceText({ device, cause }: FencingRecord): string {
+  const confirmer = confirmerOf({ device, cause });
+  if (confirmer !== undefined) return `It was confirmed off by ${confirmer}.`;
+
   return sentence(`It was last fenced${device === undefined ? "" : ` through ${device}`}${because(cause?.text)}`);
 }
 

@@ -2,6 +2,7 @@
 // them.
 
 import { commandLine } from "../command-line.ts";
+import { confirmerOf } from "../fencing/confirmations.ts";
 import { formatRoughDuration } from "../values/duration.ts";
 import { formatInstant } from "../values/iso8601.ts";
 import { INFINITY } from "../values/score.ts";
@@ -198,6 +199,12 @@ const FENCED: Readonly<Record<string, string>> = {
 
 /** "12:00:01 node3 was switched off (through p3, by node1, 812 ms)" */
 export function formatFencing(record: FencingRecord): StyledText {
+  const confirmer = confirmerOf(record);
+  if (confirmer !== undefined) {
+    const text = `${clockTime(record.epochMs)} ${record.target} was confirmed off by ${confirmer}`;
+    return { text, tone: FENCING_TONES.done };
+  }
+
   const action = FENCED[record.action] ?? `fenced (${record.action})`;
   const what = {
     pending: `${record.target} is being ${action}`,

@@ -5,6 +5,7 @@ import type { DepartureCause } from "../../kernel/membership/view.ts";
 import { given } from "../../kernel/objects.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { commandLine } from "../../model/command-line.ts";
+import { confirmerOf } from "../../model/fencing/confirmations.ts";
 import { withoutOutput } from "../../model/secrets.ts";
 import { sentence } from "../../model/status/format.ts";
 import { degradationText } from "../../model/status/reports.ts";
@@ -56,6 +57,8 @@ export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
   const is = action === "on" ? "on" : "off";
   const done = `${target} is ${is}: ${device ?? "its device"} confirmed it after ${Math.round(durationMs)} ms`;
   const why = reason === "" ? "no reason given" : reason;
+  const confirmer = confirmerOf(record);
+  const success = confirmer ? `${target} counts as off, as ${confirmer} has confirmed` : `${done} (${action}: ${why})`;
   const wanted = cause === undefined ? "" : ` (it was to be fenced because ${cause.text})`;
   return {
     kind: "fencing",
@@ -65,7 +68,7 @@ export function fenceFinished(record: FenceRecord, ok: boolean): AlertEvent {
     ...given({ device, by }),
     durationMs,
     reason,
-    text: ok ? `${done} (${action}: ${why})` : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
+    text: ok ? success : `Fencing of ${target} (${action}) has failed: ${why}${wanted}`,
   };
 }
 

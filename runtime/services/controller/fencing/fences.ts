@@ -9,6 +9,7 @@ import type { NodeIncarnation, QuorumState } from "../../../kernel/messages.ts";
 import { momentAt } from "../../../model/cib/moment.ts";
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { configuredNode } from "../../../model/cib/sections.ts";
+import { confirmationDevice, confirmerOf } from "../../../model/fencing/confirmations.ts";
 import { caseTwinOf } from "../../../model/node-list.ts";
 import type { FenceAction, FenceRecord } from "../../fencer/fencer.ts";
 import { areStorageDevices, unfencingTasks } from "../../fencer/storage-fencing.ts";
@@ -257,7 +258,7 @@ export class Fences {
       this.#targets.set(target, { id: node.id, incarnation: lastIncarnationOf(node.id), isOff: true });
     respond({ outcome: "done", text: `${target} counts as off, as confirmed by ${who}.` });
     const epochMs = Math.round(context.epochMs);
-    const device = `the word of ${who}`;
+    const device = confirmationDevice(who);
     const cause = { code: "confirmed", text: "confirmed by hand" };
     return { target, action: "off", state: "done", device, epochMs, durationMs: 0, text: cause.text, cause };
   }
@@ -311,6 +312,8 @@ function formatFence(record: FenceRecord, ok: boolean, cib: Element): string {
       : `${target} could not be ${isUnfencing ? "unfenced" : "powered on"}: ${text}. Resources that require it do not start there`;
   }
 
+  const confirmer = confirmerOf(record);
+  if (confirmer !== undefined) return `${target} counts as off, as ${confirmer} has confirmed`;
   return ok
     ? `${target} is off: ${confirmation}${cause === undefined ? "" : ` (${cause.text})`}`
     : `fencing of ${target} failed (${text}); its resources are not recovered until it is confirmed off. Repair the device, or power ${target} off and confirm it with "systole fence confirm ${target}"`;
