@@ -2,18 +2,21 @@
 // resource moves.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { INITIAL_STICKINESS } from "../../model/as-code/unmentioned.ts";
 import { configuredDefaults, defaultEdits } from "../../model/edits/meta.ts";
 import { Change } from "../change/change.ts";
 import type { Session } from "../session.ts";
 
-export const STICKINESS = "resource-stickiness";
+export const STICKINESS = INITIAL_STICKINESS.name;
 
 /**
  * Gives a new cluster the smallest stickiness: it beats load balancing, and loses to any location preference above 1
  * for each resource.
  */
 export async function setInitialStickiness(session: Session): Promise<void> {
-  await new Change(session, { edit: (cib) => defaultEdits(cib, "resources", STICKINESS, "1") }).apply();
+  await new Change(session, {
+    edit: (cib) => defaultEdits(cib, "resources", STICKINESS, INITIAL_STICKINESS.value),
+  }).apply();
 }
 
 /** Clones are sticky by default. A resource's own stickiness, even 0, is the operator's choice. */

@@ -1,15 +1,18 @@
 // Reconciles a configuration from a file with the running one, changing as little as possible. Generated ids,
-// insignificant order and comments are kept, as are nodes and runtime state (state.ts).
+// insignificant order and comments are kept, as are nodes, runtime state (state.ts) and some settings that the file
+// does not mention (unmentioned.ts).
 
 import { childrenNamed, type Element, withAttributes, withChildren } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
 import { isComment } from "../cib/elements.ts";
+import { agentOf } from "../cib/resources.ts";
 import { filterChildren } from "../cib/sections.ts";
 import { constraintText, isConstraint } from "../constraint-text.ts";
 import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { type Applicable, applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
+import { isKeptUnmentioned, isRemoval } from "./unmentioned.ts";
 
 /** Prefix of generated ids. A valid user id cannot start with it. */
 const GENERATED = "\u0001";
@@ -23,9 +26,6 @@ export const isGeneratedId = (id: string | undefined): boolean => id === undefin
 
 /** Elements whose child order is insignificant. */
 const UNORDERED = new Set([...OPTION_SETS, "operations", "configuration", "crm_config", "constraints", "nodes"]);
-
-/** Meta attributes that commands toggle. They are kept unless the file sets them. */
-const TOGGLES = /^(target-role|is-managed|maintenance)$/;
 
 /** An empty section, or one of empty sets. */
 function isEmpty(element: Element, isSection: boolean): boolean {
@@ -148,17 +148,21 @@ class Reconciler {
     for (const section of childrenNamed(running, "resources")) collect(section);
   }
 
-  reconcile({ wanted, running }: Pair, above: readonly string[]): Element {
+  reconcile({ wanted, running }: Pair, above: readonly string[], isOfNewAgent = false): Element {
+    const hasNewAgent =
+      isOfNewAgent || (running !== undefined && agentOf({ config: wanted }) !== agentOf({ config: running }));
     const attributes = this.#attributes({ wanted, running }, above.at(-1));
     const before = running?.children ?? [];
     const names = [...above, wanted.name];
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
-    const reconciled = pairs.map((pair) => [this.reconcile(pair, names), pair.running] as const);
+    const reconciled = pairs
+      .filter((pair) => !isRemoval(pair.wanted, names))
+      .map((pair) => [this.reconcile(pair, names, hasNewAgent), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && !isComment(child));
     const kept = new Map(
       left.flatMap((child) => {
-        const rest = this.#remainder(child, names);
+        const rest = this.#remainder(child, names, hasNewAgent);
         return rest === undefined ? [] : [[child, rest] as const];
       }),
     );
@@ -168,14 +172,13 @@ class Reconciler {
   }
 
   /** The part to keep of a running element that the file omits, if any. `above`: the names of its ancestors. */
-  #remainder(child: Element, above: readonly string[]): Element | undefined {
+  #remainder(child: Element, above: readonly string[], hasNewAgent: boolean): Element | undefined {
     if (above.includes("nodes") || this.#state.has(child) || isEmpty(child, above.length === 1)) return child;
-    if (child.name === "nvpair") {
-      const isMeta = above.includes("resources") && above.at(-1) === "meta_attributes" && !above.includes("op");
-      return isMeta && TOGGLES.test(child.attributes["name"] ?? "") ? child : undefined;
-    }
+    if (child.name === "nvpair") return isKeptUnmentioned(child, above, hasNewAgent) ? child : undefined;
     if (!OPTION_SETS.has(child.name) || !isWritable(child)) return undefined;
-    const children = child.children.filter((pair) => this.#remainder(pair, [...above, child.name]) !== undefined);
+    const children = child.children.filter(
+      (pair) => this.#remainder(pair, [...above, child.name], hasNewAgent) !== undefined,
+    );
     return children.some(({ name }) => name === "nvpair") ? { ...child, children } : undefined;
   }
 

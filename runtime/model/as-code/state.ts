@@ -21,11 +21,11 @@ const CLUSTER_STATE =
 const SECTIONS_WITH_STATE = ["crm_config", "nodes", "resources"];
 
 /**
- * True for constraints from `resource move` (Systole's or Pacemaker's), and for those that record placement for
- * `cluster start`.
+ * True for constraints from `resource move` (Systole's or Pacemaker's) or a rolling restart, and for those that record
+ * placement for `cluster start`.
  */
 export function isMove({ name, attributes: { id = "" } }: Element): boolean {
-  return name === "rsc_location" && (/^cli-(prefer|ban)-/.test(id) || id.startsWith(`${HOLD}-`));
+  return name === "rsc_location" && (/^cli-(prefer|ban|handover)-/.test(id) || id.startsWith(`${HOLD}-`));
 }
 
 /** True for the property set with which `cluster stop` keeps all resources stopped. */
