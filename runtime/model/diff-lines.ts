@@ -5,6 +5,7 @@ import type { Element } from "../kernel/cib/element.ts";
 import { elementAt } from "../kernel/cib/version.ts";
 import type { CibChange, CibPath } from "../kernel/messages.ts";
 import { constraintText, isConstraint } from "./constraint-text.ts";
+import { removalText } from "./removal-text.ts";
 
 export interface DiffLine {
   readonly kind: "added" | "removed" | "changed";
@@ -20,15 +21,15 @@ export function diffLineText({ kind, place, text }: DiffLine): string {
   return `${SIGNS[kind]} ${[...place, text].join(" / ")}`;
 }
 
-/** `before` supplies the old values. Nothing is redacted. */
-export function diffLine(change: CibChange, before: Element | undefined): DiffLine {
+/** `before` supplies the old values, and `all` are the changes that this one is among. Nothing is redacted. */
+export function diffLine(change: CibChange, before: Element | undefined, all: readonly CibChange[]): DiffLine {
   const steps = change.path.map((step) => step.id ?? step.name);
   const place = steps.slice(0, -1);
   switch (change.operation) {
     case "create":
       return { kind: "added", place: steps, text: nameOf(change.element) };
     case "delete":
-      return { kind: "removed", place, text: lastText(change.path, before) };
+      return { kind: "removed", place, text: removedText(change.path, before, all) };
     case "move":
       return { kind: "changed", place, text: `${lastText(change.path)}: moves to position ${change.position + 1}` };
     case "modify": {
@@ -78,10 +79,16 @@ function elementBelow(root: Element | undefined, path: CibPath): Element | undef
   return root && elementAt(root, path);
 }
 
-function lastText(path: CibPath, before?: Element): string {
-  const last = path[path.length - 1];
+function removedText(path: CibPath, before: Element | undefined, all: readonly CibChange[]): string {
   const gone = elementBelow(before, path);
   if (gone !== undefined && (isConstraint(gone) || commentText(gone) !== undefined)) return nameOf(gone);
+
+  const words = gone && removalText(gone, path, all);
+  return words === undefined ? lastText(path) : `${lastText(path)}: ${words}`;
+}
+
+function lastText(path: CibPath): string {
+  const last = path[path.length - 1];
   if (last === undefined) return "configuration";
   return last.id === undefined ? `<${last.name}>` : `<${last.name} id="${last.id}">`;
 }

@@ -14,7 +14,7 @@ export function describeChanges(
   before: Element | undefined,
   options: RenderOptions,
 ): { readonly lines: string[]; readonly plain: string[] } {
-  const described = changes.map((change) => diffLine(change, before));
+  const described = changes.map((change) => diffLine(change, before, changes));
   // Never truncated, because users decide by these lines.
   const uncut = { ...options, width: Number.POSITIVE_INFINITY };
   const lines = described.slice(0, MAX_LINES).map((one) => line([span(diffLineText(one), TONES[one.kind])], uncut));

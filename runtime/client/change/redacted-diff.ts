@@ -40,7 +40,7 @@ export function diffWithout(names: ReadonlySet<string>, pair: CibPair): Redacted
   const visible = diffElements(before, redact(next));
   const changes = [...visible, ...hiddenChanges(diffElements(old, next), visible, before)];
   const entries = changes.slice(0, MAX_ENTRIES).map((change) => {
-    const { kind, place, text } = diffLine(change, before);
+    const { kind, place, text } = diffLine(change, before, changes);
     // People approve a change by these lines, so no character may hide or reorder a part of them.
     const contents = bounded(diffContents(change, before)).map(plainText);
     return { kind, place: place.map(plainText), text: plainText(text), contents };
