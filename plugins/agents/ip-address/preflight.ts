@@ -20,13 +20,15 @@ export async function preflight(ctx: Configured): Promise<PreflightResult> {
   const refusal = await linkOfOtherNode(ctx, addresses);
   if (refusal !== undefined) return { notReady: refusal, cause: "local" };
 
+  let candidates: readonly string[] = [];
   try {
-    const device = params.device ?? onlyDevice(await candidateDevices(run, addresses), params.address);
+    candidates = params.device === undefined ? await candidateDevices(run, addresses) : [params.device];
+    const device = onlyDevice(candidates, params.address);
     const problem = await interfaceProblem(ctx, device);
     return problem === undefined ? "ready" : { notReady: problem, cause: "interface" };
   } catch (error) {
     if (!isAgentError(error) || error.code !== "arguments") throw error;
     // Another virtual IP may bring the subnet.
-    return { notReady: error.message, cause: "address" };
+    return { notReady: error.message, cause: candidates.length === 0 ? "address" : "interface" };
   }
 }

@@ -17,6 +17,7 @@ export const CHANGES = {
   "stop-fails": row("A stop would fail, because its agent cannot be called, or cannot confirm it."),
   "start-doubtful": { ...row("A service would start on a node that may lack its watchdog lease."), blocks: ["patch"] },
   "parameters-unusable": row("With its new parameters, a service fails its preflight check."),
+  "foreign-subnet": row("A virtual IP would be in no subnet of the nodes."),
   "unmanaged-ends": row("An unmanaged service would end with its machine or container."),
   "recovery-resumes": row("A service that has failed while it was unmanaged would be restarted."),
   "left-running": row("A service would keep running where the cluster cannot stop it now."),

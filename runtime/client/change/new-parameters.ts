@@ -1,14 +1,15 @@
-// Tries the changed parameters of a running service on a standby node, before the service is stopped for them.
+// Tries new parameters with the agent's preflight check, before a service is stopped for them or fails with them.
 
 import type { Problem } from "../../advice/problem.ts";
 import { problem } from "../../advice/table.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
 import type { Moment } from "../../model/cib/moment.ts";
-import type { ConfiguredResource } from "../../model/cib/resources.ts";
+import { agentOf, type ConfiguredResource, isDisabled } from "../../model/cib/resources.ts";
 import { findNodeState } from "../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
 import { allNodes } from "../../model/edits/plan.ts";
+import { traitsOf } from "../../model/plugins/traits.ts";
 import { qualified } from "../../model/records/preflight/suppliers.ts";
 import { hasStartParameters, identityOf, presencesIn, startMeta } from "../../model/records/preflight/targets.ts";
 import { definitionOn, preflightOf, primitivesById } from "../../model/records/preflight.ts";
@@ -25,61 +26,129 @@ const MAX_RESOURCES = 8;
 interface Trial {
   readonly resource: ConfiguredResource;
   readonly node: string;
+  /** All that the resource depends on runs on the node. */
+  readonly isBesideSuppliers?: boolean;
 }
 
-/** Each standby is ready with the present parameters, so a failure is due to the new ones. */
-function trialsOf({ before, after }: CibPair, moment: Moment): Trial[] {
+interface Host {
+  readonly name: string;
+  readonly presences: ReturnType<typeof presencesIn>;
+}
+
+/** The primitives that are new, or get other parameters. */
+function redefinedIn({ before, after }: CibPair, moment: Moment): ConfiguredResource[] {
   const present = primitivesById(configurationAt(before, moment));
-  const nodes = allNodes(before).map(({ name }) => ({ name, presences: presencesIn(findNodeState(before, name)) }));
 
-  return differingPrimitives(after, before).flatMap((resource) => {
-    const { id } = resource;
-    const former = present.get(id);
-    const isRunning = nodes.some(({ presences }) => presences.get(id) === "running");
-    if (former === undefined || !isRunning || hasStartParameters(resource)) return [];
+  return differingPrimitives(after, before).filter((resource) => {
+    const former = present.get(resource.id);
+    if (former === undefined) return true;
 
-    const node = nodes.find(
-      ({ name, presences }) =>
-        presences.get(id) === "stopped" && preflightOf(before, id, name, moment).state === "ready",
-    )?.name;
-    if (node === undefined) return [];
-
-    const definitions = [definitionOn(before, former, node, moment), definitionOn(after, resource, node, moment)];
-    const [old, next] = definitions.map(({ parameters }) => JSON.stringify([...parameters]));
-    return old === next ? [] : { resource, node };
+    return allNodes(before).some(({ name }) => {
+      const definitions = [definitionOn(before, former, name, moment), definitionOn(after, resource, name, moment)];
+      const [old, next] = definitions.map(({ parameters }) => JSON.stringify([...parameters]));
+      return old !== next;
+    });
   });
 }
 
-async function failureOf(connection: Connection, cib: Element, { resource, node }: Trial, moment: Moment) {
+function trialsOf({ before, after }: CibPair, redefined: readonly ConfiguredResource[], moment: Moment): Trial[] {
+  const hosts = allNodes(before).map(({ name }) => ({ name, presences: presencesIn(findNodeState(before, name)) }));
+
+  return redefined.flatMap((resource) => {
+    if (hasStartParameters(resource)) return [];
+
+    const observed = observedHost(after, resource, hosts, redefined);
+    const host = observed ?? readyStandby(before, resource, hosts, moment);
+    return host === undefined ? [] : { resource, node: host.name, isBesideSuppliers: observed !== undefined };
+  });
+}
+
+/** A check can be tried only where the services that it observes run, and only if they stay as they are. */
+function observedHost(
+  cib: Element,
+  resource: ConfiguredResource,
+  hosts: readonly Host[],
+  redefined: readonly ConfiguredResource[],
+): Host | undefined {
+  if (!traitsOf(agentOf(resource), cib).passive || isDisabled(resource)) return undefined;
+
+  const observed = [...prerequisitesOf(cib, resource.id)];
+  if (observed.length === 0 || redefined.some(({ id }) => observed.includes(id))) return undefined;
+  return hosts.find(({ presences }) => observed.every((id) => presences.get(id) === "running"));
+}
+
+/** It is ready with the present parameters of a running service, so a failure is due to the new ones. */
+function readyStandby(cib: Element, { id }: ConfiguredResource, hosts: readonly Host[], moment: Moment) {
+  if (!hosts.some(({ presences }) => presences.get(id) === "running")) return undefined;
+  return hosts.find(
+    ({ name, presences }) => presences.get(id) === "stopped" && preflightOf(cib, id, name, moment).state === "ready",
+  );
+}
+
+/** `without`: a parameter to leave out. */
+async function findingOf(
+  connection: Connection,
+  cib: Element,
+  { resource, node }: Trial,
+  moment: Moment,
+  without = "",
+) {
   const definition = definitionOn(cib, resource, node, moment);
-  const parameters = Object.fromEntries(definition.parameters);
+  const parameters = Object.fromEntries([...definition.parameters].filter(([name]) => name !== without));
   const params = { node, resource: identityOf(definition), parameters, meta: startMeta(cib, resource, node) };
 
   // An older node, or a user who may not run agents, must not fail the change.
-  const finding = await connection
-    .call("preflight", params, { timeoutMs: CHECKUP_TIMEOUT_MS })
-    .catch((error: unknown) => {
-      if (error instanceof SystoleError) return undefined;
-      throw error;
-    });
+  return await connection.call("preflight", params, { timeoutMs: CHECKUP_TIMEOUT_MS }).catch((error: unknown) => {
+    if (error instanceof SystoleError) return undefined;
+    throw error;
+  });
+}
+
+async function failureOf(connection: Connection, cib: Element, trial: Trial, moment: Moment) {
+  const finding = await findingOf(connection, cib, trial, moment);
   if (finding === undefined) return undefined;
 
+  const { resource, node, isBesideSuppliers } = trial;
   const primitives = primitivesById(configurationAt(cib, moment));
   const suppliers = [...prerequisitesOf(cib, resource.id)].flatMap((id) => primitives.get(id) ?? []);
-  const absent = suppliers.map((supplier) => definitionOn(cib, supplier, node, moment));
+  const absent = isBesideSuppliers ? [] : suppliers.map((supplier) => definitionOn(cib, supplier, node, moment));
   const { state, reason } = qualified(finding, absent);
   return state === "not-ready" ? reason : undefined;
 }
 
+/** Whether a virtual IP is in no subnet of any node. Without an interface, its agent looks for the subnet. */
+async function isForeign(connection: Connection, cib: Element, resource: ConfiguredResource, moment: Moment) {
+  const { interfaceParameter } = traitsOf(agentOf(resource), cib);
+  if (interfaceParameter === undefined) return false;
+
+  let isAnswered = false;
+  for (const { name: node } of allNodes(cib)) {
+    const { result } = (await findingOf(connection, cib, { resource, node }, moment, interfaceParameter)) ?? {};
+    if (result === undefined) continue;
+    if (result === "ready" || !("notReady" in result) || result.cause !== "address") return false;
+    isAnswered = true;
+  }
+  return isAnswered;
+}
+
 export async function unusableParameters(connection: Connection, change: CibPair): Promise<Problem[]> {
   const moment = momentNow();
+  const redefined = redefinedIn(change, moment);
   const warnings: Problem[] = [];
-  for (const trial of trialsOf(change, moment).slice(0, MAX_RESOURCES)) {
+  for (const trial of trialsOf(change, redefined, moment).slice(0, MAX_RESOURCES)) {
     const reason = await failureOf(connection, change.after, trial, moment);
     if (reason === undefined) continue;
 
     const text = `With the new parameters, ${trial.resource.id} would fail to start on ${trial.node}: ${reason}`;
     warnings.push(problem("parameters-unusable", text, trial.resource.id));
+  }
+
+  const isAddress = (resource: ConfiguredResource) => traitsOf(agentOf(resource), change.after).supplies === "address";
+  for (const resource of redefined.filter(isAddress).slice(0, MAX_RESOURCES)) {
+    if (!(await isForeign(connection, change.after, resource, moment))) continue;
+
+    const text = `The address of ${resource.id} is in no subnet of the nodes. Check it for a typo: clients reach it only if it is routed to the nodes.`;
+    warnings.push(problem("foreign-subnet", text, resource.id));
   }
   return warnings;
 }
