@@ -11,7 +11,7 @@ import type { NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
 import { configSection, propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { endpointsOf, entryOf, type Links, nodeEntrySchema, nodeListSchema, transportAddress } from "../node-list.ts";
-import { tryParseJson } from "../values/text.ts";
+import { sameText, tryParseJson } from "../values/text.ts";
 
 export const ROSTER_PROPERTY = "systole-nodes";
 export const KEY_PROPERTY = "systole-key";
@@ -80,6 +80,11 @@ export const rosterOf = recordReader(ROSTER_PROPERTY, Compile(rosterSchema));
 
 const readKeyState = recordReader(KEY_PROPERTY, Compile(keyStateSchema));
 const NO_KEY_STATE: KeyState = {};
+
+/** For a name that is no node's: it is no typo then. */
+export function wasRemoved(cib: Element, name: string): boolean {
+  return rosterOf(cib)?.removed.some((node) => sameText(node.name, name)) === true;
+}
 
 export function keyStateOf(cib: Element): KeyState {
   return readKeyState(cib) ?? NO_KEY_STATE;

@@ -1,7 +1,9 @@
 // Validates references: constraints to resources, id-refs, templates, fence devices and nodes.
 
+import { element as newElement } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { didYouMean } from "../nearest.ts";
+import { wasRemoved } from "../records/roster.ts";
 import type { Diagnostics } from "./diagnostic.ts";
 import { RESOURCE_ELEMENTS } from "./grammar.ts";
 import { type Found, type FoundReference, foundNamed, type Survey } from "./structure.ts";
@@ -101,6 +103,12 @@ function checkFencingLevels(survey: Survey, problems: Diagnostics): void {
 function checkNodeNames(survey: Survey, problems: Diagnostics): void {
   const names = knownNodeNames(survey);
   if (names.size === 0) return;
+
+  const cib = newElement(
+    "cib",
+    {},
+    foundNamed(survey, "configuration").map((found) => found.element),
+  );
   const places: readonly (readonly [string, string])[] = [
     ["rsc_location", "node"],
     ["fencing-level", "target"],
@@ -112,7 +120,9 @@ function checkNodeNames(survey: Survey, problems: Diagnostics): void {
       // The node of a replica.
       if (survey.byId.get(/^(.+)-\d+$/.exec(node)?.[1] ?? "")?.element.name === "bundle") continue;
 
-      const text = `There is no node "${node}" (yet), so this has no effect.${didYouMean(node, [...names])}`;
+      const text = wasRemoved(cib, node)
+        ? `The node "${node}" was removed from the cluster, so this has no effect. Remove it, or name another node.`
+        : `There is no node "${node}" (yet), so this has no effect.${didYouMean(node, [...names])}`;
       problems.add("warning", "unknown-node", found.place, text);
     }
   }

@@ -12,6 +12,7 @@ import { allNodes } from "../../../model/edits/plan.ts";
 import { didYouMean, nearest } from "../../../model/nearest.ts";
 import { canBePromoted } from "../../../model/order-graph.ts";
 import { primitivesById } from "../../../model/records/preflight.ts";
+import { wasRemoved } from "../../../model/records/roster.ts";
 import { topOf } from "../../../model/status/resources.ts";
 import { type Diagnostic, Diagnostics } from "../../../model/validate/diagnostic.ts";
 import { optionsOf } from "../../../model/validate/options.ts";
@@ -59,7 +60,11 @@ function unknownHosts({ element: { attributes } }: Found, cib: Element): string[
   const nodes = allNodes(cib).map(({ name }) => name);
   return (attributes["value"]?.match(/[^\s,;]+/g) ?? [])
     .filter((host) => !nodes.some((node) => sameText(node, host)))
-    .map((host) => `pcmk_host_list names "${host}", but there is no such node.${didYouMean(host, nodes)}`);
+    .map((host) =>
+      wasRemoved(cib, host)
+        ? `pcmk_host_list names "${host}", which was removed from the cluster. Remove it from the list, or delete a device that has no other node.`
+        : `pcmk_host_list names "${host}", but there is no such node.${didYouMean(host, nodes)}`,
+    );
 }
 
 function unusableLevel({ element }: Found, cib: Element, moment: Moment): string | undefined {

@@ -12,7 +12,9 @@ import {
   replaceMember,
   rotateKey,
 } from "../../../client/members.ts";
+import { queryCib } from "../../../client/session.ts";
 import { given } from "../../../kernel/objects.ts";
+import { referencesToNode } from "../../../model/node-references.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { counted } from "../../../model/values/wording.ts";
 import { createKeyFile, keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
@@ -151,9 +153,22 @@ export async function runReplace(io: CliIo, options: ReplaceFlags, node: string)
 }
 
 export async function runRemove(io: CliIo, options: SessionOptions, node: string): Promise<void> {
-  const done = await withClient(io, options, (session) => removeMember(session, node));
+  const done = await withClient(io, options, async (session) => {
+    // Before the removal, so that a failed query cannot hide its success.
+    const references = referencesToNode((await queryCib(session)).cib, node);
+    return { ...(await removeMember(session, node)), references };
+  });
+
   const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: delete them, or never start it again with them.`;
-  printResult(io, options, done, text, absentLines(done.absent));
+  const left = done.references.map((reference) => `  ${reference.text}`);
+  const heading = `The configuration still names ${node}. Unless a node of this name returns, replace or remove it in:`;
+  printResult(
+    io,
+    options,
+    done,
+    [text, ...(left.length === 0 ? [] : [heading, ...left])].join("\n"),
+    absentLines(done.absent),
+  );
 }
 
 export async function createKey(io: CliIo, options: SessionOptions & IfMissing, file: string): Promise<void> {
