@@ -44,6 +44,7 @@ import { createDevice, createResource } from "./resources/create.ts";
 import { deleteResources } from "./resources/delete.ts";
 import { followLogs, readLogs } from "./resources/logs.ts";
 import { moveOperations } from "./resources/move.ts";
+import { renameResource } from "./resources/rename.ts";
 import { describeResources } from "./resources/show.ts";
 import { updateOperations } from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
@@ -142,6 +143,7 @@ function bindOperations(session: Session) {
       followLogs: bind(followLogs),
       create: checked(createResource, "create(options)", creation),
       ...updateOperations(binder),
+      rename: checked(renameResource, "rename(id, newId)", text, text),
       delete: checked(deleteResources, "delete(selector, options)", selector, deletion),
       ...controlOperations(binder),
       ...moveOperations(binder),

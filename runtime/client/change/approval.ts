@@ -7,7 +7,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
-import { orThrow, refused, SystoleError } from "../../os/errors.ts";
+import { orThrow, refused } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { isUndisturbed } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
@@ -16,7 +16,7 @@ import type { Goal } from "../wait/goal.ts";
 import { riskProblem } from "./dangers.ts";
 import { planChange, settledCib } from "./plan.ts";
 import { risksOf } from "./risks.ts";
-import type { Applied, Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
+import type { Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
 
 export interface Harm {
   readonly key: string;
@@ -108,13 +108,6 @@ export function harmsOf({ before, actions }: Pick<Preview, "before" | "actions">
 export function interrupts(cib: Element, action: PlannedAction): boolean {
   const isDevice = resourcePlaces(cib).get(baseId(action.subject))?.isFenceDevice === true;
   return action.interrupts && !isDevice;
-}
-
-/** A change that is refused after its first step has left that step behind. */
-export function withStepNote(error: unknown, step: Applied | undefined): unknown {
-  if (!(error instanceof SystoleError) || !step?.changed) return error;
-  const details = [...error.details, `Its first step stays in force: ${step.summary}`];
-  return new SystoleError(error.code, error.message, { details, category: error.category });
 }
 
 /** Without the instance number, which may differ between two plans. */

@@ -77,6 +77,17 @@ function warningsOf(found: readonly Problem[]): Pick<Draft, "problems" | "warnin
   return { problems, warnings: [...new Set(problems.map(problemLine))] };
 }
 
+/** A change that is refused after its first step has left that step behind. */
+function withStepNote(error: unknown, step: Applied | undefined): unknown {
+  if (!(error instanceof SystoleError) || !step?.changed) return error;
+  const details = [...error.details, `Its first step stays in force: ${step.summary}`];
+  return new SystoleError({ relayed: error.originalCode }, error.message, {
+    details,
+    category: error.category,
+    data: error.data,
+  });
+}
+
 // The scheduler is large, so the modules that need it are imported on demand.
 export class Change {
   readonly #session: Session;
@@ -193,8 +204,14 @@ export class Change {
    */
   async apply(options: ApplyOptions = {}): Promise<Applied> {
     await this.#requireAllowedBeforeStep();
-    await this.#spec.prepare?.(options, (step) => step.apply(options));
-    return this.#commit(options);
+    let step: Applied | undefined;
+    await this.#spec.prepare?.(options, async (change) => {
+      step = await change.apply(options);
+      return step;
+    });
+    return this.#commit(options).catch((error: unknown) => {
+      throw withStepNote(error, step);
+    });
   }
 
   /** A change that is refused must stop nothing. */
@@ -210,7 +227,7 @@ export class Change {
    * @throws SystoleError `stale` after another operator's change of the configuration, or if it would now do more harm
    */
   async applyApproved(approval: Approval, options: ApplyOptions = {}): Promise<Applied> {
-    const { requireApproved, withStepNote } = await import("./approval.ts");
+    const { requireApproved } = await import("./approval.ts");
     const { prepare, goal } = this.#spec;
     let step: Applied | undefined;
     const check = (draft: Draft) =>

@@ -12,8 +12,12 @@ import { momentNow } from "../../os/time-zone.ts";
 import { activeServices, isLeftOn, type LeftRunning, leftRunning, leftRunningText } from "../left-running.ts";
 import { definitionOf, unmanagedIn } from "./deferred-restarts.ts";
 
-const RISK =
-  "The cluster stops a removed service or a surplus instance once its node is online and out of maintenance. Until then, resources that you add do not start, and an uncloned service runs twice. A renamed one is interrupted then.";
+const STOP = "The cluster stops it as soon as its node is online and out of maintenance.";
+const RISKS = {
+  removed: `${STOP} New resources cannot start before that. To keep it running instead, run "systole resource release ID" before then.`,
+  renamed: `${STOP} Only then does it start under the new id.`,
+  surplus: "It keeps running on several nodes until they are online and out of maintenance.",
+};
 
 /**
  * Returns the warning for a removal that is harmless or forced. `force` is undefined if the operation has no such
@@ -40,17 +44,22 @@ export function checkRemovals(before: Element, after: Element, force: boolean | 
   const isSurplus = (id: string) => isCloned(old, id) === true && isCloned(next, id) === false && runsTwice(id);
   const dangerous = heldWhere((id, offline) => renamed.has(id) || isSurplus(id) || (offline && isRemoved(id)));
 
+  const riskOf = (services: readonly LeftRunning[]): string => {
+    const ids = services.flatMap(({ resources }) => resources);
+    return RISKS[ids.some(isSurplus) ? "surplus" : ids.some((id) => renamed.has(id)) ? "renamed" : "removed"];
+  };
+
   const [first] = dangerous;
   if (force || first === undefined) {
     const all = heldWhere((id) => renamed.has(id) || isSurplus(id) || isRemoved(id));
-    return all.length === 0 ? [] : [`Still running: ${leftRunningText(all)}. ${RISK}`];
+    return all.length === 0 ? [] : [`Still running: ${leftRunningText(all)}. ${riskOf(all)}`];
   }
 
   const cause = unmanagedIn(before, (id) => first.resources.includes(id))[0];
   const step = first.offline ? `Start ${first.node}` : (cause?.remedy ?? "Make the change without the maintenance");
   const remedy = `${step} first${force === undefined ? "" : ", or apply the change with --force"}.`;
   const what = `this removes, renames or unclones unmanaged services that still run: ${leftRunningText(dangerous)}`;
-  throw refused("unmanaged", `Nothing was changed: ${what}. ${RISK} ${remedy}`);
+  throw refused("unmanaged", `Nothing was changed: ${what}. The cluster cannot stop them now. ${remedy}`);
 }
 
 /** The orphans, of this change or an earlier one, that have the agent and parameters of a resource that it adds. */

@@ -3,20 +3,17 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
-import { findStatus } from "../../model/edits/move.ts";
-import { type EditResult, plan, type Refused } from "../../model/edits/plan.ts";
+import type { EditResult, Refused } from "../../model/edits/plan.ts";
 import { deleteEdits, deletionRoot } from "../../model/edits/remove.ts";
-import { stopEdits } from "../../model/edits/resource.ts";
 import { editEach } from "../../model/edits/selection.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
-import { clusterStatus } from "../../model/status.ts";
-import { orThrow, refused, SystoleError } from "../../os/errors.ts";
+import { orThrow, SystoleError } from "../../os/errors.ts";
 import { resolveSelector, type Selector } from "../arguments.ts";
 import { Change } from "../change/change.ts";
 import { leftOffline } from "../left-running.ts";
 import { queryCib, type Session } from "../session.ts";
 import type { Snapshot } from "../wait/snapshot.ts";
-import { isActive, isManaged } from "./state.ts";
+import { afterStep, loadSnapshots, stopIfActive } from "./stop-step.ts";
 
 export interface DeleteOptions {
   /** Also deletes a resource that other parts of the configuration need, or that an offline node has left running. */
@@ -36,14 +33,12 @@ export async function deleteResources(
   const forceRemoval = options.force === true;
   if (options.stopFirst === false) return new Change(session, { edit, forceRemoval });
 
-  // The scheduler is large.
-  const { Snapshot } = await import("../wait/snapshot.ts");
-  const snapshotOf = (cib: Element) => new Snapshot(cib, clusterStatus(cib, undefined, { epochMs: Date.now() }));
+  const snapshotOf = await loadSnapshots();
   const stop = new Change(session, {
     edit: (cib) => {
       orThrow(edit(cib));
       const before = snapshotOf(cib);
-      const result = editEach(cib, { ids }, (now, id) => stopIfActive(now, id, before));
+      const result = editEach(cib, { ids }, (now, id) => stopRoot(now, id, before));
       if (!("refused" in result) || result.code !== "unmanaged") return result;
       throw new SystoleError("unmanaged", result.refused, { data: { option: "stopFirst" } });
     },
@@ -55,17 +50,7 @@ export async function deleteResources(
     }),
   });
 
-  return new Change(session, {
-    edit,
-    forceRemoval,
-    step: stop,
-    prepare: async (applyOptions, applyStep) => {
-      if (applyOptions.signal?.aborted) throw refused("interrupted", "Cancelled. Nothing was changed.");
-      const { changed, summary, settled } = await applyStep(stop);
-      if (changed) applyOptions.onProgress?.({ kind: "step", text: summary });
-      await settled(applyOptions);
-    },
-  });
+  return new Change(session, { edit, forceRemoval, ...afterStep(stop) });
 }
 
 /**
@@ -79,11 +64,11 @@ function refusedNode(cib: Element, id: string): Refused | undefined {
   return { refused: text, code: "protected" };
 }
 
-/** Names the resources that `stopIfActive` has disabled, because they stay so. */
+/** Names the resources that `stopRoot` has disabled, because they stay so. */
 function notDeletedText(before: Snapshot, chosen: readonly string[]): string {
   const disabled = chosen.flatMap((id) => {
     const whole = deletionRoot(before.cib, id);
-    const stop = stopIfActive(before.cib, id, before);
+    const stop = stopRoot(before.cib, id, before);
     if ("refused" in whole || "refused" in stop || stop.edits.length === 0) return [];
     return [whole.element.attributes["id"] ?? id];
   });
@@ -91,26 +76,7 @@ function notDeletedText(before: Snapshot, chosen: readonly string[]): string {
   return `Nothing was deleted. Now disabled: ${disabled.join(", ")}. To enable again: systole resource start ${disabled.join(" ")}`;
 }
 
-/** A planned start counts as active: it may be under way, and the CIB shows it only when it has ended. */
-function stopIfActive(cib: Element, id: string, before: Snapshot): EditResult {
+function stopRoot(cib: Element, id: string, before: Snapshot): EditResult {
   const whole = deletionRoot(cib, id);
-  if ("refused" in whole) return whole;
-  const own = whole.element.attributes["id"] ?? id;
-  const status = findStatus(before.status.resources, own);
-  const parts = before.partsOf([own]);
-  const isStarting = (part: string) =>
-    before.planned(part).actions.some(({ operation }) => operation === "start" || operation === "migrate_from");
-  const offline = leftOffline(cib).map(({ node }) => node);
-  if (status === undefined || !(isActive(status, offline) || parts.some(isStarting)))
-    return plan([], `"${own}" does not run${offline.length === 0 ? "" : " on any online node"}.`);
-  const hosts = parts.flatMap((part) => before.active(part)).map(({ node }) => node);
-  const host = before.status.nodes.find((one) => one.maintenance && one.state === "online" && hosts.includes(one.name));
-  if (before.status.maintenance || host !== undefined) {
-    const option = before.status.maintenance ? "" : ` --node ${host?.name}`;
-    const text = `"${own}" runs in maintenance, so the cluster cannot stop it. Run "systole maintenance off${option}" first.`;
-    return { refused: text, code: "unmanaged" };
-  }
-  if (isManaged(status)) return stopEdits(cib, own);
-  const text = `"${own}" runs and is not managed, so the cluster cannot stop it. Run "systole resource manage ${own}" first.`;
-  return { refused: text, code: "unmanaged" };
+  return "refused" in whole ? whole : stopIfActive(cib, whole.element.attributes["id"] ?? id, before);
 }

@@ -119,6 +119,13 @@ function recordEdit(cib: Element, { id, primitives }: DrillRecord, results: read
   return clusterRecordEdit(cib, `${PROOFS.name}${id}`, value);
 }
 
+/** Files the results of a group or a clone under its new id. They rest on its primitives alone. */
+export function movedProofEdits(cib: Element, from: string, to: string): CibEdit[] {
+  const record = recordsIn(cib).find(({ id }) => id === from);
+  if (record === undefined) return [];
+  return [recordEdit(cib, record, []), recordEdit(cib, { ...record, id: to }, record.results)];
+}
+
 function removalEdits(cib: Element, record: DrillRecord, isRemoved: (result: NodeResult) => boolean): CibEdit[] {
   const kept = record.results.filter((result) => !isRemoved(result));
   return kept.length === record.results.length ? [] : [recordEdit(cib, record, kept)];

@@ -108,6 +108,14 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--no-monitor", "do not monitor it: failures go unnoticed")
     .option("--force", "accept unknown names")
     .runs(edit, "updateResource"),
+  planVerb("rename", "change the id of a resource and all references to it; a service restarts, a group does not", [
+    "systole resource rename web shop-web --plan",
+    "systole resource rename site shop",
+  ])
+    .argument("<resource>", "its id")
+    .argument("<new-id>", "an id of your choice")
+    .option("--no-wait", "do not wait until it runs again")
+    .changes(() => import("../../../client/resources/rename.ts"), "renameResource"),
   withSelectionFlags(
     planVerb("restart", "stop and start resources where they run, with all that depends on them", [
       "systole resource restart web",
