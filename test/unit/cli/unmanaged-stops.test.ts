@@ -278,10 +278,13 @@ test("a service that was deleted in maintenance, and still runs, cannot be added
   assert.match((await node.run(`cib undo ${node.history.length} --yes`)).out, /Still running: b on n2/);
 });
 
-test("resource delete does not promise that an unmanaged service survives --no-wait", async (t) => {
+test("resource delete of an unmanaged service refers to the recipe that keeps it running", async (t) => {
   const node = await cluster(t);
   await node.run("resource unmanage a");
-  assert.match((await node.run("resource delete a --yes", { columns: 1000 })).err, /--no-wait.* stopped/);
+  assert.match(
+    (await node.run("resource delete a --yes", { columns: 1000 })).err,
+    /docs\/agents\.md#release-a-service/,
+  );
   assert.match((await node.run("resource delete a --no-wait --plan")).out, /Stop +a /);
 });
 

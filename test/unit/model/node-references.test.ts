@@ -22,7 +22,7 @@ test("each reference comes with the command that removes it", () => {
       "constraint remove plain",
       "constraint remove ruled",
       "fence-device update list --param 'pcmk_host_list=n1 n30'",
-      "fence-device update map --param pcmk_host_map=n1:1,2",
+      "fence-device update map --param 'pcmk_host_map=n1:1,2'",
       "fence-device delete own",
       "fence level remove n3 1",
     ],
