@@ -159,7 +159,7 @@ export async function runRemove(io: CliIo, options: SessionOptions, node: string
     return { ...(await removeMember(session, node)), references };
   });
 
-  const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: delete them, or never start it again with them.`;
+  const text = `${node} does not belong to the cluster any more. Its files, with the cluster key and the secrets, are still on its machine: "systole cluster destroy" there sets them aside.`;
   const left = done.references.map((reference) => `  ${reference.text}`);
   const heading = `The configuration still names ${node}. Unless a node of this name returns, replace or remove it in:`;
   printResult(
