@@ -172,7 +172,7 @@ test("a failed fence and a manually confirmed one are reported", () => {
     harness.told
       .filter(({ alert }) => alert.kind === "fencing" && alert.ok)
       .map(({ by, alert }) => `${by}: ${alert.text}`),
-    ["n1: n2 counts as off, as an operator has confirmed"],
+    ["n1: n2 counts as off, as anna has confirmed"],
   );
 });
 
