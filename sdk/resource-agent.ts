@@ -303,8 +303,10 @@ export interface ResourceAgentSpec<
    * Applies changed parameters without a restart. If it fails and `monitor` still reads running with the previous
    * parameters, the service keeps running and `status` shows the error. Otherwise it is recovered like any failure. So
    * validate the new configuration before you touch the service.
+   *
+   * `systole resource reload` calls it too, with `isRequested`: the service has to reread its files.
    */
-  reload?(ctx: Context<Static<Schema>, P>): Promise<void>;
+  reload?(ctx: Context<Static<Schema>, P>, cause?: { readonly isRequested: boolean }): Promise<void>;
   /** Operator actions by name: lower case and hyphens. */
   readonly actions?: Readonly<Record<string, OperatorAction<Context<Static<Schema>, P>>>>;
   /** Called before and after instances of the clone change. A failure is ignored. */

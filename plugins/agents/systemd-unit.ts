@@ -64,6 +64,7 @@ const permissions = {
     "systemctl show --property=* {unit}",
     "systemctl show --property=* -- ...",
     "systemctl start --no-block -- *",
+    "systemctl reload --no-block -- *",
     "systemctl stop --no-block -- ...",
     "systemctl stop --no-block --job-mode=ignore-dependencies -- ...",
     "systemctl kill --signal=SIGTERM -- *",
@@ -211,6 +212,13 @@ export default defineResourceAgent({
     unconfirmedStops.delete(ctx.params.unit);
     requireReady(await checkStart(ctx, await unitOf(ctx).show()));
     await unitOf(ctx).start(ctx);
+    await untilReady(ctx);
+  },
+  async reload(ctx, cause) {
+    // The reloadable parameters concern only the checks.
+    if (cause?.isRequested !== true) return;
+
+    await unitOf(ctx).reload(ctx);
     await untilReady(ctx);
   },
   async stop(ctx) {

@@ -1,5 +1,5 @@
-// Handler of `agent-request`: runs an operator action or a veto on any member. Actions and vetoed switchovers are
-// recorded as events.
+// Handler of `agent-request`: runs an operator action, a reload or a veto on any member. Actions, reloads and vetoed
+// switchovers are recorded as events.
 
 import { given } from "../kernel/objects.ts";
 import type { NodeHost } from "../node/node-host.ts";
@@ -32,6 +32,10 @@ export async function handleAgentRequest(
   if (call.verb === "action") {
     const result = outcome.outcome === "done" ? `is done: ${outcome.text}` : `is not confirmed: ${outcome.reason}`;
     record(`The action "${call.action}" of ${resource} on ${node} ${result}`);
+  } else if (call.verb === "reload") {
+    if (outcome.outcome === "done") record(`${who} has reloaded ${resource} on ${node}`);
+    else if (outcome.code !== "reload-unsupported")
+      record(`The reload of ${resource} on ${node} by ${who} is not confirmed: ${outcome.reason}`);
   } else if (outcome.outcome === "refused" && outcome.code === "agent-refused") {
     const what = call.verb === "veto" ? "a switchover" : `a stop on ${call.nodes.join(", ")}`;
     record(`${resource} on ${node} vetoes ${what} requested by ${who}: ${outcome.reason}`);

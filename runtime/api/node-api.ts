@@ -83,7 +83,7 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     ...pluginHandlers(deps),
     ...secretHandlers(deps),
     "agent-request": (request) => {
-      if (request.call.verb === "action") refuseWhenStopping(host);
+      if (request.call.verb === "action" || request.call.verb === "reload") refuseWhenStopping(host);
       return handleAgentRequest({ ...deps, findRemote: (node) => findRemoteRoute(host, node) }, request);
     },
     backup: () => ({ cluster: config.cluster, primary: host.standing?.primary === true, snapshot: host.stored }),

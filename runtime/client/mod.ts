@@ -44,6 +44,7 @@ import { createDevice, createResource } from "./resources/create.ts";
 import { deleteResources } from "./resources/delete.ts";
 import { followLogs, readLogs } from "./resources/logs.ts";
 import { moveOperations } from "./resources/move.ts";
+import { reloadOperations } from "./resources/reload.ts";
 import { describeResources } from "./resources/show.ts";
 import { updateOperations } from "./resources/update.ts";
 import { createSession, type Session } from "./session.ts";
@@ -146,6 +147,7 @@ function bindOperations(session: Session) {
       ...controlOperations(binder),
       ...moveOperations(binder),
       ...compareOperations(binder),
+      ...reloadOperations(binder),
       listActions: bind(listActions),
       runAction: checked(runAction, "runAction(id, name, options)", text, text, action),
     },

@@ -158,6 +158,7 @@ export const ERROR_CODES = {
   running: ["failed", "The operation needs a stopped resource."],
   stopped: ["failed", "The operation needs a running or enabled resource."],
   "reload-failed": ["failed", "The resource could not be reloaded."],
+  "reload-unsupported": ["failed", "The agent or the unit has no reload."],
   vetoed: ["failed", "An agent vetoed the operation."],
   "veto-unknown": ["unavailable", "An agent could not be asked for its veto."],
   "agent-refused": ["failed", "The agent reported an error."],

@@ -71,4 +71,6 @@ export const FEATURES = {
   surveyDetails: 8,
   /** A node tells another the faults that it knows. */
   knownFaults: 8,
+  /** `reload` in a request to an agent. */
+  requestedReloads: 8,
 } as const;

@@ -28,11 +28,12 @@ export type AgentVerb = AgentCall["verb"];
 /**
  * Operator requests. They are not operations: they leave no history, and cannot fail the resource.
  * - `action`: named by the meta attribute `action`. The `reason` of "done" is the message for the operator.
+ * - `reload`: has the meta attribute `REQUESTED_RELOAD`.
  * - `veto`: `target` names the node to be promoted, if any; `preview` is set if no change follows. "error" refuses the
  *   switchover, and "done" allows it, as it does for scripts and agents without a veto. With `stopping`, a
  *   space-separated list of nodes, it is about the stop of those instances instead.
  */
-export type RequestVerb = "action" | "veto";
+export type RequestVerb = "action" | "reload" | "veto";
 
 export interface AgentCall extends Infer<typeof agentCallSchema> {}
 
@@ -55,6 +56,9 @@ export const FENCED_PROBE = "systole_fenced";
 
 /** Marks the stop of a copy that the cluster has neither started nor found. It is no operation. */
 export const STRAY_STOP = "systole_stray";
+
+/** Marks the reload that an operator has requested: the service rereads its files, and no parameter changes. */
+export const REQUESTED_RELOAD = "systole_requested_reload";
 
 /** Marks a call whose sender understands a monitor that cannot tell. A member of 0.3.0 does not. */
 export const TAKES_UNKNOWN = "systole_takes_unknown";

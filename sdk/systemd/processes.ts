@@ -48,16 +48,20 @@ export async function startTicksOf(access: SystemdAccess, pid: string): Promise<
   return /^[ZXx]/.test(fields[0] ?? "") ? undefined : fields[19];
 }
 
+/** Quotes the last lines of the unit's current or last run. Empty if there are none. */
+export async function lastOutput(access: SystemdAccess, unit: ShownUnit): Promise<string> {
+  const invocation = unitProperty(unit, "InvocationID");
+  const args = ["--quiet", "--no-pager", "--output=cat", "--lines=5", `_SYSTEMD_INVOCATION_ID=${invocation}`];
+  const output = invocation === "" ? undefined : await access.journalctl?.(args).catch(() => undefined);
+  return quotedOutput(output ?? "");
+}
+
 export async function describeFailure(access: SystemdAccess, name: string, unit: ShownUnit): Promise<string> {
   const how = ENDINGS[unitProperty(unit, "ExecMainCode")];
   const status = unitProperty(unit, "ExecMainStatus");
   const ending = how === undefined || status === "0" ? "" : `: its main process ended ${how} ${status}`;
 
-  const invocation = unitProperty(unit, "InvocationID");
-  const args = ["--quiet", "--no-pager", "--output=cat", "--lines=5", `_SYSTEMD_INVOCATION_ID=${invocation}`];
-  const output = invocation === "" ? undefined : await access.journalctl?.(args).catch(() => undefined);
-
   const result = unitProperty(unit, "Result");
   const failure = result === "success" ? `${name} has ended` : `${name} has failed (${result})`;
-  return `${failure}${ending}${quotedOutput(output ?? "")}. See: journalctl -u ${name}`;
+  return `${failure}${ending}${await lastOutput(access, unit)}. See: journalctl -u ${name}`;
 }

@@ -2,7 +2,7 @@
 
 import { AgentError } from "../errors.ts";
 import { type Family, hasJob, isExpected, membersOf, phaseOf } from "./family.ts";
-import { describeFailure } from "./processes.ts";
+import { describeFailure, lastOutput } from "./processes.ts";
 import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
 import type { UnitDeps } from "./stop.ts";
 
@@ -59,10 +59,15 @@ export async function startFamily(deps: UnitDeps, family: Family): Promise<void>
 }
 
 export async function reloadFamily(deps: UnitDeps, family: Family): Promise<void> {
+  if (unitProperty(family.main, "CanReload") === "no")
+    throw new AgentError("unimplemented", `${idOf(family.main)} has no reload: its unit file sets no ExecReload.`);
+
   const units = await runJob(deps, "reload", family);
   const hasFailed = (unit: ShownUnit) => !["", "success"].includes(unitProperty(unit, "ReloadResult"));
 
-  const [name] = units.filter((unit, index) => hasFailed(unit) || (index === 0 && phaseOf(unit) !== "up")).map(idOf);
-  if (name !== undefined)
-    throw new AgentError("generic", `The reload of ${name} has failed. See: journalctl -u ${name}`);
+  const failed = units.find((unit, index) => hasFailed(unit) || (index === 0 && phaseOf(unit) !== "up"));
+  if (failed === undefined) return;
+
+  const [name, output] = [idOf(failed), await lastOutput(deps.access, failed)];
+  throw new AgentError("generic", `The reload of ${name} has failed${output}. See: journalctl -u ${name}`);
 }

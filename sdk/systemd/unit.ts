@@ -167,7 +167,7 @@ export class SystemdUnit {
     return { isTriggered: await stop.run() };
   }
 
-  /** Resolves when the unit has reloaded its configuration. */
+  /** Resolves when the unit has reloaded its configuration. Rejects with `unimplemented` if it has no reload. */
   async reload(call: UnitCall): Promise<void> {
     const deps = this.#depsFor(call);
     // A reload may fail or replace the main process.

@@ -4,7 +4,7 @@ import type { Element } from "../../kernel/cib/element.ts";
 import { findStatus } from "../../model/edits/move.ts";
 import { findAnyNode, findResource, resourcePlaces } from "../../model/edits/plan.ts";
 import { didYouMean } from "../../model/nearest.ts";
-import type { ResourceStatus } from "../../model/status/schema.ts";
+import { withMembers } from "../../model/status/kinds.ts";
 import { clusterStatus } from "../../model/status.ts";
 import { parseMilliseconds } from "../../model/values/duration.ts";
 import { orThrow, refused, SystoleError } from "../../os/errors.ts";
@@ -33,7 +33,7 @@ export interface ActionOptions {
 }
 
 /** After these, the action may have been carried out in whole or in part. */
-const UNKNOWN_OUTCOMES: ReadonlySet<string> = new Set(["timeout", "agent-unknown", "interrupted"]);
+export const UNKNOWN_OUTCOMES: ReadonlySet<string> = new Set(["timeout", "agent-unknown", "interrupted"]);
 
 export async function listActions(connection: Connection, id: string): Promise<AgentAction[]> {
   return offeredBy(connection, (await queryCib(connection)).cib, id);
@@ -78,7 +78,7 @@ function onlyInstance(cib: Element, id: string): string {
   throw new SystoleError("usage", `"${id}" ${why}. Name the node.`, { data: { option: "node" } });
 }
 
-function timeoutOf(timeout: string): number {
+export function timeoutOf(timeout: string): number {
   const timeoutMs = parseMilliseconds(timeout);
   if (timeoutMs !== undefined && timeoutMs >= 1 && timeoutMs <= MAX_AGENT_REQUEST_MS) return timeoutMs;
   const text = `"${timeout}" is not a duration of up to an hour, so nothing was done. Give one such as 5min.`;
@@ -100,10 +100,6 @@ async function offeredBy(connection: Connection, cib: Element, id: string): Prom
     offered.push(...(description.actions ?? []).map((action) => ({ resource, ...action })));
   }
   return offered;
-}
-
-function withMembers(resource: ResourceStatus): ResourceStatus[] {
-  return [resource, ...resource.members.flatMap(withMembers)];
 }
 
 function findAction(offered: readonly AgentAction[], id: string, name: string): AgentAction {

@@ -10,7 +10,7 @@ import { unknownReport } from "../../model/history/unknown-state.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import type { Report } from "../../model/records/resource-report.ts";
-import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD } from "../../services/calls.ts";
 import { notificationOf } from "../../services/notifications.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { describeParameters } from "../catalogue/parameters.ts";
@@ -59,6 +59,8 @@ function functionOf(call: AgentCall): {
       return { path: "migration.to", args: [meta["migrate_target"] ?? ""], what: "migration" };
     case "migrateFrom":
       return { path: "migration.from", args: [meta["migrate_source"] ?? ""], what: "migration" };
+    case "reload":
+      return { path: verb, args: [{ isRequested: REQUESTED_RELOAD in meta }], what: verb };
     case "notify":
       return { path: "notify", args: [notificationOf(call)], what: "notifications" };
     default:
@@ -151,7 +153,8 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
   const { name, functions, reloadable } = agent.manifest;
   const { path, args, what } = functionOf(call);
   const isImplemented = functions.includes(path);
-  const isOptional = verb === "notify" || verb === "veto" || (verb === "reload" && reloadable !== undefined);
+  const takesNewValues = verb === "reload" && reloadable !== undefined && !(REQUESTED_RELOAD in call.meta);
+  const isOptional = verb === "notify" || verb === "veto" || takesNewValues;
   if ((isOptional && !isImplemented) || (verb === "notify" && args[0] === undefined))
     return { outcome: { outcome: "done" } };
   if (!isImplemented)

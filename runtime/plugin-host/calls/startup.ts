@@ -2,7 +2,14 @@
 // not begun; the executor then extends the deadline and retries (services/executor/run.ts).
 
 import { resultWithin } from "../../os/deadline.ts";
-import type { AgentCall, AgentOutcome, DeviceCall, DeviceOutcome, StillStarting } from "../../services/calls.ts";
+import {
+  type AgentCall,
+  type AgentOutcome,
+  type DeviceCall,
+  type DeviceOutcome,
+  REQUESTED_RELOAD,
+  type StillStarting,
+} from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { CallPlan, Planners } from "./calls.ts";
@@ -43,7 +50,7 @@ function deferred<Outcome>(
 /** Operations only: no executor would retry an operator's request. */
 function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, load: LoadAgent): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
-  if (!isNative(resource) || verb === "action" || verb === "veto") return plan;
+  if (!isNative(resource) || verb === "action" || verb === "veto" || REQUESTED_RELOAD in call.meta) return plan;
   return deferred(plan, timeoutMs, () => load(resource));
 }
 

@@ -1,11 +1,11 @@
 // The agent class `ocf`: the action is the script's only argument, and everything else is in its environment.
 // Source: OCF Resource Agent API 1.1, and the environment of agents under Pacemaker 2.1.5.
 
-import { OCF_EXIT_CODES } from "../../../sdk/errors.ts";
+import { AgentError, OCF_EXIT_CODES } from "../../../sdk/errors.ts";
 import type { PreflightResult, RunResult } from "../../../sdk/mod.ts";
 import { type AgentMetadata, reloadAction, restartParameters } from "../../formats/agent-metadata.ts";
 import { given } from "../../kernel/objects.ts";
-import type { AgentCall, ParameterNotes } from "../../services/calls.ts";
+import { type AgentCall, type ParameterNotes, REQUESTED_RELOAD } from "../../services/calls.ts";
 import { CRM_FEATURE_SET } from "../../services/executor/history.ts";
 import { actionOf } from "../../services/executor/ocf.ts";
 import { PLACEMENT_PREFIX } from "../../services/executor/placement-meta.ts";
@@ -33,8 +33,7 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
       const { id, provider = "", type } = call.resource;
       const found = await agents.find(id, { provider, type });
       const metadata = await agents.metadata(found);
-      const reload = metadata === undefined ? undefined : reloadAction(metadata);
-      const action = call.verb === "reload" && reload !== undefined ? reload : actionOf(call.verb);
+      const action = actionFor(call, metadata);
       const environment = { ...sharedEnvironment, ...apiVariables(found), ...variablesOf(call) };
       const interpret = (result: RunResult) => ({ code: result.code, reason: reasonOf(result) });
       return {
@@ -63,6 +62,16 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
       return validation === "ready" ? await checkPodmanImage(call, run) : validation;
     },
   };
+}
+
+/** `reload-agent` only applies new parameters. The service rereads its files at `reload`. */
+function actionFor({ verb, meta, resource }: AgentCall, metadata: AgentMetadata | undefined): string {
+  if (verb !== "reload") return actionOf(verb);
+  if (!(REQUESTED_RELOAD in meta)) return (metadata && reloadAction(metadata)) ?? actionOf(verb);
+
+  if (metadata?.actions.every(({ name }) => name !== "reload"))
+    throw new AgentError("unimplemented", `Agent ${resource.type} has no reload.`);
+  return "reload";
 }
 
 /** Agents also use the code for an invalid configuration when a file is missing, so it does not tell the cause. */
@@ -96,7 +105,7 @@ function variablesOf({
   for (const [name, value] of Object.entries(parameters))
     variables[name === CHECK_LEVEL ? name : `OCF_RESKEY_${name}`] = value;
   for (const [name, value] of Object.entries(meta))
-    if (name !== EXPECTED_RESULT && !name.startsWith(PLACEMENT_PREFIX))
+    if (name !== EXPECTED_RESULT && name !== REQUESTED_RELOAD && !name.startsWith(PLACEMENT_PREFIX))
       variables[`OCF_RESKEY_CRM_meta_${name}`] = value;
   if (intervalMs > 0) variables["OCF_RESKEY_CRM_meta_interval"] = `${intervalMs}`;
   return Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, value.replaceAll("\0", "\ufffd")]));

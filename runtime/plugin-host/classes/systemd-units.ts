@@ -60,6 +60,7 @@ async function monitor(unit: SystemdUnit, call: UnitCall): Promise<ScriptResult>
 /** Other errors keep their own outcome, such as a timeout. */
 function resultOfError(error: unknown): ScriptResult {
   if (!isAgentError(error) || error.systemCode !== undefined) throw error;
+  if (error.code === "unimplemented") return { code: OCF.unimplemented, reason: error.message };
   return { code: error.code === "not-installed" ? OCF.notInstalled : OCF.genericError, reason: error.message };
 }
 

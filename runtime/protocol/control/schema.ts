@@ -258,8 +258,8 @@ export const API = {
     access: { role: "change", acl: "custom", isRefusedWhileStopping: true },
   },
   /**
-   * Runs an operator action or a veto on the instance on that node. A veto with the outcome "done" allows the
-   * switchover.
+   * Runs an operator action, a reload or a veto on the instance on that node. A veto with the outcome "done" allows
+   * the switchover.
    */
   "agent-request": {
     params: closed({ ...agentRequestSchema.properties, node: id, who: text }),

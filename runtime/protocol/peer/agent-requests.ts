@@ -1,4 +1,4 @@
-// Schema of an operator action or a veto for one resource instance.
+// Schema of an operator action, a reload or a veto for one resource instance.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -16,6 +16,7 @@ export const agentRequestSchema = closed({
   resource: id,
   call: Type.Union([
     closed({ verb: Type.Literal("action"), action: id }),
+    closed({ verb: Type.Literal("reload") }),
     closed({ verb: Type.Literal("veto"), target: Type.Optional(id), isPreview: onlyTrue }),
     closed({
       verb: Type.Literal("veto-stop"),

@@ -59,7 +59,7 @@ interface MethodSpec {
 }
 
 const METHODS = {
-  /** Runs an operator action or a veto. With `remote`, on a remote node that the peer owns. */
+  /** Runs an operator action, a reload or a veto. With `remote`, on a remote node that the peer owns. */
   agent: {
     params: { question: agentRequestSchema, remote: Type.Optional(cibName) },
     result: { outcome: peerRequestOutcomeSchema },

@@ -344,7 +344,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (managed.awaited?.id === id) {
       managed.awaited = undefined;
       // Monitor soon, so that the status shows the action's effect.
-      if (this.#requests.outcome(id, outcome) === "action") this.#timetable.request(managed, { afterMs: 0 }, nowMs);
+      const verb = this.#requests.outcome(id, outcome);
+      if (verb === "action" || verb === "reload") this.#timetable.request(managed, { afterMs: 0 }, nowMs);
       return;
     }
     const { running } = managed;

@@ -1,5 +1,5 @@
-// Operator actions, vetoes and stops of stray copies: single agent calls that leave no history and cannot fail the
-// resource.
+// Operator actions and reloads, vetoes and stops of stray copies: single agent calls that leave no history and cannot
+// fail the resource.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
@@ -64,7 +64,7 @@ export class Requests {
   /** The verb of the request that this call belonged to, if any. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
-    if (pending !== undefined) this.#respond(pending, responseOf(outcome));
+    if (pending !== undefined) this.#respond(pending, responseOf(pending.request, outcome));
     return pending?.request.verb;
   }
 
@@ -106,6 +106,8 @@ export class Requests {
       this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
     } else if (isAction && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
+    } else if (request.verb === "reload" && isIdle(managed) && !managed.active) {
+      this.#refuse(pending, "stopped", `${request.resource} has stopped on ${nodeName} meanwhile.`);
     } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
       const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
       pending.call = { id, managed };
@@ -163,6 +165,7 @@ function yieldAtMs({ call }: PendingRequest): number | undefined {
 
 function nameOf({ verb, meta }: AgentRequest): string {
   if (verb === "stop") return "The stop";
+  if (verb === "reload") return "The reload";
   return verb === "veto" ? "The switchover check" : `The action ${meta["action"]}`;
 }
 
@@ -170,7 +173,9 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !name.startsWith("notify_")));
 }
 
-function responseOf(outcome: AgentOutcome): RequestOutcome {
+function responseOf({ verb }: AgentRequest, outcome: AgentOutcome): RequestOutcome {
+  if (verb === "reload" && outcome.outcome === "error" && outcome.code === "unimplemented")
+    return { outcome: "refused", code: "reload-unsupported", reason: outcome.reason };
   if (outcome.outcome === "done") return { outcome: "done", text: outcome.reason ?? "" };
   if (outcome.outcome === "error") return { outcome: "refused", code: "agent-refused", reason: outcome.reason };
   const code = outcome.outcome === "timeout" ? "timeout" : "agent-unknown";

@@ -6,7 +6,7 @@ import { earliest, type Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { recordedAddress, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { KEY_FAILURE } from "../../model/records/remote-access.ts";
-import type { AgentCall, AgentOutcome } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD } from "../calls.ts";
 import type { Activation, ExecutorInput } from "../executor/contract.ts";
 import { AbsentNodes } from "./absent-nodes.ts";
 import type { LinkId, LinkInput, RemoteEndpoint } from "./contract.ts";
@@ -189,14 +189,17 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
 
   #request({ remote, request }: Extract<ConnectionsInput, { type: "agent-request" }>): void {
     const session = this.#sessions.get(remote);
-    if (session?.hasConnected === true && session.loss === undefined) {
-      this.#run(remote, () => session.forward({ type: "agent-request", request }));
-      return;
-    }
+    const refuse = (code: "not-here" | "node-too-old", reason: string): void =>
+      this.#emit({ type: "request-answer", requestId: request.id, outcome: { outcome: "refused", code, reason } });
 
-    const reason = `${this.#config.name} has no connection to ${remote}. Check "systole status", then try again.`;
-    const outcome = { outcome: "refused", code: "not-here", reason } as const;
-    this.#emit({ type: "request-answer", requestId: request.id, outcome });
+    if (session?.hasConnected !== true || session.loss !== undefined)
+      refuse(
+        "not-here",
+        `${this.#config.name} has no connection to ${remote}. Check "systole status", then try again.`,
+      );
+    else if (request.verb === "reload" && !session.takesRequestedReloads)
+      refuse("node-too-old", `${remote} runs an older release of Systole, which cannot reload. Upgrade it first.`);
+    else this.#run(remote, () => session.forward({ type: "agent-request", request }));
   }
 
   // --- the agent ---
@@ -226,6 +229,8 @@ export class Connections implements Machine<ConnectionsInput, ConnectionsEffect>
         this.#forget(remote);
         return exit(OCF.ok);
       case "reload":
+        if (!(REQUESTED_RELOAD in call.meta)) return exit(OCF.ok);
+        return { outcome: "error", code: "unimplemented", reason: "A connection has no reload." };
       case "notify":
         return exit(OCF.ok);
       case "release":

@@ -5,12 +5,13 @@
 // stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
 
 import { given } from "../../kernel/objects.ts";
-import { type AgentCall, type AgentOutcome, STRAY_STOP } from "../calls.ts";
+import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD, STRAY_STOP } from "../calls.ts";
 import type { Steps } from "./invocation.ts";
 import { Job, type NodeMemory } from "./job.ts";
 import { monitor } from "./monitors.ts";
 import { stateAfter } from "./obstacles.ts";
 import { configuredAs, type StartRecords } from "./records.ts";
+import { asRecorded, requestedReload } from "./requested-reloads.ts";
 import { act, invokeConfigured } from "./secrets.ts";
 import { isStarting, recordFailedReload, reload, start } from "./starts.ts";
 import { end, nothingToStop, stop } from "./stops.ts";
@@ -31,7 +32,7 @@ export class Dispatcher {
   }
 
   dispatch(call: AgentCall): Dispatch {
-    const job = new Job(call, this.#node);
+    const job = new Job(REQUESTED_RELOAD in call.meta ? asRecorded(call, this.#node.records) : call, this.#node);
     return { steps: perform(job), interrupted: (outcome) => interrupted(job, outcome) };
   }
 }
@@ -57,7 +58,7 @@ function* performVerb(job: Job): Steps {
     case "stop":
       return yield* stop(job);
     case "reload":
-      return yield* reload(job);
+      return yield* REQUESTED_RELOAD in call.meta ? requestedReload(job) : reload(job);
     case "demote":
     case "migrateTo":
       return yield* end(job, job.record ?? configuredAs(call));

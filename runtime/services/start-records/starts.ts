@@ -1,9 +1,10 @@
 // Starts and reloads: the calls that use the configuration, and write it to the start record.
 
 import { given } from "../../kernel/objects.ts";
+import { OCF } from "../../model/cib/ocf-codes.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
-import type { AgentCall } from "../calls.ts";
-import { isNative } from "../executor/ocf.ts";
+import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD } from "../calls.ts";
+import { exitStatusOf, isNative } from "../executor/ocf.ts";
 import type { Attempt, Revisions, Steps } from "./invocation.ts";
 import type { Job } from "./job.ts";
 import { asRetried } from "./obstacles.ts";
@@ -63,8 +64,13 @@ export function* reload(job: Job): Steps {
 
   const state = given({ state: job.record?.state });
   if (hasSucceeded(attempt)) job.update({ ...configured, ...terms, ...state, ...keptPins(job, secrets) });
-  else recordFailedReload(job, outcome.reason ?? "");
+  else if (!isUnsupportedRequest(call, outcome)) recordFailedReload(job, outcome.reason ?? "");
   return attempt;
+}
+
+/** The operator has requested a reload that the agent or unit does not have, so nothing was tried. */
+export function isUnsupportedRequest({ meta }: AgentCall, outcome: AgentOutcome): boolean {
+  return REQUESTED_RELOAD in meta && exitStatusOf(outcome, false).rc === OCF.unimplemented;
 }
 
 /**
@@ -73,7 +79,8 @@ export function* reload(job: Job): Steps {
  */
 export function recordFailedReload(job: Job, reason: string): void {
   const { call, record = configuredAs(call) } = job;
-  if (isNative(call.resource)) job.update({ ...record, failedReload: { parameters: call.parameters, reason } });
+  if (isNative(call.resource) || REQUESTED_RELOAD in call.meta)
+    job.update({ ...record, failedReload: { parameters: call.parameters, reason } });
 }
 
 /** A service that may run keeps its defaults, whatever a later version of its agent has. */

@@ -1,6 +1,7 @@
-// Handlers of `resource action` and `resource reinit`.
+// Handlers of `resource action`, `resource reinit` and `resource reload`.
 
 import * as library from "../../../client/resources/action.ts";
+import * as reload from "../../../client/resources/reload.ts";
 import { given } from "../../../kernel/objects.ts";
 import { asLines } from "../../../model/one-line.ts";
 import { askForName } from "../../confirm.ts";
@@ -20,6 +21,12 @@ async function listActions(io: CliIo, options: SessionOptions, id: string): Prom
     ...(warning === undefined ? [] : [`  Warning: ${warning}`]),
   ]);
   printResult(io, options, { actions }, lines.length === 0 ? `"${id}" offers no actions.` : asLines(lines).trimEnd());
+}
+
+export async function reloadResource(io: CliIo, flags: ActionFlags, id: string): Promise<void> {
+  const options = given({ node: flags.node, timeout: flags.timeout, signal: io.interrupted() });
+  const result = await withClient(io, flags, (session) => reload.reloadResource(session, id, options));
+  printResult(io, flags, result, result.summary);
 }
 
 export async function runAction(io: CliIo, options: ActionFlags, id: string, name: string | undefined): Promise<void> {

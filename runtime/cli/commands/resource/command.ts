@@ -121,6 +121,14 @@ export const resourceCommand = commandGroup("resource", "add, change, start, sto
     .option("--ignore-failed-reload", "restart although its last reload or restart check has failed")
     .option("--no-wait", "do not wait until it runs again")
     .runs(() => import("./restart.ts"), "restartResources"),
+  nodeVerb("reload", "make a service reread its files wherever it runs, without a restart", [
+    "systole resource reload web",
+    "systole resource reload web --node n2",
+  ])
+    .argument("<resource>", "its id, or that of its group or clone")
+    .option("--node <node>", "only what runs on this node")
+    .option("--timeout <duration>", "how long each reload may take", "2min")
+    .runs(() => import("./action.ts"), "reloadResource"),
   withSelectionFlags(
     waitVerb("unmanage", "stop managing resources: the cluster neither starts nor stops them", [
       "systole resource unmanage web",

@@ -1,0 +1,46 @@
+// The reload that an operator requests. The service keeps its agent and parameters, and a monitor reads the result back.
+
+import type { AgentCall } from "../calls.ts";
+import type { Attempt, Steps } from "./invocation.ts";
+import type { Job } from "./job.ts";
+import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
+import { identityOf, type StartRecords } from "./records.ts";
+import { observe } from "./secrets.ts";
+import { isUnsupportedRequest, reload } from "./starts.ts";
+
+/**
+ * Only the plan decides whether a changed configuration needs a restart, so the call gets the recorded parameters. After
+ * a failed reload it gets those of that attempt, which the plan counts as applied.
+ */
+export function asRecorded(call: AgentCall, records: StartRecords): AgentCall {
+  const { id } = call.resource;
+  const record = records.of(id);
+  if (record === undefined) return call;
+
+  const { parameters } = record.failedReload ?? record;
+  return { ...call, resource: identityOf(id, record.type), parameters };
+}
+
+/** A script's exit code becomes "done" or "error", as for any request. */
+export function* requestedReload(job: Job): Steps {
+  if (job.record === undefined) return failure("The cluster does not run it there.");
+
+  const attempt = yield* reload(job);
+  const { outcome } = attempt;
+  if (isUnsupportedRequest(job.call, outcome))
+    return withOutcome(attempt, {
+      outcome: "error",
+      code: "unimplemented",
+      reason: outcome.reason || "It has no reload.",
+    });
+  if (!hasSucceeded(attempt))
+    return outcome.outcome === "exit" ? failure(outcome.reason || `Exit code ${outcome.code}.`) : attempt;
+
+  const seen = (yield* observe(job, job.record)).outcome;
+  if (readingOf(seen) === "active") return withOutcome(attempt, { outcome: "done" });
+  return failure(`Its monitor does not find it running afterwards. ${seen.reason ?? ""}`.trim());
+}
+
+function failure(reason: string): Attempt {
+  return { outcome: { outcome: "error", code: "generic", reason } };
+}
