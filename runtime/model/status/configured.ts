@@ -52,16 +52,26 @@ const resourceCache = new WeakMap<Element, CachedResource>();
 /** Only histories without failures are cached: a failure's meaning depends on the time and on fencing. */
 const historyCache = new WeakMap<Element, CachedHistory | "stopped">();
 
-function stopPolicyOf({ config }: ConfiguredResource, { element, input }: Configuration): string | undefined {
-  const stop = writtenOperations(config).find((op) => op.attributes["name"] === "stop");
+/** The `on-fail` that is configured for the start or stop, in lower case. */
+export function failurePolicyOf(
+  { config }: ConfiguredResource,
+  name: "start" | "stop",
+  { element, input }: Configuration,
+) {
+  const written = writtenOperations(config).find((op) => op.attributes["name"] === name);
   const { class: resourceClass, provider, type } = config.attributes;
-  const subject = { resourceClass, provider, type, operation: { name: "stop", intervalMs: 0 } };
+  const subject = { resourceClass, provider, type, operation: { name, intervalMs: 0 } };
   const policyIn = (owner: Element | undefined) =>
     owner && valuesOf(owner, "meta_attributes", { ...input, ...subject }).get("on-fail");
 
-  const policy = stop?.attributes["on-fail"] ?? policyIn(stop) ?? policyIn(childNamed(element, "op_defaults"));
+  const policy = written?.attributes["on-fail"] ?? policyIn(written) ?? policyIn(childNamed(element, "op_defaults"));
+  return policy?.toLowerCase();
+}
+
+function stopPolicyOf(resource: ConfiguredResource, configuration: Configuration): string | undefined {
+  const policy = failurePolicyOf(resource, "stop", configuration);
   // These two do not apply to a stop.
-  return /^(stop|demote)$/i.test(policy ?? "") ? undefined : policy?.toLowerCase();
+  return policy === "stop" || policy === "demote" ? undefined : policy;
 }
 
 function primitiveOf(resource: ConfiguredResource, configuration: Configuration): Primitive {

@@ -4,6 +4,7 @@
 // Another failure stays while its service runs: clearing it could move the service back to a broken node.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
+import type { CibEdit } from "../../../kernel/messages.ts";
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { type Moment, momentAt } from "../../../model/cib/moment.ts";
@@ -11,7 +12,7 @@ import { agentOf, baseId, readParameters } from "../../../model/cib/resources.ts
 import { configSection } from "../../../model/cib/sections.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { prerequisitesOf } from "../../../model/dependencies.ts";
-import { entriesOf, historiesOf, isFailureCopy, isLastFailure } from "../../../model/history/entries.ts";
+import { type Entry, entriesOf, historiesOf, isFailureCopy, isLastFailure } from "../../../model/history/entries.ts";
 import { verdictOf } from "../../../model/history/verdict.ts";
 import { referencedSecret, secretRecords } from "../../../model/records/cluster-secrets.ts";
 import { readPluginLock } from "../../../model/records/plugin-lock.ts";
@@ -25,9 +26,10 @@ const CORRECTABLE: ReadonlySet<string> = new Set(["start", "monitor", "promote"]
 /** The nearest ones count, so that a long chain of resources costs no more than a short one. */
 const MAX_PREREQUISITES = 32;
 
-interface Failure {
+export interface Failure {
   readonly nodeId: string;
   readonly resource: string;
+  readonly entry: Entry;
   /** Identifies the attempt. */
   readonly key: string;
 }
@@ -65,13 +67,11 @@ export class Corrections {
       this.#blamed.has(failure.key) || (!earlier.has(failure.key) && differs(settled, seen, failure));
     this.#blamed = new Set(failures.filter(isBlamed).map(({ key }) => key));
 
-    const isDown = ({ resource }: Failure) => !nodeStates(cib).some((state) => isHealthyOn(cib, idOf(state), resource));
     const edits = failures
-      .filter((failure) => differs(seen, cib, failure) && (this.#blamed.has(failure.key) || isDown(failure)))
-      .flatMap(({ nodeId, resource }) => [
-        ...clearFailureEdits(cib, nodeId, resource),
-        ...forgetFailureEdits(cib, nodeId, resource),
-      ]);
+      .filter(
+        (failure) => differs(seen, cib, failure) && (this.#blamed.has(failure.key) || isDown(cib, failure.resource)),
+      )
+      .flatMap((failure) => clearingEdits(cib, failure));
     if (edits.length === 0) return;
 
     context.writer.write(edits);
@@ -79,8 +79,16 @@ export class Corrections {
   }
 }
 
+export function isDown(cib: Element, resource: string): boolean {
+  return !nodeStates(cib).some((state) => isHealthyOn(cib, idOf(state), resource));
+}
+
+export function clearingEdits(cib: Element, { nodeId, resource }: Failure): CibEdit[] {
+  return [...clearFailureEdits(cib, nodeId, resource), ...forgetFailureEdits(cib, nodeId, resource)];
+}
+
 /** A later operation has succeeded, so the state of the instance is known without them. No stop of it has failed. */
-function recoveredFailures(cib: Element): Failure[] {
+export function recoveredFailures(cib: Element): Failure[] {
   return nodeStates(cib).flatMap((state) =>
     historiesOf(state)
       .filter(({ children }) => children.some(isLastFailure))
@@ -91,7 +99,8 @@ function recoveredFailures(cib: Element): Failure[] {
         if (verdictOf(failure, true) !== "failed" || verdictOf(last, true) !== "succeeded") return [];
         if (transientAttribute(cib, nodeId, `fail-count-${resource}#stop_0`) !== undefined) return [];
 
-        return [{ nodeId, resource, key: `${nodeId} ${resource} ${failure.element.attributes["transition-key"]}` }];
+        const key = `${nodeId} ${resource} ${failure.element.attributes["transition-key"]}`;
+        return [{ nodeId, resource, entry: failure, key }];
       }),
   );
 }

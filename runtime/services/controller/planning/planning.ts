@@ -27,6 +27,7 @@ import { isProbe } from "../transition/operations.ts";
 import { BackgroundPlan, type PendingPlan, type Report } from "./background-plan.ts";
 import { Corrections } from "./corrections.ts";
 import { withFormerContainers } from "./former-containers.ts";
+import { LateDisks } from "./late-disks.ts";
 import { withMigrationsCompleted } from "./migrations.ts";
 import { MoveTargets } from "./move-targets.ts";
 import { NewResources } from "./new-resources.ts";
@@ -62,6 +63,7 @@ export class Planning {
   readonly #background = new BackgroundPlan();
   readonly #newResources = new NewResources();
   readonly #corrections = new Corrections();
+  readonly #lateDisks = new LateDisks();
   #tookMs = 0;
   #count = 0;
   #followUps = 0;
@@ -148,6 +150,7 @@ export class Planning {
     this.#background.settled();
     this.#newResources.clear();
     this.#corrections.clear();
+    this.#lateDisks.clear();
     this.targets = new MoveTargets();
     this.#recheckAtMs = undefined;
     this.#waitsForNodes = false;
@@ -207,6 +210,7 @@ export class Planning {
       if (engine.isOver) this.#finish(context);
       else if (engine.isStalled) this.#planAhead();
       if (this.isIdle) this.#corrections.reconcile(context, true);
+      if (this.isIdle) this.#lateDisks.reconcile(context);
       if (this.#throttle.reason === undefined || this.#waitsForNodes) return;
     }
     this.#againMs = context.nowMs + PLAN_AGAIN_MS;
