@@ -73,7 +73,8 @@ export default defineResourceAgent({
     if (problem === undefined) return "ready";
 
     // A wrong response is not the absence of the server: another one has its port.
-    const notReady = `${params.url} does not respond as expected: ${problem.reason}`;
+    const { reason } = problem;
+    const notReady = reason.includes(params.url) ? reason : `${params.url} does not respond as expected: ${reason}`;
     return isRefused && LOOPBACK.test(new URL(params.url).hostname) ? { notReady, cause: "service" } : { notReady };
   },
   async start({ daemon, fetch, params, remainingMs, sleep }) {

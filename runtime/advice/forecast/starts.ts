@@ -108,7 +108,7 @@ function remarksOf(starts: readonly RiskyStart[]): Remark[] {
         return { code: UNCHECKED, text, isNote: true };
       }
       if (state === "unknown")
-        return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}: ${reason}` };
+        return { code: "preflight-unknown", text: `It is unknown whether ${names} can start on ${node}. ${reason}` };
       const delay = isContained ? ", which delays the recovery" : "";
       return { code: "preflight", text: `${names} would first fail to start on ${node}${delay}: ${reason}` };
     });

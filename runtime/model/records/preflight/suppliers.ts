@@ -70,9 +70,10 @@ function hasAddress({ traits, parameters }: Definition, address: string): boolea
 }
 
 function awaitedReason({ resource }: Definition, result: PreflightResult): string {
-  const when = `It cannot be checked before ${resource.id} runs on the node`;
-  if (result === "ready") return `${when}: it uses files on that file system.`;
-  return `${when}: ${"unknown" in result ? result.unknown : result.notReady}`;
+  if (result === "ready") return `It uses files on ${resource.id}, which is not mounted there.`;
+
+  const finding = "unknown" in result ? result.unknown : result.notReady;
+  return `The check needs ${resource.id}, which does not run there. ${finding}`;
 }
 
 /**
