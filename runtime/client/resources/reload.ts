@@ -61,7 +61,7 @@ export async function reloadResource(session: Session, id: string, options: Relo
     const outcome = unmanagedRefusal(cib, instance) ?? (await callAgent(session, request, options.signal));
     if (outcome.outcome === "done") progress.reloaded.push(instance);
     else {
-      const refusal = { ...instance, code: outcome.code, reason: outcome.reason.replace(/\.?$/, ".") };
+      const refusal = { ...instance, code: outcome.code, reason: outcome.reason };
       (refusal.code === "reload-unsupported" ? progress.unsupported : progress.failures).push(refusal);
     }
   }
@@ -105,7 +105,7 @@ function unmanagedRefusal(cib: Element, { resource, node }: Instance) {
   const found = unmanagedIn(cib, (one) => baseId(one) === baseId(resource)).find((one) => one.node === node);
   if (found === undefined) return undefined;
 
-  const reason = `${found.cause}. Reload it by hand, or again ${found.when}`;
+  const reason = `${found.cause}. Reload it by hand, or again ${found.when}.`;
   return { outcome: "refused", code: "unmanaged", reason } as const;
 }
 
@@ -130,12 +130,12 @@ function requireSuccess(id: string, progress: Progress, stopped: readonly string
 
   if (stopped.length > 0)
     throw refused("stopped", `Not reloaded: what runs of "${id}" has no reload. Stopped: ${stopped.join(", ")}.`);
-  const reasons = [...new Set(unsupported.map(({ reason }) => reason))].join(" ");
+  const reasons = [...new Set(unsupported.map(({ reason }) => reason.replace(/\.?$/, ".")))].join(" ");
   throw refused("reload-unsupported", `Not reloaded: ${reasons} To restart it: systole resource restart ${id}`);
 }
 
 function failureText({ resource, node, code, reason }: Refusal): string {
-  if (code === "agent-refused") return `The reload of ${resource} on ${node} failed: ${reason}`;
+  if (code === "agent-refused") return `${resource} on ${node} failed to reload: ${reason}`;
   if (UNKNOWN_OUTCOMES.has(code)) return `It is unknown whether ${resource} on ${node} has reloaded: ${reason}`;
   return `${resource} on ${node} was not reloaded: ${reason}`;
 }

@@ -1,4 +1,4 @@
-// Tests the preflight checks of a remote node whose owner or daemon runs the previous release.
+// Tests the preflight checks and reloads of a remote node whose owner or daemon runs the previous release.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -43,6 +43,21 @@ test("a daemon sends the details of a preflight", async (t) => {
 
 test("a daemon of the previous release still reports its preflights", { skip }, async (t) => {
   assert.equal(await hasDetails(t, PROGRAM, releaseProgram(LATEST_RELEASE)), false);
+});
+
+test("a daemon of the previous release is not asked for a reload", { skip }, async (t) => {
+  const cluster = await Cluster.create(t, { nodes: 1 });
+  const remotes = await RemoteNodes.create(cluster);
+  const [n1, r1 = assert.fail()] = [cluster.node("n1"), ...remotes.nodes];
+  const constraints = '<rsc_location id="at" rsc="check" node="n1" score="-INFINITY"/>';
+  await cluster.startAll();
+  await cluster.give(n1, configuration(cluster, { resources: remotes.connections() + CHECK, constraints }));
+  await remotes.start(r1, {}, releaseProgram(LATEST_RELEASE));
+  await remotes.join(r1, n1);
+  await cluster.runs(n1, "check");
+
+  const { out } = await cluster.attempt(n1, "systole resource reload check --json");
+  assert.equal(JSON.parse(out).error.code, "node-too-old");
 });
 
 test("an owner of the previous release still accepts the preflights of a daemon", { skip }, async (t) => {

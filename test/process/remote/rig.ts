@@ -32,6 +32,8 @@ export default defineResourceAgent({
     await fs.writeText(params.file, JSON.stringify({ password: params.password, record: await record.get(), nodes }));
   },
   stop: ({ daemon }) => daemon.stop(),
+  reloadable: [],
+  reload: async ({ log, node }) => log.info("reloading on " + node),
   actions: {
     identify: { summary: "Names the process", run: async ({ daemon }) => "${version} pid " + (await daemon.adopt()).identity?.pid },
   },

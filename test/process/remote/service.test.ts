@@ -24,6 +24,12 @@ const SERVICES: Readonly<Record<string, Step>> = {
     assert.match(await rig.systole("resource logs app"), /\[agent .*starting with \*{6}\n.*serving on r1/);
   },
 
+  async "a service reloads there, and a script without a reload is refused"(rig) {
+    await rig.systole("resource reload app");
+    await eventually(async () => /reloading on r1/.test(await rig.systole("resource logs app")), "the agent's line");
+    await assert.rejects(rig.systole("resource reload mark --node r1 --json"), /"reload-unsupported"/);
+  },
+
   async "its tools write its own attributes, and nothing else"(rig) {
     const tools = (script: string) => rig.tools(rig.r1, script);
     const cib = await rig.cib();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AgentCall } from "../../../../runtime/services/calls.ts";
+import { type AgentCall, REQUESTED_RELOAD } from "../../../../runtime/services/calls.ts";
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { Machine } from "./machine.ts";
 
@@ -27,6 +27,26 @@ for (const provider of ["systole", "lab"]) {
       assert.equal(rc("monitor", "2", { intervalMs: 1000 }), 0);
       assert.deepEqual(call("monitor", "2").outdated?.parameters, { port: "1" });
       assert.deepEqual([stops("2"), [...machine.services], mayRun()], [true, [], false]);
+    });
+
+    it("keeps its parameters in a requested reload, whose failure is reported until one succeeds", () => {
+      const { machine, call } = started();
+      const reload = (rc: number) => {
+        const outcome = { outcome: "exit", code: rc, reason: "bad file" } as const;
+        machine.override = ({ verb }) => (verb === "reload" && rc !== 0 ? { outcome } : undefined);
+        const result = call("reload", "2", { meta: { [REQUESTED_RELOAD]: "true" } });
+        call("monitor", "1", { intervalMs: 1000 });
+        return [result.outcome === "error" ? result.code : result.outcome, machine.report !== undefined];
+      };
+      assert.deepEqual([3, 1, 0].map(reload), [
+        ["unimplemented", false],
+        ["generic", true],
+        ["done", false],
+      ]);
+      assert.deepEqual(new Set(machine.invoked.map(({ parameters }) => parameters["port"])), new Set(["1"]));
+
+      machine.services.clear();
+      assert.deepEqual(reload(0), ["generic", false], "it does not run afterwards");
     });
 
     it("has a report while an exit code says that it is degraded", () => {
