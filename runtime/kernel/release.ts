@@ -75,4 +75,6 @@ export const FEATURES = {
   lifetimes: 8,
   /** A node changes its log level on request. */
   logLevel: 8,
+  /** `reload` in a request to an agent. */
+  requestedReloads: 8,
 } as const;

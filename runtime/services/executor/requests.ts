@@ -1,5 +1,5 @@
-// Operator actions, vetoes, unrecorded monitors and stops of stray copies: single agent calls that leave no history and
-// cannot fail the resource.
+// Operator actions and reloads, vetoes, unrecorded monitors and stops of stray copies: single agent calls that leave no
+// history and cannot fail the resource.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
@@ -12,7 +12,7 @@ import { baseId } from "../../model/cib/resources.ts";
 import { type AgentCall, type AgentOutcome, type PluginAbort, type PluginCall, STRAY_STOP } from "../calls.ts";
 import type { AgentRequest, RequestOutcome } from "../messages.ts";
 import type { Operation } from "../operation.ts";
-import { exitStatusOf } from "./ocf.ts";
+import { type ExitStatus, exitStatusOf } from "./ocf.ts";
 import { withPlacement } from "./placement-meta.ts";
 import { ABORT_GRACE_MS, isIdle, newResourceState, type ResourceState } from "./resource-state.ts";
 
@@ -78,8 +78,7 @@ export class Requests {
   /** The verb of the request that this call belonged to, if any. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
-    if (pending !== undefined)
-      this.#respond(pending, pending.request.verb === "monitor" ? stateOf(outcome, pending) : responseOf(outcome));
+    if (pending !== undefined) this.#respond(pending, responseOf(pending, outcome));
     return pending?.request.verb;
   }
 
@@ -121,6 +120,8 @@ export class Requests {
       this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
     } else if (isAction && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
+    } else if (request.verb === "reload" && isIdle(managed) && !managed.active) {
+      this.#refuse(pending, "stopped", `${request.resource} has stopped on ${nodeName} meanwhile.`);
     } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
       const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
       pending.call = { id, managed };
@@ -178,7 +179,7 @@ function yieldAtMs({ call }: PendingRequest): number | undefined {
 }
 
 function nameOf({ verb, meta }: AgentRequest): string {
-  if (verb === "stop" || verb === "monitor") return `The ${verb}`;
+  if (verb === "stop" || verb === "monitor" || verb === "reload") return `The ${verb}`;
   return verb === "veto" ? "The switchover check" : `The action ${meta["action"]}`;
 }
 
@@ -187,16 +188,17 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
 }
 
 /** As with a probe, an agent that cannot run here has started nothing here. */
-function stateOf(outcome: AgentOutcome, { call }: PendingRequest): RequestOutcome {
-  const { rc, status, reason } = exitStatusOf(outcome, false);
-  if (status !== "done") return responseOf(outcome);
-
-  const isUnusable = call?.managed.active === false && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
+function stateOf({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
+  const isUnusable = !wasActive && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
   const text = isUnusable ? "stopped" : STATES.get(withoutDegradation(rc));
   return text === undefined ? { outcome: "refused", code: "agent-refused", reason } : { outcome: "done", text };
 }
 
-function responseOf(outcome: AgentOutcome): RequestOutcome {
+function responseOf({ request: { verb }, call }: PendingRequest, outcome: AgentOutcome): RequestOutcome {
+  const exit = exitStatusOf(outcome, false);
+  if (verb === "monitor" && exit.status === "done") return stateOf(exit, call?.managed.active === true);
+  if (verb === "reload" && outcome.outcome === "error" && outcome.code === "unimplemented")
+    return { outcome: "refused", code: "reload-unsupported", reason: outcome.reason };
   if (outcome.outcome === "done") return { outcome: "done", text: outcome.reason ?? "" };
   if (outcome.outcome === "error") return { outcome: "refused", code: "agent-refused", reason: outcome.reason };
   const code = outcome.outcome === "timeout" ? "timeout" : "agent-unknown";
