@@ -285,8 +285,14 @@ async function copyAgain(ctx: Ctx): Promise<string> {
       "generic",
       `There is nothing to copy from: ${ctx.node} is the primary itself, or there is none.`,
     );
+
+  const record = await readRecord(ctx.record);
+  const isAwaited = record !== undefined && record.inSync.filter((node) => node !== ctx.node).length < record.acks;
+  const duration = ctx.params.synchronous === "preferred" ? "for some seconds" : "until it is back";
+  const warning = isAwaited ? ` Commits wait ${duration}, because too few synchronous standbys are left.` : "";
+
   await reinit(ctx, primary.node);
-  return `${ctx.node} is being copied from ${primary.node}. "systole status" shows the progress.`;
+  return `${ctx.node} is being copied from ${primary.node}.${warning} "systole status" shows the progress.`;
 }
 
 export default defineResourceAgent({
@@ -316,7 +322,7 @@ export default defineResourceAgent({
     reinit: {
       summary: "Copy a standby again from the primary",
       warning:
-        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one.",
+        "The standby is out of service until the copy is complete. Its data directory is kept beside the new one. If it is the only synchronous standby, commits wait: for some seconds with synchronous=preferred, and until it is back with synchronous=on.",
       run: withDefaults(copyAgain),
     },
     "accept-loss": {

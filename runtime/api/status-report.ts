@@ -11,7 +11,7 @@ import type { NetworkLink } from "../node/network/worker-link.ts";
 import type { PeerReport, TransportReport } from "../node/network/worker-protocol.ts";
 import type { NodeHost } from "../node/node-host.ts";
 import type { Observers } from "../node/observers.ts";
-import { changedAt } from "../node/store/history.ts";
+import { lastChanges } from "../node/store/history.ts";
 import { epochMs, nowMs, runClock } from "../os/clock.ts";
 import { grantedPriority } from "../os/scheduling-priority.ts";
 import { localZone } from "../os/time-zone.ts";
@@ -53,7 +53,7 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
     quorum: { neededVotes: quorumVotes, twoNode, waitForAll, autoTieBreaker: tieBreaker !== undefined },
     ...(deps.network.takesPeers ? { detectionTimeoutMs: config.detectionTimeoutMs } : {}),
     cib: host.cib,
-    changedAt: changedAt(
+    ...lastChanges(
       host,
       leftBehind(host.cib, epochMs(), localZone).flatMap(({ element }) => element ?? []),
     ),

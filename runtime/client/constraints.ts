@@ -1,7 +1,7 @@
 // Lists, adds and removes constraints, written as sentences such as "web with ip".
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
-import { idOf } from "../model/cib/elements.ts";
+import { attributesReadBy, idOf } from "../model/cib/elements.ts";
 import { configSection } from "../model/cib/sections.ts";
 import { FORMS } from "../model/constraint-forms.ts";
 import { constraintText, isConstraint } from "../model/constraint-text.ts";
@@ -12,6 +12,7 @@ import { constraintsOn } from "../model/edits/references.ts";
 import { orThrow, SystoleError } from "../os/errors.ts";
 import type { Binder } from "./binding/binder.ts";
 import { Change } from "./change/change.ts";
+import type { WaitOptions } from "./change/types.ts";
 import type { Connection } from "./connection.ts";
 import { type IfMissing, isAsStated, requireSame } from "./existing/compare.ts";
 import { queryCib, type Session } from "./session.ts";
@@ -33,9 +34,10 @@ export function createConstraint(
   id?: string,
   { ifMissing }: IfMissing = {},
 ): Change {
-  return new Change(session, {
+  const change: Change = new Change(session, {
+    prepare: (options) => awaitTestedAttributes(session, change, options),
     edit: (cib) => {
-      const result = (ifMissing && existingConstraint(cib, sentence, id)) || addConstraint(cib, [sentence], id);
+      const result = addConstraint(cib, [sentence], id, ifMissing ? existingConstraint : undefined);
       if ("refused" in result && result.code === "rule") throw new SystoleError("usage", result.refused);
       if (!("refused" in result) || result.code !== "usage") return result;
       const width = Math.max(...FORMS.map(([form]) => form.length));
@@ -43,6 +45,17 @@ export function createConstraint(
       throw new SystoleError("usage", result.refused, { details: lines });
     },
   });
+  return change;
+}
+
+async function awaitTestedAttributes(session: Session, change: Change, options: WaitOptions): Promise<void> {
+  const { edits } = await change.draft();
+  const names = edits.flatMap((edit) => (edit.edit === "put" ? attributesReadBy(edit.element) : []));
+  if (names.every((name) => name.startsWith("#"))) return;
+
+  // It needs the scheduler, which is slow to load.
+  const { awaitFirstResults } = await import("./wait/first-results.ts");
+  await awaitFirstResults(session, async () => (await change.draft()).after, names, options);
 }
 
 function existingConstraint(cib: Element, sentence: string, id: string | undefined): EditPlan | undefined {

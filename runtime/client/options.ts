@@ -1,6 +1,11 @@
 // Reads, sets and describes cluster properties, and the defaults for resources and operations.
 
 import { clusterProperties, propertiesEdits, propertyEdits } from "../model/edits/cluster.ts";
+import {
+  type ConditionalDefault,
+  conditionalDefaultEdits,
+  conditionalDefaults,
+} from "../model/edits/conditional-defaults.ts";
 import { configuredDefaults, type DefaultsOf, defaultEdits } from "../model/edits/meta.ts";
 import { didYouMean } from "../model/nearest.ts";
 import { PATCH_PROPERTY } from "../model/records/patch-turn.ts";
@@ -74,6 +79,23 @@ export function setDefault(
   return new Change(session, { edit: (cib) => defaultEdits(cib, of, name, value, force), force });
 }
 
+/** The defaults that apply only while a rule holds. `getDefaults` leaves them out. */
+export async function getConditionalDefaults(connection: Connection, of: DefaultsOf): Promise<ConditionalDefault[]> {
+  return conditionalDefaults((await queryCib(connection)).cib, of);
+}
+
+/** As `setDefault`, for the times at which a condition such as `date-spec hours=9-16` holds. */
+export function setConditionalDefault(
+  session: Session,
+  of: DefaultsOf,
+  when: string,
+  name: string,
+  value: string | undefined,
+  { force = false } = {},
+): Change {
+  return new Change(session, { edit: (cib) => conditionalDefaultEdits(cib, of, { name, value, when }, force), force });
+}
+
 interface Schema {
   readonly what: string;
   readonly kinds: Readonly<Record<string, ValueKind>>;
@@ -115,6 +137,16 @@ export const optionOperations = ({ bind, checked, text, textOrUndefined, oneOf, 
   getProperties: bind(getProperties),
   setProperty: checked(setProperty, "setProperty(name, value, options)", text, textOrUndefined, force),
   getDefaults: bind(getDefaults),
+  getConditionalDefaults: bind(getConditionalDefaults),
+  setConditionalDefault: checked(
+    setConditionalDefault,
+    "setConditionalDefault(of, when, name, value, options)",
+    oneOf(["resources", "operations"]),
+    text,
+    text,
+    textOrUndefined,
+    force,
+  ),
   setDefault: checked(
     setDefault,
     "setDefault(of, name, value, options)",

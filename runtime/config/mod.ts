@@ -311,7 +311,7 @@ export function element<const Id extends string = never, Inner extends string = 
 }
 
 type RelationVerb = "with" | "apart-from" | "before" | "after";
-type LocationVerb = "prefers" | "avoids" | "never-on" | "only-on" | "with-ticket" | "rule";
+type LocationVerb = "prefers" | "avoids" | "last-resort-on" | "never-on" | "only-on" | "with-ticket" | "rule";
 type Action = "start" | "stop" | "promote" | "demote";
 /** The first seven words. Resources occur only there, and a long rule would exceed the compiler's recursion limit. */
 type Head<Text extends string, Words extends string[] = []> = Words["length"] extends 7
@@ -324,7 +324,7 @@ type Head<Text extends string, Words extends string[] = []> = Words["length"] ex
 interface ConstraintError<Why extends string> {
   readonly problem: Why;
 }
-type Bare<Words> = Words extends ["promoted", ...infer Rest]
+type Bare<Words> = Words extends ["promoted" | "unpromoted", ...infer Rest]
   ? Rest
   : Words extends [Action, "of", ...infer Rest]
     ? Rest
@@ -341,7 +341,7 @@ type CheckVerb<Words, Id extends string> = Words extends [string, infer Verb, ..
     ? Known<Words, Id> & Known<Bare<Others>, Id>
     : Verb extends LocationVerb
       ? Known<Words, Id>
-      : ConstraintError<"its verb is none of with, apart-from, before, after, prefers, avoids, never-on, only-on, with-ticket, rule">
+      : ConstraintError<"its verb is none of with, apart-from, before, after, prefers, avoids, last-resort-on, never-on, only-on, with-ticket, rule">
   : ConstraintError<"a constraint is a sentence such as: web with db">;
 /** A string that is not a literal is checked when the file is loaded. */
 type Checked<Said, Id extends string> = Said extends string

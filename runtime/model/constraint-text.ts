@@ -11,12 +11,16 @@ export const VERBS = [
   "after",
   "prefers",
   "avoids",
+  "last-resort-on",
   "never-on",
   "only-on",
   "with-ticket",
   "rule",
 ] as const;
 export type Verb = (typeof VERBS)[number];
+
+/** Above any usual stickiness or preference, and small enough that the sum for a hundred resources is finite. */
+export const LAST_RESORT_SCORE = "9000";
 
 export function isConstraint({ name }: Element): boolean {
   return /^rsc_(location|colocation|order|ticket)$/.test(name);
@@ -57,6 +61,8 @@ function locationText(constraint: Element): string {
   if (node !== undefined) return `${formatOperand(subject, role)} ${placeText(score)(node)}`;
   const nodes = onlyNodes(constraint);
   if (nodes !== undefined) return `${subject} only-on ${nodes.join(" ")}`;
+  const lastResort = lastResortNode(constraint);
+  if (lastResort !== undefined) return `${subject} last-resort-on ${lastResort}`;
   return childrenNamed(constraint, "rule")
     .map((rule) => {
       const { score: own = "INFINITY", "score-attribute": attribute, role: ownRole } = rule.attributes;
@@ -89,6 +95,19 @@ export function onlyNodes(constraint: Element): string[] | undefined {
   return rule.children.map(({ attributes }) => attributes["value"] ?? "");
 }
 
+/** The node, if the constraint is that of `last-resort-on`. */
+export function lastResortNode(constraint: Element): string | undefined {
+  const [rule, ...others] = childrenNamed(constraint, "rule");
+  if (rule === undefined || others.length > 0) return undefined;
+
+  const { score, role = constraint.attributes["role"] } = rule.attributes;
+  if (score !== LAST_RESORT_SCORE || role !== undefined) return undefined;
+
+  const [only, ...more] = rule.children;
+  const { attribute, operation, value, "value-source": source } = only?.attributes ?? {};
+  return more.length === 0 && attribute === "#uname" && operation === "ne" && source === undefined ? value : undefined;
+}
+
 function colocationText(constraint: Element): string {
   const { rsc, "with-rsc": other, score = "INFINITY", "node-attribute": attribute } = constraint.attributes;
   const strength = /INFINITY$/i.test(score) ? "" : ` ${score.replace(/^[+-]/, "")}`;
@@ -96,7 +115,8 @@ function colocationText(constraint: Element): string {
   if (rsc === undefined) return `${setsText(constraint, " with ")}${strength}${where}`;
   const verb = score.startsWith("-") ? "apart-from" : "with";
   const { "rsc-role": role, "with-rsc-role": otherRole } = constraint.attributes;
-  return `${formatOperand(rsc, role)} ${verb} ${formatOperand(other, otherRole)}${strength}${where}`;
+  const option = constraint.attributes["influence"] === "false" ? " influence=false" : "";
+  return `${formatOperand(rsc, role)} ${verb} ${formatOperand(other, otherRole)}${strength}${option}${where}`;
 }
 
 function orderText(constraint: Element): string {

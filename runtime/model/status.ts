@@ -63,6 +63,8 @@ export interface StatusExtras {
   readonly unfenceable?: ReadonlyMap<string, { readonly text: string; readonly advice: FenceAdvice }>;
   /** When elements of the configuration were last changed, by id. */
   readonly changedAt?: Readonly<Record<string, number>>;
+  /** The operator's reasons for those changes. */
+  readonly reasons?: readonly { readonly element: string; readonly reason: string }[];
 }
 
 /** Without a quorum state (for a file, say), quorum is taken from the CIB. */
@@ -149,6 +151,7 @@ export function* statusSteps(
     leftBehind: leftBehind(cib, extras.epochMs ?? 0, extras.zoneMinutes).map((one) => ({
       ...one,
       ...given({ sinceEpochMs: extras.changedAt?.[one.element ?? ""] }),
+      ...given({ reason: extras.reasons?.find(({ element }) => element === one.element)?.reason }),
     })),
     problems: [],
   };

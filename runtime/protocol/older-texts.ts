@@ -69,3 +69,8 @@ export function hasFailedReloadByText({ degraded = "" }: { readonly degraded?: s
 export function unstartableByText(degraded: string): string | undefined {
   return degraded.split("It cannot be started here again:")[1]?.trim();
 }
+
+/** The stored history has a change's `--reason` only in its text: `REASON (SUMMARY.)`, or else the summary alone. */
+export function operatorReason(why: string): string | undefined {
+  return /^(.+) \((?:[^()]|\([^()]*\))*\.\)$/s.exec(why)?.[1];
+}

@@ -58,7 +58,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
     arbiter: arbiterStatus(report),
     events,
     fencingHistory: report.fencingHistory,
-    ...given({ changedAt: report.changedAt }),
+    ...given({ changedAt: report.changedAt, reasons: report.reasons }),
     ...(report.transition === undefined ? {} : { transition: transitionOf(report.transition) }),
     inFlight: [...report.operations, ...report.inFlight.filter((call) => call.overdue).map(overdueCall)],
     plugins: pluginsOf(report),

@@ -13,6 +13,7 @@ export const CHANGES = {
   "not-stopped": { ...row("A resource would keep running where it is."), blocks: ["patch"] },
   "not-running": { ...row("A resource would run nowhere."), blocks: ["patch"] },
   "not-promoted": { ...row("A primary would be demoted, and no other instance promoted."), blocks: ["patch"] },
+  "node-unusable": row("A finite negative score would keep a resource off a node, even if no other is left."),
   "primary-reelected": row("A primary would restart, so another instance may be promoted."),
   "stop-fails": row("A stop would fail, because its agent cannot be called, or cannot confirm it."),
   "start-doubtful": { ...row("A service would start on a node that may lack its watchdog lease."), blocks: ["patch"] },

@@ -25,6 +25,7 @@ import type { Goal } from "../wait/goal.ts";
 import { lostFencing } from "./fencing-loss.ts";
 import type { CibPair, Risk } from "./types.ts";
 import { unreadyTargets } from "./unready-targets.ts";
+import { newlyUnusableNodes } from "./unusable-nodes.ts";
 
 const STOPPING: ReadonlySet<PlannedAction["kind"]> = new Set(["stop", "restart", "recover", "move"]);
 
@@ -43,6 +44,7 @@ export async function dangersOf(change: CibPair, goal: Goal | undefined): Promis
     ...(await futileStops(change)),
     ...(await resumedRecoveries(change)),
     ...(await missedGoal(change, goal)),
+    ...(await newlyUnusableNodes(change)),
   ];
 }
 

@@ -16,6 +16,7 @@ import {
 } from "../edits/advised-timeouts.ts";
 import { FAILURES_ONLY } from "../edits/alert-kinds.ts";
 import { constraintOf } from "../edits/constraint-add.ts";
+import { expanded } from "../edits/constraint-replica.ts";
 import { calledTimeouts, operationsOf } from "../edits/create.ts";
 import { pairSet } from "../edits/new-elements.ts";
 import { findAnyNode, nodeEntry, resourcePlaces } from "../edits/plan.ts";
@@ -229,10 +230,13 @@ function nodeElements({ nodes = {} }: ClusterDocument, around: readonly Element[
 }
 
 /** @throws ConfigFileError if the text is invalid, or names a resource or node that `cib` lacks */
-export function parseConstraintElement(given: string, cib: Element): Element {
-  const found = constraintOf(cib, given);
-  if ("refused" in found) throw new ConfigFileError(`constraint "${given}": ${found.refused}`);
-  return withGeneratedIds(found);
+export function parseConstraintElements(given: string, cib: Element): Element[] {
+  const sentences = expanded(cib, given);
+  const results = "refused" in sentences ? [sentences] : sentences.map((sentence) => constraintOf(cib, sentence));
+  return results.map((found) => {
+    if ("refused" in found) throw new ConfigFileError(`constraint "${given}": ${found.refused}`);
+    return withGeneratedIds(found);
+  });
 }
 
 /** Each constraint is checked against the earlier ones, which it may contradict. */
@@ -241,7 +245,7 @@ function constraintElements({ constraints }: ClusterDocument, agents: Agents, ar
   for (const given of constraints) {
     const sections = [...around, element("constraints", {}, built)];
     const cib = element("cib", {}, [element("configuration", {}, sections)]);
-    built.push(typeof given === "string" ? parseConstraintElement(given, cib) : elementOf(given, agents));
+    built.push(...(typeof given === "string" ? parseConstraintElements(given, cib) : [elementOf(given, agents)]));
   }
   return built;
 }

@@ -22,7 +22,7 @@ import {
   type Agents,
   elementOf,
   type KnownAgent,
-  parseConstraintElement,
+  parseConstraintElements,
   surroundingOf,
   underOperationDefaults,
 } from "./build.ts";
@@ -298,8 +298,10 @@ class Exporter {
     const given = (constraint: Element): string | Part => {
       const sentence = constraintText(constraint);
       try {
-        const rebuilt = reconcileElement(parseConstraintElement(sentence, cib), constraint, CONSTRAINTS);
-        if (sameElement(rebuilt, constraint) && !this.#isReferenced(constraint)) return sentence;
+        const rebuilt = parseConstraintElements(sentence, cib).map((one) =>
+          reconcileElement(one, constraint, CONSTRAINTS),
+        );
+        if (rebuilt.every((one) => sameElement(one, constraint)) && !this.#isReferenced(constraint)) return sentence;
       } catch (error) {
         if (!(error instanceof ConfigFileError)) throw error;
       }

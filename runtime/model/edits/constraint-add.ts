@@ -4,16 +4,18 @@
 import { type Element, element, withAttributes } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../cib/configuration.ts";
 import { lastWritten } from "../cib/moment.ts";
+import { propertiesOf } from "../cib/properties.ts";
 import { isClone, readResource } from "../cib/resources.ts";
 import { constraintsOf, mapChildren, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
 import { commandLine } from "../command-line.ts";
-import { constraintText, onlyNodes, VERBS, type Verb } from "../constraint-text.ts";
+import { constraintText, lastResortNode, onlyNodes, VERBS, type Verb } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { canBePromoted } from "../order-graph.ts";
 import { ID, SCORE } from "../validate/values.ts";
 import { conditionText } from "../values/rule-syntax.ts";
 import { ACTIONS, type Action, orderOf, phaseOf, type Step } from "./constraint-order.ts";
-import { DEFAULT_SCORE, locationByRule, locationWhere } from "./constraint-rule.ts";
+import { expanded } from "./constraint-replica.ts";
+import { DEFAULT_SCORE, lastResortOn, locationByRule, locationWhere } from "./constraint-rule.ts";
 import { onlyOn } from "./create.ts";
 import {
   deleteConstraint,
@@ -22,7 +24,9 @@ import {
   findResource,
   type IdMaker,
   idMaker,
+  joinPlans,
   plan,
+  planInTurn,
   putConstraint,
   type Refused,
   resourcePlaces,
@@ -61,7 +65,8 @@ export function constraintOf(cib: Element, text: string): Element | Refused {
   const verbEnd = tokens.length - rest.length;
   if (verb === "rule") return locationByRule(id, subject.promoted, textAfter(verbEnd));
   if (rest[0] !== "nodes" || rest[1] !== "where") return onNodes(cib, statement);
-  return verb === "only-on" ? syntaxError(tokens) : locationWhere(id, subject.promoted, verb, textAfter(verbEnd + 2));
+  if (verb === "only-on" || verb === "last-resort-on") return syntaxError(tokens);
+  return locationWhere(id, subject.promoted, verb, textAfter(verbEnd + 2));
 }
 
 /** The constraint whose place a new one takes. */
@@ -70,8 +75,28 @@ export function replacedBy(cib: Element, created: Element): Element | undefined 
   return key === undefined ? undefined : constraintsOf(cib).find((constraint) => keyOf(cib, constraint) === key);
 }
 
-export function addConstraint(cib: Element, tokens: readonly string[], ownId?: string): EditResult {
-  const created = constraintOf(cib, tokens.join(" "));
+/**
+ * Adds all constraints that the sentence stands for. `ownId` is for the main one. `kept`: the plan for one that exists,
+ * and is not to be replaced.
+ */
+export function addConstraint(
+  cib: Element,
+  tokens: readonly string[],
+  ownId?: string,
+  kept?: (cib: Element, sentence: string, id: string | undefined) => EditResult | undefined,
+): EditResult {
+  const sentences = expanded(cib, tokens.join(" "));
+  if ("refused" in sentences) return sentences;
+
+  const parts = planInTurn(cib, sentences, (now, sentence) => {
+    const id = sentence === sentences[0] ? ownId : undefined;
+    return kept?.(now, sentence, id) ?? addSingle(now, sentence, id);
+  });
+  return "refused" in parts ? parts : joinPlans(parts, parts.map(({ summary }) => summary).join("\n"));
+}
+
+function addSingle(cib: Element, sentence: string, ownId: string | undefined): EditResult {
+  const created = constraintOf(cib, sentence);
   if ("refused" in created) return created;
   if (ownId !== undefined && !ID.accepts(ownId)) return { refused: `"${ownId}" is not ${ID.wanted}.`, code: "id" };
 
@@ -91,7 +116,7 @@ export function addConstraint(cib: Element, tokens: readonly string[], ownId?: s
   if (refusal !== undefined) return refusal;
 
   const edits = old === undefined || isSame ? [putConstraint(named)] : [deleteConstraint(old), putConstraint(named)];
-  const notes = cloneNotes(cib, tokens, created);
+  const notes = cloneNotes(cib, sentence, created);
   if (old !== undefined) notes.push(`It replaces: ${constraintText(old)}.`);
   const cautions = unknownNodes(cib, created).map((finding) => `Warning: ${finding}`);
   return withCautions(plan(edits, `Added: ${text} (${id}).`, notes), cautions);
@@ -141,9 +166,9 @@ function constrainedId(cib: Element, id: string): string | Refused {
   return enclosingClone(cib, own) ?? own;
 }
 
-function cloneNotes(cib: Element, tokens: readonly string[], { attributes }: Element): string[] {
+function cloneNotes(cib: Element, sentence: string, { attributes }: Element): string[] {
   const named = RESOURCE_ATTRIBUTES.flatMap((name) => attributes[name] ?? []);
-  return [...new Set(tokens.join(" ").split(/\s+/))].flatMap((token) => {
+  return [...new Set(sentence.split(/\s+/))].flatMap((token) => {
     const clone = enclosingClone(cib, token);
     const isReplaced = clone !== undefined && named.includes(clone);
     return isReplaced ? [`${token} is inside ${clone}, so the constraint names ${clone}.`] : [];
@@ -172,19 +197,23 @@ function otherId(cib: Element, subject: Operand, other: Operand): string | Refus
 }
 
 function colocation(cib: Element, { tokens, subject, verb, rest }: Statement): Element | Refused {
-  const [other, [score, ...more]] = parseOperand(rest);
-  if (other.id === "" || other.action !== undefined || more.length > 0 || !/^\d+$/.test(score ?? "0"))
-    return syntaxError(tokens);
+  const isOfReplica = verb === "with" && rest[0] === "unpromoted" && rest.length > 1;
+  const hasInfluence = rest.at(-1) !== "influence=false";
+  const [other, [score, ...more]] = parseOperand(rest.slice(isOfReplica ? 1 : 0, hasInfluence ? undefined : -1));
+  const isOperand = other.id !== "" && other.action === undefined && !(isOfReplica && other.promoted);
+  if (!isOperand || more.length > 0 || !/^\d+$/.test(score ?? "0")) return syntaxError(tokens);
+
   const id = otherId(cib, subject, other);
   if (typeof id !== "string") return id;
   const roleOf = (operand: Operand): string | undefined => (operand.promoted ? "Promoted" : undefined);
   return element("rsc_colocation", {
-    id: `${subject.id}-${verb}-${id}`,
+    id: `${subject.id}-${verb}-${isOfReplica ? "unpromoted-" : ""}${id}`,
     rsc: subject.id,
     "with-rsc": id,
     score: `${verb === "apart-from" ? "-" : ""}${score ?? "INFINITY"}`,
     "rsc-role": roleOf(subject),
-    "with-rsc-role": roleOf(other),
+    "with-rsc-role": isOfReplica ? "Unpromoted" : roleOf(other),
+    influence: hasInfluence ? undefined : "false",
   });
 }
 
@@ -214,6 +243,9 @@ function onNodes(cib: Element, { tokens, subject, verb, rest }: Statement): Elem
   if (verb === "only-on") {
     return subject.promoted ? syntaxError(tokens) : onlyOn(subject.id, names, (id) => id);
   }
+  if (verb === "last-resort-on") {
+    return subject.promoted || others.length > 0 ? syntaxError(tokens) : lastResort(cib, subject.id, node);
+  }
   const isScore = score === undefined || (SCORE.accepts(score) && !score.startsWith("-"));
   if (others.length > 0 || !isScore) return syntaxError(tokens);
   const own =
@@ -222,10 +254,24 @@ function onNodes(cib: Element, { tokens, subject, verb, rest }: Statement): Elem
   return element("rsc_location", { id: `${subject.id}-${verb}-${node}`, rsc: subject.id, role, node, score: own });
 }
 
+function lastResort(cib: Element, resource: string, node: string): Element | Refused {
+  if (propertiesOf(cib, lastWritten(cib)).symmetric) return lastResortOn(resource, node);
+
+  const command = commandLine("constraint", "add", resource, "prefers", node, "0");
+  return {
+    refused: `With symmetric-cluster=false, last-resort-on would allow ${resource} on every other node. Give ${node} the lowest score instead: ${command}`,
+    code: "rule",
+  };
+}
+
 /** The identity of a constraint: a new one replaces an existing one with the same key. */
 function keyOf(cib: Element, constraint: Element): string | undefined {
+  // It contradicts any score for its node.
+  const node = lastResortNode(constraint);
+  if (node !== undefined) return keyOf(cib, element(constraint.name, { ...constraint.attributes, node }));
+
   const { name, attributes, children } = constraint;
-  const { id = "", score, kind, symmetrical, "loss-policy": loss, ...others } = attributes;
+  const { id = "", score, kind, symmetrical, influence, "loss-policy": loss, ...others } = attributes;
   const { "first-action": first, "then-action": next, ...rest } = others;
   // Earlier releases wrote the member of a clone; repeating the command corrects that.
   const about = Object.entries(rest)

@@ -4,6 +4,7 @@
 //   web rule score=-INFINITY CONDITION          as pcs writes it; crmsh writes `-inf:` for the score
 
 import { type Element, element } from "../../kernel/cib/element.ts";
+import { LAST_RESORT_SCORE } from "../constraint-text.ts";
 import { SCORE } from "../validate/values.ts";
 import { type Condition, parseCondition } from "../values/rule-syntax.ts";
 import type { Refused } from "./plan.ts";
@@ -66,6 +67,14 @@ export function locationWhere(resource: string, isPromoted: boolean, verb: strin
   return location(resource, { ...(isPromoted && { role: "Promoted" }), ...weight }, condition);
 }
 
+/** A negative score would ban the node, so all other nodes get a positive one. */
+export function lastResortOn(resource: string, node: string): Element {
+  const id = `${resource}-last-resort-on-${node}`;
+  const isOther = element("expression", { attribute: "#uname", operation: "ne", value: node });
+  const rule = element("rule", { score: LAST_RESORT_SCORE }, [isOther]);
+  return element("rsc_location", { id, rsc: resource }, [withIds(rule, `${id}-rule`)]);
+}
+
 function weightOf(verb: string, tokens: readonly string[]): Effect | undefined {
   const [first = DEFAULT_SCORE, attribute] = tokens;
   if (verb === "never-on") return tokens.length === 0 ? { score: "-INFINITY" } : undefined;
@@ -93,7 +102,7 @@ function subjectOf([first]: readonly Element[]): string {
   return first?.attributes["attribute"]?.replace(/^#/, "").slice(0, 40) ?? "date";
 }
 
-function withIds({ name, attributes, children }: Element, id: string): Element {
+export function withIds({ name, attributes, children }: Element, id: string): Element {
   const inner = children.map((child, at) => withIds(child, `${id}-${at + 1}`));
   return element(name, { id, ...attributes }, inner);
 }

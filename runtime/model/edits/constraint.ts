@@ -5,7 +5,8 @@ import { constraintsOf } from "../cib/sections.ts";
 import { constraintText } from "../constraint-text.ts";
 import { didYouMean } from "../nearest.ts";
 import { constraintOf } from "./constraint-add.ts";
-import { deleteConstraint, type EditResult, plan } from "./plan.ts";
+import { expanded } from "./constraint-replica.ts";
+import { deleteConstraint, type EditResult, joinPlans, plan } from "./plan.ts";
 
 const LABELS: Readonly<Record<string, string>> = {
   rsc_location: "location",
@@ -14,8 +15,21 @@ const LABELS: Readonly<Record<string, string>> = {
   rsc_ticket: "ticket constraint",
 };
 
-/** Deletes a constraint by its id, or by its text in `constraint list`, in which the score is optional. */
+/** Deletes one constraint, or else those that a sentence has added, as far as they still exist. */
 export function removeConstraint(cib: Element, reference: string): EditResult {
+  const single = removeSingle(cib, reference);
+  const sentences = expanded(cib, reference);
+  if (!("refused" in single) || "refused" in sentences) return single;
+
+  const [main = single, ...others] = sentences.map((sentence) => removeSingle(cib, sentence));
+  if ("refused" in main) return single;
+
+  const parts = [main, ...others.flatMap((part) => ("refused" in part ? [] : part))];
+  return joinPlans(parts, parts.map(({ summary }) => summary).join("\n"));
+}
+
+/** By its id, or by its text in `constraint list`, in which the score is optional. */
+function removeSingle(cib: Element, reference: string): EditResult {
   const constraints = constraintsOf(cib);
   const named = (name: string): Element[] => constraints.filter((one) => namesOf(one).includes(name));
   // The text given to `constraint add` may be listed differently: a rule in pcs syntax, a clone's member.

@@ -21,7 +21,7 @@ import {
 export type DefaultsOf = "resources" | "operations";
 
 const SECTIONS: Readonly<Record<DefaultsOf, string>> = { resources: "rsc_defaults", operations: "op_defaults" };
-const KNOWN = { resources: RESOURCE_META, operations: OPERATION_META } as const;
+export const KNOWN = { resources: RESOURCE_META, operations: OPERATION_META } as const;
 
 export function metaTarget({ element, path }: Pick<ResourcePlace, "element" | "path">): OptionTarget {
   const id = element.attributes["id"] ?? "";

@@ -181,10 +181,10 @@ function failedOperationText(same: SameFailure): string {
 }
 
 /** "web prefers node1 because of a move, for 3 days; "systole resource clear web" ends it" */
-export function leftBehindText({ text, command, sinceEpochMs }: LeftBehind, nowEpochMs: number): string {
+export function leftBehindText({ text, command, sinceEpochMs, reason }: LeftBehind, nowEpochMs: number): string {
   const age =
     sinceEpochMs === undefined ? "" : `, for ${formatRoughDuration(Math.round((nowEpochMs - sinceEpochMs) / 1000))}`;
-  return `${text}${age}; "${command}" ends it`;
+  return `${text}${age}${reason === undefined ? "" : ` (${reason})`}; "${command}" ends it`;
 }
 
 const FENCING_TONES = { pending: "warn", done: "plain", failed: "bad" } as const;

@@ -316,6 +316,7 @@ const LeftBehindSchema = Type.Object({
   metaAttribute: Type.Optional(Type.String({ description: "The meta attribute of the resource that sets it." })),
   element: Type.Optional(Type.String({ description: "Id of the element of the CIB that sets it." })),
   sinceEpochMs: Type.Optional(Type.Number({ description: "Absent when the history does not go back so far." })),
+  reason: Type.Optional(Type.String({ description: "The --reason of the command that has set it." })),
 });
 export type LeftBehind = Static<typeof LeftBehindSchema>;
 

@@ -6,6 +6,7 @@ import { versionOf } from "../../kernel/cib/version.ts";
 import type { LogSnapshot, PastChange } from "../../kernel/messages.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiResult } from "../../protocol/control/schema.ts";
+import { operatorReason } from "../../protocol/older-texts.ts";
 
 /** The stored log, and the committed CIB. */
 export interface HistorySource {
@@ -43,20 +44,29 @@ export function documentAt(source: HistorySource, number: number): ApiResult<"ci
 }
 
 /** Cached, because every status request needs it. */
-const changeTimeCache = new WeakMap<readonly PastChange[], Map<string, number | undefined>>();
+const lastChangeCache = new WeakMap<readonly PastChange[], Map<string, PastChange | undefined>>();
 
-/** When each element was last changed. Omits elements that the history does not mention. */
-export function changedAt({ stored }: HistorySource, ids: readonly string[]): Record<string, number> {
-  const times = changeTimeCache.get(stored.history) ?? new Map<string, number | undefined>();
-  changeTimeCache.set(stored.history, times);
+/** When each element was last changed, and the operator's reason. Omits elements that the history does not mention. */
+export function lastChanges({ stored }: HistorySource, ids: readonly string[]) {
+  const changes = lastChangeCache.get(stored.history) ?? new Map<string, PastChange | undefined>();
+  lastChangeCache.set(stored.history, changes);
 
-  const found: Record<string, number> = {};
+  const changedAt: Record<string, number> = {};
+  const reasons: { element: string; reason: string }[] = [];
   for (const id of ids) {
-    if (!times.has(id)) times.set(id, stored.history.findLast((change) => touches(change, id))?.epochMs);
-    const epochMs = times.get(id);
-    if (epochMs !== undefined) found[id] = epochMs;
+    if (!changes.has(id))
+      changes.set(
+        id,
+        stored.history.findLast((change) => touches(change, id)),
+      );
+    const change = changes.get(id);
+    if (change === undefined) continue;
+
+    changedAt[id] = change.epochMs;
+    const reason = operatorReason(change.why);
+    if (reason !== undefined) reasons.push({ element: id, reason });
   }
-  return found;
+  return { changedAt, ...(reasons.length > 0 && { reasons }) };
 }
 
 /** Whether a change created or modified the element with that id. */

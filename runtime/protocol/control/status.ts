@@ -107,6 +107,8 @@ export const statusSchema = closed({
   fencingHistory: Type.Array(fenceRecordSchema),
   /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
   changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
+  /** The `--reason` of those changes. */
+  reasons: Type.Optional(Type.Array(closed({ element: Type.String(), reason: Type.String() }))),
   /** The operator has accepted that acknowledged changes may be lost. */
   acceptsLoss: Type.Boolean(),
   /** Alert recipients that this node cannot reach. */

@@ -29,7 +29,7 @@ import { type Diagnostic, problemText, validateConfiguration } from "../../../ru
 import { eventFilter } from "../../../runtime/node/events/event-history.ts";
 import { EventLog } from "../../../runtime/node/events/event-log.ts";
 import type { PowerView } from "../../../runtime/node/rpc/power-status.ts";
-import { changedAt, documentAt, historyOf } from "../../../runtime/node/store/history.ts";
+import { documentAt, historyOf, lastChanges } from "../../../runtime/node/store/history.ts";
 import { readStreamBounded } from "../../../runtime/os/bounded-read.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { outputTo } from "../../../runtime/os/terminal.ts";
@@ -425,7 +425,7 @@ export class FakeNode {
       nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}`, votes: 1 })),
       standing: { view, coordinator: 1, ...good, votes: 2, expectedVotes: 3, reason },
       cib: this.cib,
-      changedAt: changedAt(
+      ...lastChanges(
         this,
         leftBehind(this.cib, NOON_EPOCH_MS).flatMap(({ element }) => element ?? []),
       ),

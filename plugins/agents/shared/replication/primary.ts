@@ -139,6 +139,11 @@ function problemOf(behind: readonly string[], isDelayed: boolean, isBlocked: boo
   return behind.length > 0 ? `Replication to ${behind.join(", ")} is broken or behind.` : undefined;
 }
 
+/** With `synchronous=preferred`, a replica may still be recent enough for a failover while commits do not wait for it. */
+function asynchronousDetail(mayWait: Supervision["mayWait"]): string {
+  return mayWait(true) && !mayWait(false) ? "asynchronous until a replica confirms commits" : "asynchronous";
+}
+
 export interface Supervision {
   /** Whether commits keep waiting, given whether a replica still receives. */
   readonly mayWait: (hasReceiver: boolean) => boolean;
@@ -220,7 +225,7 @@ export async function supervise(
   if (behind.length > 0 || isDelayed || record === undefined) await ctx.schedule.recheck(RECHECK_MS);
 
   const degraded = problemOf(behind, isDelayed, isBlocked);
-  const detail = last.acks > 0 ? "synchronous" : "asynchronous";
+  const detail = last.acks > 0 ? "synchronous" : asynchronousDetail(mayWait);
   const figures = { replicasInSync: record?.inSync.length ?? 0 };
   const problem = degraded === undefined ? {} : { degraded, ...(isBlocked ? { unavailable: degraded } : {}) };
   const failover = record && failoverOf(record, peers, measurement, mayWait(false));

@@ -43,19 +43,23 @@ export const defaultsCommand = commandGroup("defaults", "manage the defaults of 
     .runs(handlers, "listDefaults"),
   readVerb("get", "show the defaults that are set", ["systole defaults get"])
     .configure(withOperations)
+    .option("--conditional", "only those that were set with --when; --json has them only with this option")
     .argument("[name]", ONE)
     .runs(handlers, "getDefaults"),
   waitVerb("set", "set a default", [
     "systole defaults set resource-stickiness 100",
     "systole defaults set timeout 60s --operations",
+    'systole defaults set resource-stickiness 20000 --when "date-spec hours=9-16 weekdays=1-5"',
   ])
     .configure(withOperations)
+    .option("--when <condition>", "only at these times, written as in a location rule")
     .argument("<name>", "its name")
     .argument("<value>", "the new value")
     .option("--force", ANY_NAME)
     .runs(handlers, "setDefault"),
   waitVerb("delete", "delete a default", ["systole defaults delete resource-stickiness"])
     .configure(withOperations)
+    .option("--when <condition>", "the one that was set with this condition")
     .argument("<name>", "its name")
     .runs(handlers, "setDefault", undefined),
 ]);

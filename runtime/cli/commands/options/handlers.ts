@@ -6,7 +6,7 @@ import { type CliIo, renderOptions } from "../../io.ts";
 import { printOne, printPairs } from "../../render/pairs.ts";
 import { line, span, wrap } from "../../render/text.ts";
 import { runChange } from "../../run-change.ts";
-import { type ChangeOptions, type SessionOptions, withClient } from "../../session.ts";
+import { type ChangeOptions, printResult, type SessionOptions, withClient } from "../../session.ts";
 
 export interface OptionFlags extends ChangeOptions {
   readonly force?: true;
@@ -14,6 +14,8 @@ export interface OptionFlags extends ChangeOptions {
 
 export interface DefaultFlags extends OptionFlags {
   readonly operations?: true;
+  readonly when?: string;
+  readonly conditional?: true;
 }
 
 const ofWhat = ({ operations }: DefaultFlags): DefaultsOf => (operations ? "operations" : "resources");
@@ -27,13 +29,27 @@ export async function getProperties(io: CliIo, options: SessionOptions, name: st
 }
 
 export async function getDefaults(io: CliIo, options: DefaultFlags, name: string | undefined): Promise<void> {
-  const pairs = await withClient(io, options, (session) => library.getDefaults(session, ofWhat(options)));
-  if (name !== undefined) printOne(io, options, pairs, name, `The default "${name}"`);
-  else printPairs(io, options, pairs, "No default is set.");
+  const [pairs, all] = await withClient(io, options, (session) =>
+    Promise.all([
+      library.getDefaults(session, ofWhat(options)),
+      library.getConditionalDefaults(session, ofWhat(options)),
+    ]),
+  );
+  const conditional = all.filter((found) => found.name === (name ?? found.name));
+  const lines = conditional.map((found) => `  ${found.name}  ${found.value}  when ${found.when}`).join("\n");
+  if (options.conditional) return printResult(io, options, conditional, lines || "No default has a condition.");
+  if (name !== undefined) return printOne(io, options, pairs, name, `The default "${name}"`);
+
+  printPairs(io, options, pairs, lines === "" ? "No default is set." : "No default is set for all times.");
+  if (lines !== "" && !options.json) io.out(`${lines}\n`);
 }
 
 export async function setDefault(io: CliIo, options: DefaultFlags, name: string, value?: string): Promise<void> {
-  await runChange(io, options, (session) => library.setDefault(session, ofWhat(options), name, value, options));
+  await runChange(io, options, (session) =>
+    options.when === undefined
+      ? library.setDefault(session, ofWhat(options), name, value, options)
+      : library.setConditionalDefault(session, ofWhat(options), options.when, name, value, options),
+  );
 }
 
 export function listDefaults(io: CliIo, options: DefaultFlags, name: string | undefined): Promise<void> {

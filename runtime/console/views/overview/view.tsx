@@ -112,6 +112,7 @@ function LeftBehindCard({ status: { leftBehind, epochMs } }: { status: ClusterSt
               <p>
                 <strong>{item.text}</strong>
                 {item.sinceEpochMs !== undefined && <span class="muted"> for {age(epochMs - item.sinceEpochMs)}</span>}
+                {item.reason !== undefined && <span class="muted"> ({item.reason})</span>}
               </p>
               <Command text={item.command} />
             </div>

@@ -187,6 +187,21 @@ function losersOf({ instances }: Cluster, plain: Assignments, trial: Assignments
   return losers;
 }
 
+/** The services that have asked for a replica and for no say in its placement, and all that must run with them. */
+function replicaFollowers({ colocations }: Cluster): ReadonlySet<Service> {
+  const followers = new Set(
+    colocations
+      .filter(({ primaryRole, influence, score }) => primaryRole === "Unpromoted" && !influence && score > 0)
+      .map(({ dependent }) => dependent.service),
+  );
+
+  // The iteration reaches the services that it adds.
+  for (const service of followers)
+    for (const { primary, dependent, score } of colocations)
+      if (primary.service === service && score >= INFINITY) followers.add(dependent.service);
+  return followers;
+}
+
 /** The services of the healthy instances that only `trial` takes from, or brings to, a node that cannot be fenced. */
 function displacedBy({ instances }: Cluster, plain: Assignments, trial: Assignments, aversions: readonly Aversion[]) {
   const marked = new Set<Node | undefined>(
@@ -201,7 +216,10 @@ function displacedBy({ instances }: Cluster, plain: Assignments, trial: Assignme
 }
 
 /** These services, and all that colocations connect them with. */
-function withColocated({ colocations }: Cluster, services: ReadonlySet<Service>): ReadonlySet<Service> {
+function withColocated(
+  { colocations }: Pick<Cluster, "colocations">,
+  services: ReadonlySet<Service>,
+): ReadonlySet<Service> {
   const pairs = colocations.flatMap(({ dependent, primary }) => [
     { from: dependent.service, to: primary.service },
     { from: primary.service, to: dependent.service },
@@ -242,6 +260,14 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: rea
 
     const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
     const losers = losersOf(cluster, plain.assignments, result.assignments);
+
+    // What runs on a replica must not keep the primary on a bad node, so only its own aversions give way to it.
+    const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));
+    const followers = replicaFollowers(cluster);
+    const colocations = cluster.colocations.filter(({ primary }) => followers.has(primary.service));
+    const ofFollowers = among(withColocated({ colocations }, new Set([...losers].filter((one) => followers.has(one)))));
+    if (ofFollowers.length === 0) for (const service of followers) losers.delete(service);
+
     for (const service of displacedBy(cluster, plain.assignments, result.assignments, aversions)) losers.add(service);
     const demoted = demotedBy(cluster, plain.assignments, result.assignments);
     for (const primary of demoted)
@@ -252,8 +278,9 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: rea
     if (losers.size === 0) return { board: result, cutOff };
 
     // The nearest suspects first. Through capacities, any move can displace any resource.
-    const among = (services: ReadonlySet<Service>) => banning.filter(({ instance }) => services.has(instance.service));
-    const suspects = [among(losers), among(withColocated(cluster, losers))].find(({ length }) => length > 0);
+    const suspects = [ofFollowers, among(losers), among(withColocated(cluster, losers))].find(
+      ({ length }) => length > 0,
+    );
     const yielding = new Set((suspects ?? banning).map(({ instance }) => instance.primitive));
     for (const primitive of yielding) steps.set(primitive, (steps.get(primitive) ?? 0) + 1);
   }

@@ -40,7 +40,7 @@ function withConstraint(cib: Element, sentence: string): Element {
 }
 
 describe("constraints in sentence syntax", () => {
-  for (const [form] of FORMS.filter(([one]) => !one.includes(" rule "))) {
+  for (const [form] of FORMS.filter(([one]) => !/ (rule|unpromoted) /.test(one))) {
     test(`"${form}" is listed as it was said`, () => {
       assert.deepEqual(constraints(withConstraint(CIB, form)).map(constraintText), [form]);
     });
