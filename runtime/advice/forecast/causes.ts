@@ -5,6 +5,7 @@ import { runTransition } from "../../formats/simulate/run-transition.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { isConnected } from "../../model/cib/remote-nodes.ts";
 import type { Steps } from "../../model/steps.ts";
+import { INFINITY, parseScore } from "../../model/values/score.ts";
 import { type Cluster, schedule } from "../../services/scheduler/mod.ts";
 import { readCluster } from "../../services/scheduler/read.ts";
 import { isStalledBy, type Replicated } from "./candidates.ts";
@@ -53,6 +54,24 @@ export class Causes {
     }
     return new Map(outages.map(({ service: { id } }) => [id, causes.get(id) ?? "defect"]));
   }
+}
+
+/** The ids of the services that run only on a replica, and for which the changes leave none with a promotion score. */
+export function withoutReplica({ colocations, nodes }: Cluster, changes: readonly ServiceChange[]): string[] {
+  const isFit = (id: string, name: string): boolean => {
+    const score = nodes.find((node) => node.name === name)?.attributes.get(`master-${id}`);
+    return (parseScore(score ?? "-1") ?? 0) >= 0;
+  };
+
+  // One of the remaining copies is the primary.
+  const exhausted = changes
+    .filter(({ service, running }) => running.filter((node) => isFit(service.id, node)).length < 2)
+    .map(({ service }) => service.id);
+
+  return colocations
+    .filter(({ primaryRole, score }) => primaryRole === "Unpromoted" && score >= INFINITY)
+    .filter(({ primary }) => primary.rows.flat().some(({ primitive }) => exhausted.includes(primitive.id)))
+    .flatMap(({ dependent }) => dependent.rows.flat().map(({ primitive }) => primitive.id));
 }
 
 export function isAwayAsPlanned({ nodes, definitions }: Cluster, name: string): boolean {

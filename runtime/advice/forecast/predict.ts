@@ -29,7 +29,7 @@ import {
   scoreEdits,
   vetoDoubts,
 } from "./candidates.ts";
-import { Causes } from "./causes.ts";
+import { Causes, withoutReplica } from "./causes.ts";
 import { isFence, type ServiceChange, serviceChanges } from "./changes.ts";
 import { Durations } from "./durations.ts";
 import { canAct, playFailover, type Situation, scheduleOptions } from "./failover.ts";
@@ -205,6 +205,9 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
   const causes = yield* baseline.causes.ofOutages(node, canRecover ? changes.filter(isOutage) : []);
+  // Whatever has taken the other replicas is reported on its own.
+  for (const id of withoutReplica(baseline.cluster, changes)) if (causes.has(id)) causes.set(id, "configuration");
+
   const effects = changes.map((change) => {
     const effect = effectOf(change, node.name, isOutage(change) ? reasonsOf(change) : []);
     const isByDesign = causes.get(effect.resource) === "configuration" && lacksPlace(effect);

@@ -7,7 +7,7 @@ import { parseScore } from "../values/score.ts";
 import { withIds } from "./constraint-rule.ts";
 import { type DefaultsOf, defaultsTarget, KNOWN } from "./meta.ts";
 import { refusedOption } from "./options.ts";
-import { type EditResult, freshId, plan, type Refused, stepTo } from "./plan.ts";
+import { type EditResult, freshId, plan, type Refused, stepTo, withCautions } from "./plan.ts";
 
 export interface ConditionalDefault {
   readonly name: string;
@@ -55,11 +55,11 @@ export function conditionalDefaultEdits(
   if (found?.value === value) return plan([], `The default ${name} is already "${value}" when ${text}.`);
 
   const { owner, path } = defaultsTarget(cib, of);
-  const summary = `The default ${name} is now "${value}" when ${text}.`;
-  const notes = [`It applies to ${of} that do not override it. Times are in the nodes' time zone.`];
+  const summary = `The conditional default ${name} is now "${value}".`;
+  const effect = `When ${text}, in the nodes' time zone, ${of} that do not override it have ${name}=${value}.`;
   if (found !== undefined) {
     const pairPath = [...path, stepTo(found.set), stepTo(found.pair)];
-    return plan([{ edit: "set", path: pairPath, attributes: { value } }], summary, notes);
+    return withCautions(plan([{ edit: "set", path: pairPath, attributes: { value } }], summary), [effect]);
   }
 
   // The set with the highest score wins.
@@ -68,7 +68,7 @@ export function conditionalDefaultEdits(
   const id = freshId(cib, `${owner?.name ?? of}-${name}-when`);
   const content = [withIds(rule, `${id}-rule`), element("nvpair", { id: `${id}-value`, name, value })];
   const set = element("meta_attributes", { id, score }, content);
-  return plan([{ edit: "put", parent: path, element: set }], summary, notes);
+  return withCautions(plan([{ edit: "put", parent: path, element: set }], summary), [effect]);
 }
 
 function deletion(cib: Element, of: DefaultsOf, found: Found | undefined, label: string): EditResult {

@@ -36,8 +36,9 @@ export async function getDefaults(io: CliIo, options: DefaultFlags, name: string
     ]),
   );
   const conditional = all.filter((found) => found.name === (name ?? found.name));
-  const lines = conditional.map((found) => `  ${found.name}  ${found.value}  when ${found.when}`).join("\n");
-  if (options.conditional) return printResult(io, options, conditional, lines || "No default has a condition.");
+  const lines = conditional.map((found) => `${found.name}  ${found.value}  when ${found.when}`).join("\n");
+  if (options.conditional)
+    return printResult(io, options, { defaults: conditional }, lines || "No default has a condition.");
   if (name !== undefined) return printOne(io, options, pairs, name, `The default "${name}"`);
 
   printPairs(io, options, pairs, lines === "" ? "No default is set." : "No default is set for all times.");

@@ -5,7 +5,9 @@ import { test } from "node:test";
 import { predict } from "../../../../runtime/advice/forecast/predict.ts";
 import { newlyUnusableNodes } from "../../../../runtime/client/change/unusable-nodes.ts";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";
-import type { Element } from "../../../../runtime/kernel/cib/element.ts";
+import { childNamed, type Element } from "../../../../runtime/kernel/cib/element.ts";
+import { configurationOf } from "../../../../runtime/model/as-code/build.ts";
+import { describeConfiguration } from "../../../../runtime/model/as-code/describe.ts";
 import { constraintsOf } from "../../../../runtime/model/cib/sections.ts";
 import { constraintText } from "../../../../runtime/model/constraint-text.ts";
 import { onlineEdits, standbyEdits } from "../../../../runtime/model/edits/cluster.ts";
@@ -102,6 +104,30 @@ test("a job without another replica does not count against the cluster", OPTIONS
     const { verdict, pinned } = runToCompletion(predict(observedSnapshot(database(count))));
     assert.deepEqual([verdict, pinned], ["survives", expected]);
   }
+});
+
+test("nor does it when the other replica is in standby, or unfit", OPTIONS, () => {
+  const impairments = [
+    (cluster: Cluster) => setStandby(cluster, "n3", true),
+    (cluster: Cluster) => setScores(cluster, "1000", "100", "-INFINITY"),
+  ];
+  for (const impair of impairments) {
+    const cluster = database(3);
+    impair(cluster);
+    assert.equal(runToCompletion(predict(observedSnapshot(cluster))).verdict, "survives");
+  }
+});
+
+test("a file takes the sentences, and an export gives the constraints that they stand for", OPTIONS, () => {
+  const cluster = database(2);
+  const cib = cibOf(cluster);
+  const agents = () => ({ timeouts: {} });
+  const document = describeConfiguration(cib, agents);
+  assert.deepEqual(document.constraints, listed(cluster));
+
+  const constraints = ["job with unpromoted db", "read with unpromoted db or promoted"];
+  const { configuration } = configurationOf({ ...document, constraints }, cib, agents);
+  assert.deepEqual(childNamed(configuration, "constraints")?.children, constraintsOf(cib));
 });
 
 test("a sentence removes the constraints that it has added, and adds them only once", OPTIONS, () => {
