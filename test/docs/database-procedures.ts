@@ -25,6 +25,10 @@ export const PROCEDURES = {
     [PAGES.replication, "kept copy"],
     [PAGES.replication, "kept copy removal"],
   ],
+  "postgresql-replica-recipes": [
+    [PAGES.replication, "read-only address"],
+    [PAGES.replication, "nightly backup"],
+  ],
   "database-operations": [
     [PAGES.postgresql, "recipe"],
     [PAGES.operations, "password change"],

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PROCEDURES } from "../docs/database-procedures.ts";
 import { eventually } from "../eventually.ts";
 import { assertHealthy, followProcedure, followRecipe, recipeCluster } from "../lab/recipes.ts";
 import { requires } from "../lab/requires.ts";
@@ -32,9 +33,9 @@ test("a read-only address and a nightly backup follow the replicas", { skip }, a
   await followRecipe(cluster, "docs/agents/postgresql.md");
   await assertHealthy((script) => cluster.attempt(one, script));
   await sql("192.0.2.10", "CREATE TABLE patients AS SELECT 1 AS id");
-  for (const name of ["read-only address", "nightly backup"]) {
+  for (const [page, name] of PROCEDURES["postgresql-replica-recipes"]) {
     const output = await followProcedure(cluster, {
-      page: "docs/replication.md",
+      page,
       name,
       adapt: (text) => `exec 2>&1\n${text}`,
     });
