@@ -31,6 +31,7 @@ import { type Reading, read, readIfReady } from "./postgresql/reading.ts";
 import { forgetResumption, RESTING, rest } from "./postgresql/resting.ts";
 import { exitError, hasWrittenControl } from "./postgresql/server.ts";
 import { HUNG, Unavailable } from "./postgresql/session.ts";
+import { waitsFor } from "./postgresql/settings.ts";
 import { stopWithoutCheckpoint } from "./postgresql/shutdown.ts";
 import { withDefaults } from "./postgresql/site/defaults.ts";
 import { paths } from "./postgresql/site/paths.ts";
@@ -287,7 +288,9 @@ async function copyAgain(ctx: Ctx): Promise<string> {
     );
 
   const record = await readRecord(ctx.record);
-  const isAwaited = record !== undefined && record.inSync.filter((node) => node !== ctx.node).length < record.acks;
+  // The record shows only with a delay that commits have begun to wait.
+  const needed = Math.max(record?.acks ?? 0, Number(waitsFor(ctx, true)));
+  const isAwaited = (record?.inSync ?? []).filter((node) => node !== ctx.node).length < needed;
   const duration = ctx.params.synchronous === "preferred" ? "for some seconds" : "until it is back";
   const warning = isAwaited ? ` Commits wait ${duration}, because too few synchronous standbys are left.` : "";
 
