@@ -15,18 +15,26 @@ import { historiesOf } from "../../model/history/entries.ts";
 import type { Lifetime } from "../../model/records/lifetimes.ts";
 import { type Presence, presenceOf } from "../../model/records/preflight/targets.ts";
 import { primitivesById } from "../../model/records/preflight.ts";
+import type { NodeConfig } from "../../node/config/config.ts";
+import type { NodeHost } from "../../node/node-host.ts";
 import { findRemoteRoute } from "../../node/rpc/remote-nodes.ts";
 import { concurrencyLimit } from "../../os/concurrency.ts";
 import { orThrow } from "../../os/errors.ts";
 import { momentNow } from "../../os/time-zone.ts";
 import { forwardAgentRequest } from "../agent-requests.ts";
-import type { LifetimeDeps } from "./lifetimes.ts";
+import type { JobRunner } from "./job-runner.ts";
 
 /** Three times the default timeout of a monitor. */
 const PROBE_TIMEOUT_MS = 60_000;
 const CONCURRENT_PROBES = 8;
 /** Further findings are only counted. */
 const MAX_NAMED = 3;
+
+export interface LifetimeDeps {
+  readonly host: NodeHost;
+  readonly config: NodeConfig;
+  readonly jobs: JobRunner;
+}
 
 type Verdict = { readonly edits: readonly CibEdit[] } | { readonly objection: string };
 

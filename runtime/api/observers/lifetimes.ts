@@ -8,22 +8,14 @@ import type { CibEdit } from "../../kernel/messages.ts";
 import { given } from "../../kernel/objects.ts";
 import { describeSetting, type Lifetime, lifetimesIn, objectionEdit } from "../../model/records/lifetimes.ts";
 import { patchRecordOf } from "../../model/records/patch-turn.ts";
-import type { NodeConfig } from "../../node/config/config.ts";
-import type { NodeHost } from "../../node/node-host.ts";
 import type { ObserverScope } from "../../node/observers.ts";
 import { epochMs } from "../../os/clock.ts";
-import type { JobRunner } from "./job-runner.ts";
+import type { LifetimeDeps } from "./lifetime-end.ts";
 
 /** Between two attempts, as while a transition runs. */
 const RETRY_MS = 1_000;
 /** The wall clock may be stepped, so no timer is set further ahead. */
 const MAX_SLEEP_MS = 10_000;
-
-export interface LifetimeDeps {
-  readonly host: NodeHost;
-  readonly config: NodeConfig;
-  readonly jobs: JobRunner;
-}
 
 export function observeLifetimes(scope: ObserverScope, deps: LifetimeDeps): void {
   const { host, config } = deps;
