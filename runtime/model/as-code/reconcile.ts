@@ -12,7 +12,7 @@ import { adviceOf } from "../edits/advised-timeouts.ts";
 import { idMaker, resourcePlaces } from "../edits/plan.ts";
 import { parseIntervalMs } from "../values/duration.ts";
 import { type Applicable, applicable, isMove, isPlain, isWritable, OPTION_SETS, stateOf } from "./state.ts";
-import { isKeptUnmentioned, isRemoval } from "./unmentioned.ts";
+import { isKeptUnmentioned } from "./unmentioned.ts";
 
 /** Prefix of generated ids. A valid user id cannot start with it. */
 const GENERATED = "\u0001";
@@ -156,9 +156,7 @@ class Reconciler {
     const names = [...above, wanted.name];
     const pairs = this.#pairs(wanted.children, before);
     const found = new Set(pairs.map((pair) => pair.running));
-    const reconciled = pairs
-      .filter((pair) => !isRemoval(pair.wanted, names))
-      .map((pair) => [this.reconcile(pair, names, hasNewAgent), pair.running] as const);
+    const reconciled = pairs.map((pair) => [this.reconcile(pair, names, hasNewAgent), pair.running] as const);
     const left = before.filter((child) => !found.has(child) && !isComment(child));
     const kept = new Map(
       left.flatMap((child) => {

@@ -1,5 +1,5 @@
 // The meta attributes that are set without a configuration file, by the cluster or by everyday commands. A file that
-// does not mention one leaves it alone. It overrides one with a value, and removes it with an empty one.
+// does not mention one leaves it alone.
 
 import type { Element } from "../../kernel/cib/element.ts";
 
@@ -34,9 +34,4 @@ export function isKeptUnmentioned(pair: Element, above: readonly string[], hasNe
   const setting = settingOf(pair, above);
   if (setting === undefined || (setting.isOfAgent && hasNewAgent)) return false;
   return setting.value === undefined || setting.value === pair.attributes["value"];
-}
-
-/** For a pair of the file. */
-export function isRemoval(pair: Element, above: readonly string[]): boolean {
-  return pair.attributes["value"] === "" && settingOf(pair, above) !== undefined;
 }

@@ -38,6 +38,7 @@ const COMMANDS: Readonly<Record<string, Row>> = {
   "resource cleanup --node": "resource cleanup web --node r1",
   "resource release --node": "resource release web --node r1",
   "resource action --node": "resource action db reinit --node r1 --yes",
+  "resource reload --node": "resource reload web --node r1",
   "resource reinit --node": "resource reinit db --node r1 --yes",
   "standby node": "standby r1 --plan",
   "online node": "online r1 --plan",
@@ -93,6 +94,8 @@ const EXEMPT = [
   ...["cluster init", "cluster join", "migrate", "migrate check", "import"].map((command) => `${command} --node`),
   ...["migrate", "migrate check", "import"].map((command) => `${command} --address`),
   ...["migrate --without", "migrate back --without", "import --peer"],
+  // The daemon of a remote node takes its level from its file.
+  ...["get", "set", "reset"].map((verb) => `log-level ${verb} --node`),
   // A number.
   "cluster wait --nodes",
   // A simulated node, or Node.js.

@@ -43,7 +43,7 @@ for (const [name, cib, file, expected] of [
     ["priority=1", "priority=2", PROVIDES, STICKY],
   ],
   ["sets the stickiness", running(), { defaults: '{ "resource-stickiness": 0 }' }, [PROVIDES, "resource-stickiness=0"]],
-  ["removes by an empty value", running(), { meta: '{ provides: "" }', defaults: '{ "resource-stickiness": "" }' }, []],
+  ["clears provides", running(), { meta: '{ provides: "" }' }, ["provides=", STICKY]],
   ["removes an operator's stickiness", running("100"), {}, [PROVIDES]],
   ["removes provides with its agent", running(), { agent: "fence_ipmilan" }, [STICKY]],
 ] as const) {
