@@ -215,11 +215,15 @@ export default defineResourceAgent({
     await untilReady(ctx);
   },
   async reload(ctx, cause) {
-    // The reloadable parameters concern only the checks.
-    if (cause?.isRequested !== true) return;
+    if (cause?.isRequested === true) {
+      await unitOf(ctx).reload(ctx);
+      return await untilReady(ctx);
+    }
 
-    await unitOf(ctx).reload(ctx);
-    await untilReady(ctx);
+    // The reloadable parameters concern only the checks. A typo in them must not cost a healthy service.
+    const state = await monitor(ctx);
+    if (typeof state === "object" && "failed" in state)
+      throw new AgentError("generic", `With the new parameters, its monitor fails: ${state.failed}`);
   },
   async stop(ctx) {
     unconfirmedStops.set(ctx.params.unit, await unitOf(ctx).stop(ctx));

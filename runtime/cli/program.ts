@@ -168,7 +168,9 @@ function prepare(command: Command, io: CliIo): Command {
 
 /** Runs one command line, without node and the program name, and returns the exit code. */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  const words = withoutAlias(argv);
+  // The parser's own help command looks at one word only.
+  const isNestedHelp = argv[0] === "help" && argv.length > 2;
+  const words = withoutAlias(isNestedHelp ? [...argv.slice(1), "--help"] : argv);
   const program = prepare(await programFor(io, words[0]), io);
   // What follows "--" belongs to another program.
   const json = argv.find((word) => word === "--json" || word === "--") === "--json";

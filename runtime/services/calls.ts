@@ -60,6 +60,9 @@ export const STRAY_STOP = "systole_stray";
 /** Marks the reload that an operator has requested: the service rereads its files, and no parameter changes. */
 export const REQUESTED_RELOAD = "systole_requested_reload";
 
+/** Marks a monitor that only answers a question. The agent's scores, attributes, state and report are dropped. */
+export const UNRECORDED_MONITOR = "systole_unrecorded";
+
 /** Marks a call whose sender understands a monitor that cannot tell. A member of 0.3.0 does not. */
 export const TAKES_UNKNOWN = "systole_takes_unknown";
 

@@ -86,6 +86,19 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     assert.deepEqual([await site.get(8080), await site.failures()], ["1.0", []]);
   },
 
+  async "a wrong health URL restarts nothing, for a unit and for a check"({ sh, everywhere, get, failures }) {
+    const pids = () => everywhere("systemctl show --property=MainPID shop");
+    const before = await pids();
+    await sh("systole resource create check http-check --param url=http://127.0.0.1:8080/ --group shop --monitor 1s");
+
+    for (const update of ["shop-app --param health", "check --param url"]) {
+      await assert.rejects(sh(`systole resource update ${update}=http://127.0.0.1:9119/ --yes --wait`));
+      await sh(`systole resource update ${update}=http://127.0.0.1:8080/ --yes --wait`);
+    }
+    assert.deepEqual([await pids(), await get(8080), await failures()], [before, "1.0", []]);
+    await sh("systole resource delete check");
+  },
+
   async "a new port causes no failure and no move"({ cluster, follow, get, failures }) {
     const home = await cluster.runs(cluster.node("n1"), "shop-app");
     await follow("port");

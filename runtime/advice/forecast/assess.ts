@@ -127,7 +127,7 @@ function maintenanceFaults({ report }: Snapshot): Fault[] {
     if (objection === undefined) return [];
 
     const remedy = 'After a change by hand, "systole resource cleanup" records the present state.';
-    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on: ${objection} ${remedy}`;
+    const text = `The maintenance of ${node ?? "the cluster"} was to end at ${until}, but stays on. At that time, ${objection} ${remedy}`;
     const command = commandLine("maintenance", "off", ...(node === undefined ? [] : ["--node", node]), "--plan");
     return { code: "maintenance-overdue", text, command, ...given({ node }) };
   });

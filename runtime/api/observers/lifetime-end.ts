@@ -61,7 +61,7 @@ export async function checkEnd(
   if (differences.length > 0) return { objection: `${listed(differences)}.` };
 
   const actions = await jobs.run({ name: "consequences", params: [edits] }, host.cib, signal);
-  return actions.length === 0 ? { edits } : { objection: `its end would cause ${listed(actions)}.` };
+  return actions.length === 0 ? { edits } : { objection: `its end would have caused ${listed(actions)}.` };
 }
 
 /** The services on the node and its guests, or on all online nodes. What has failed or is deleted shows in the plan. */
@@ -105,8 +105,10 @@ async function probe({ id, node, recorded }: Instance, { host, config }: Lifetim
   const answer = await forwardAgentRequest(route, node, question);
 
   if (answer.outcome === "done")
-    return answer.text === recorded ? undefined : `${id} is ${answer.text} on ${node}, where it was ${recorded}`;
-  return answer.code === "agent-refused" ? `the probe of ${id} on ${node} fails` : `${id} on ${node} cannot be probed`;
+    return answer.text === recorded ? undefined : `${id} was ${answer.text} on ${node} instead of ${recorded}`;
+  return answer.code === "agent-refused"
+    ? `the probe of ${id} on ${node} failed`
+    : `${id} on ${node} could not be probed`;
 }
 
 function listed(items: readonly string[]): string {

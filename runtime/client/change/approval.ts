@@ -2,20 +2,20 @@
 // accepted.
 
 import { distinct } from "../../advice/problem.ts";
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { given } from "../../kernel/objects.ts";
 import { baseId } from "../../model/cib/resources.ts";
-import { type EditResult, resourcePlaces } from "../../model/edits/plan.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { resourcePlaces } from "../../model/edits/plan.ts";
+import { refused } from "../../os/errors.ts";
 import type { PlannedAction } from "../../services/scheduler/mod.ts";
 import { isUndisturbed } from "../cib/history.ts";
 import type { Connection } from "../connection.ts";
 import type { VersionedCib } from "../session.ts";
 import type { Goal } from "../wait/goal.ts";
 import { riskProblem } from "./dangers.ts";
-import { planChange, settledCib } from "./plan.ts";
+import { planChange } from "./plan.ts";
 import { risksOf } from "./risks.ts";
+import { type Edit, planAfterStep } from "./step-preview.ts";
 import type { Approval, Base, Draft, Preview, ReviewedPreview, Risk } from "./types.ts";
 
 export interface Harm {
@@ -36,14 +36,11 @@ export function reviewOf(preview: Preview, goal: Goal | undefined): ReviewedPrev
 export async function reviewAfterStep(
   first: ReviewedPreview,
   alone: ReviewedPreview,
-  edit: (cib: Element) => EditResult | Promise<EditResult>,
+  edit: Edit,
 ): Promise<ReviewedPreview> {
   if (first.edits.length === 0) return { ...alone, ...combined(first, alone) };
-  const between = settledCib(first.after);
-  const edited = applyEdits(between, orThrow(await edit(between)).edits);
-  if (!edited.ok) throw refused(edited.code, edited.reason);
-  const { actions } = planChange(between, edited.cib);
-  const risks = risksOf({ before: alone.before, after: edited.cib });
+  const { after, actions } = await planAfterStep(first, edit);
+  const risks = risksOf({ before: alone.before, after });
   // What the step stops or demotes may come back with the change.
   const lasting = first.risks.filter(({ code }) => code !== "not-running" && code !== "not-promoted");
   return { ...alone, ...combined({ ...first, risks: lasting }, { ...alone, actions, risks }) };

@@ -53,11 +53,11 @@ export interface ChangeSpec {
   readonly check?: Check | undefined;
   /** What `settled` requires besides the completion of the planned actions. Gets the CIB before the change. */
   readonly goal?: (cib: Element) => Goal | undefined;
-  /** A step that `apply` runs first, and `preview` leaves out. It applies its own change with `applyStep`. */
+  /** A step that `apply` runs first. It applies its own change with `applyStep`. */
   readonly prepare?: (options: ApplyOptions, applyStep: (step: Change) => Promise<Applied>) => Promise<void>;
   /** The targets repeat their preflight checks before a preview, and before a warning. */
   readonly rechecksTargets?: boolean;
-  /** The change that `prepare` applies, so that `review` can show what it interrupts. */
+  /** The change that `prepare` applies, so that `preview` and `review` can show what it interrupts. */
   readonly step?: Change;
   /** Ties the change to this CIB: after another operator's change it fails with `stale` instead of being recomputed. */
   readonly base?: VersionedCib;
@@ -157,6 +157,15 @@ export class Change {
 
   /** What would change, and what the cluster would do then. Changes nothing. */
   async preview(options: PreviewOptions = {}): Promise<Preview> {
+    const { step, edit } = this.#spec;
+    const alone = await this.#previewAlone(options);
+    if (step === undefined) return alone;
+
+    const { previewAfterStep } = await import("./step-preview.ts");
+    return await previewAfterStep(await step.preview(options), alone, edit);
+  }
+
+  async #previewAlone(options: PreviewOptions): Promise<Preview> {
     if (this.#spec.rechecksTargets) await recheckTargets(this.#session);
     const draft = await this.draft();
     const { before, after } = draft;
@@ -191,7 +200,7 @@ export class Change {
   /** The preview with the risks of the change, and the approval that ties `applyApproved` to it. Changes nothing. */
   async review(options: PreviewOptions = {}): Promise<ReviewedPreview> {
     const { step, goal, edit } = this.#spec;
-    const preview = await this.preview(options);
+    const preview = await this.#previewAlone(options);
     const first = await step?.review(options);
     const { reviewAfterStep, reviewOf } = await import("./approval.ts");
     const alone = reviewOf(preview, goal?.(preview.before));

@@ -17,6 +17,7 @@ import { problemText, validateCib } from "../../model/validate.ts";
 import { invalidData } from "../../os/errors.ts";
 import { md5Hex } from "../../os/md5.ts";
 import { momentNow } from "../../os/time-zone.ts";
+import { clearingEdits, correctedFailures } from "../../services/controller/planning/corrections.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { clearFailureEdits, forgetFailureEdits } from "../../services/controller/status/results.ts";
 import { isProbe } from "../../services/controller/transition/operations.ts";
@@ -43,7 +44,10 @@ export function settledCib(cib: Element): Element {
 /** The plan for `after`, as the next version of `before`. */
 export function scheduleChanged(before: Element, after: Element): Schedule {
   const version = versionOf(before);
-  return scheduleNow(withVersion(withoutEnded(after), { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
+  const cleared = correctedFailures(before, after, momentNow()).flatMap((failure) => clearingEdits(after, failure));
+  const corrected = applyEdits(after, cleared);
+  const next = withoutEnded(corrected.ok ? corrected.cib : after);
+  return scheduleNow(withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 }));
 }
 
 /** `next`, the plan for `after`, with the later steps of the rollouts that the change causes. */

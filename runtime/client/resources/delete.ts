@@ -1,9 +1,10 @@
 // Deletes resources, after stopping them.
 
+import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { commandLine } from "../../model/command-line.ts";
-import type { EditResult, Refused } from "../../model/edits/plan.ts";
+import { type EditPlan, type EditResult, type Refused, withCautions } from "../../model/edits/plan.ts";
 import { deleteEdits, deletionRoot } from "../../model/edits/remove.ts";
 import { editEach } from "../../model/edits/selection.ts";
 import { remoteKeyRecords } from "../../model/records/cluster-secrets.ts";
@@ -35,11 +36,12 @@ export async function deleteResources(
 
   const snapshotOf = await loadSnapshots();
   const stop = new Change(session, {
-    edit: (cib) => {
+    edit: async (cib) => {
       orThrow(edit(cib));
       const before = snapshotOf(cib);
       const result = editEach(cib, { ids }, (now, id) => stopRoot(now, id, before));
-      if (!("refused" in result) || result.code !== "unmanaged") return result;
+      if (!("refused" in result)) return options.force ? await withDependents(result, before, ids) : result;
+      if (result.code !== "unmanaged") return result;
       throw new SystoleError("unmanaged", result.refused, { data: { option: "stopFirst" } });
     },
     goal: (cib) => ({
@@ -51,6 +53,23 @@ export async function deleteResources(
   });
 
   return new Change(session, { edit, forceRemoval, ...afterStep(stop) });
+}
+
+/** The stop keeps the order, as an application must stop before its file system. So it also stops the dependents. */
+async function withDependents(stop: EditPlan, before: Snapshot, ids: readonly string[]): Promise<EditPlan> {
+  const { disruptions } = await import("../change/plan.ts");
+  const edited = applyEdits(before.cib, stop.edits);
+  const stopped = edited.ok
+    ? disruptions(before.cib, edited.cib).map(({ subject }) => before.primitiveOf(subject))
+    : [];
+
+  const deleted = before.partsOf(ids);
+  const others = [...new Set(stopped)].filter((id) => !deleted.includes(id));
+  if (others.length === 0) return stop;
+
+  const text = `This interrupts ${others.join(", ")} until the deletion.`;
+  const advice = "To avoid that, first take the resource out of its group, or remove its constraints.";
+  return withCautions({ ...stop, summary: `${stop.summary} ${text}` }, [`${text} ${advice}`]);
 }
 
 /**

@@ -1,18 +1,15 @@
 // Renames a resource. A service is stopped under its old id first, because agents find what they run by that id.
 
-import { applyEdits } from "../../kernel/cib/edits.ts";
 import type { Element } from "../../kernel/cib/element.ts";
-import { given } from "../../kernel/objects.ts";
 import { idOf } from "../../model/cib/elements.ts";
 import { resourceIds } from "../../model/cib/resources.ts";
 import { commandLine } from "../../model/command-line.ts";
 import { metaTarget } from "../../model/edits/meta.ts";
 import { deleteOption, readOption, setOption } from "../../model/edits/options.ts";
-import { type EditResult, findResource, joinPlans, plan, planInTurn } from "../../model/edits/plan.ts";
+import { type EditResult, findResource, joinPlans, plan, planInTurn, withCautions } from "../../model/edits/plan.ts";
 import { renameResourceEdits, runsUnderId } from "../../model/edits/rename.ts";
-import { orThrow, refused } from "../../os/errors.ts";
+import { orThrow } from "../../os/errors.ts";
 import { Change, type ChangeSpec } from "../change/change.ts";
-import type { Preview, PreviewOptions } from "../change/types.ts";
 import { requireWholeCib } from "../cib/whole.ts";
 import { activeServices } from "../left-running.ts";
 import { queryCib, type Session } from "../session.ts";
@@ -39,7 +36,9 @@ export async function renameResource(session: Session, id: string, to: string): 
       const { edits } = orThrow(stopIfActive(cib, from, snapshotOf(cib)));
       [enabled, isStopNeeded] = [cib, edits.length > 0];
       const undo = commandLine("resource", "start", from);
-      return plan(edits, `"${from}" is disabled for its rename. If that does not follow, "${undo}" enables it again.`);
+      const summary = `"${from}" is disabled for its rename. If that does not follow, "${undo}" enables it again.`;
+      const note = `"${from}" is stopped under its old id first, with all that depends on it. Then it starts as "${to}".`;
+      return withCautions(plan(edits, summary), isStopNeeded ? [note] : []);
     },
     goal: () => ({ kind: "stopped", resources: [from], otherwise: notRenamedText(from, isStopNeeded) }),
   });
@@ -50,8 +49,7 @@ export async function renameResource(session: Session, id: string, to: string): 
     return "refused" in parts ? parts : joinPlans(parts, parts.at(-1)?.summary ?? "");
   };
   const goal: ChangeSpec["goal"] = () => (isStopNeeded ? { kind: "running", resources: [to] } : undefined);
-  const note = `"${from}" is stopped under its old id first, with all that depends on it. Then it starts as "${to}".`;
-  return new RenameAfterStop(session, { edit, goal }, stop, note);
+  return new Change(session, { edit, goal, ...afterStep(stop) });
 }
 
 function notRenamedText(id: string, isDisabled: boolean): string {
@@ -74,39 +72,4 @@ function refusedOrphan(cib: Element, to: string): EditResult | undefined {
   const host = activeServices(cib).find(({ resources }) => resources.includes(to));
   if (host === undefined || !("refused" in findResource(cib, to))) return undefined;
   return { refused: `A deleted resource "${to}" still runs on ${host.node}. Choose another name.`, code: "exists" };
-}
-
-/** Its preview shows both steps: the rename alone would hide that the stop also interrupts dependents. */
-class RenameAfterStop extends Change {
-  readonly #edit: ChangeSpec["edit"];
-  readonly #stop: Change;
-  readonly #note: string;
-
-  constructor(session: Session, spec: ChangeSpec, stop: Change, note: string) {
-    super(session, { ...spec, ...afterStep(stop) });
-    this.#edit = spec.edit;
-    this.#stop = stop;
-    this.#note = note;
-  }
-
-  override async preview(options: PreviewOptions = {}): Promise<Preview> {
-    const first = await this.#stop.preview(options);
-    const alone = await super.preview(options);
-    if (first.edits.length === 0) return alone;
-
-    const { planChange, settledCib } = await import("../change/plan.ts");
-    const between = settledCib(first.after);
-    const edited = applyEdits(between, orThrow(await this.#edit(between)).edits);
-    if (!edited.ok) throw refused(edited.code, edited.reason);
-
-    return {
-      ...alone,
-      ...given({ veto: first.veto }),
-      actions: [...first.actions, ...planChange(between, edited.cib).actions],
-      cautions: [...(alone.cautions ?? []), this.#note],
-      dangers: [...new Set([...(first.dangers ?? []), ...(alone.dangers ?? [])])],
-      // The new id has no samples.
-      interruptions: [],
-    };
-  }
 }

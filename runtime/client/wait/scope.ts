@@ -1,7 +1,9 @@
 // Determines the primitives that a wait is responsible for. One that was failing before, and that the change does not
 // affect, is out of scope.
 
+import { baseId } from "../../model/cib/resources.ts";
 import { prerequisitesOf } from "../../model/dependencies.ts";
+import { correctedFailures } from "../../services/controller/planning/corrections.ts";
 import { Related } from "../../services/controller/planning/related.ts";
 import { hasNewParameters } from "../change/deferred-restarts.ts";
 import { type Goal, namedBy } from "./goal.ts";
@@ -31,10 +33,11 @@ export function scopeOf(goal: Goal, before: Snapshot, after: Snapshot): Scope {
 
   const hasFailed = new Set(before.status.failedOperations.map(({ resource }) => before.primitiveOf(resource)));
   const nearDisabled = relatedTo(all.filter((id) => after.primitives.get(id)?.disabled));
+  const corrected = correctedFailures(before.cib, after.cib, after.moment).map(({ resource }) => baseId(resource));
   const enabled = all.filter((id) => {
     if (after.configured(id) === undefined || nearDisabled.has(id)) return false;
     if (before.configured(id) === undefined || before.primitives.get(id)?.disabled) return true;
-    return hasFailed.has(id) && hasNewParameters(before.cib, after.cib, id, after.moment);
+    return corrected.includes(id) || (hasFailed.has(id) && hasNewParameters(before.cib, after.cib, id, after.moment));
   });
 
   const replanned = all.filter((id) => planText(before, id) !== planText(after, id));

@@ -19,7 +19,7 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const levels = fromLevels(cib, ids);
   const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
   if (losses.length > 0 && !force) {
-    const text = `"${id}" has dependents, so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway.`;
+    const text = `"${id}" has dependents, so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway; --plan shows what that interrupts.`;
     return { refused: text, code: "needed" };
   }
   const others = [...ids].filter((one) => one !== id);

@@ -10,7 +10,7 @@ import type { PeerAgentRequest } from "../../protocol/peer/agent-requests.ts";
 import type { MachineResult } from "../../protocol/peer/health-check.ts";
 import type { NodeReportFile } from "../../protocol/peer/node-report.ts";
 import type { PowerReading } from "../../protocol/peer/power-status.ts";
-import { REQUESTED_RELOAD } from "../../services/calls.ts";
+import { REQUESTED_RELOAD, UNRECORDED_MONITOR } from "../../services/calls.ts";
 import type { AgentRequest, RequestOutcome } from "../../services/messages.ts";
 import type { NodeSettings } from "../config/node-settings.ts";
 import type { NetworkLink } from "../network/worker-link.ts";
@@ -81,7 +81,7 @@ function requestOf(call: PeerAgentRequest["call"]): Pick<AgentRequest, "verb" | 
     case "action":
       return { verb: "action", meta: { action: call.action } };
     case "monitor":
-      return { verb: "monitor", meta: {} };
+      return { verb: "monitor", meta: { [UNRECORDED_MONITOR]: "true" } };
     case "reload":
       return { verb: "reload", meta: { [REQUESTED_RELOAD]: "true" } };
     case "veto":

@@ -144,6 +144,15 @@ export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutc
   return { outcome: "error", code: "not-configured", reason };
 }
 
+/** Such parameters mostly concern a check. If that fails with them, the service is monitored with the previous ones. */
+async function tryNewValues(agent: CallableAgent): Promise<VerbResult> {
+  const { outcome } = monitorResult(agent, await agent.invoke("monitor", []));
+  if (outcome.outcome !== "state" || outcome.state !== "failed") return { outcome: { outcome: "done" } };
+
+  const reason = `With the new parameters, its monitor fails: ${outcome.reason}`;
+  return { outcome: { outcome: "error", code: "generic", reason } };
+}
+
 /**
  * Rejects as the agent does. A missing function is `unimplemented`, except for notify, the vetoes, and a reload that
  * only has to take the new values.
@@ -154,7 +163,9 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
   const { path, args, what } = functionOf(call);
   const isImplemented = functions.includes(path);
   const takesNewValues = verb === "reload" && reloadable !== undefined && !(REQUESTED_RELOAD in call.meta);
-  const isOptional = verb === "notify" || verb === "veto" || takesNewValues;
+  if (takesNewValues && !isImplemented) return await tryNewValues(agent);
+
+  const isOptional = verb === "notify" || verb === "veto";
   if ((isOptional && !isImplemented) || (verb === "notify" && args[0] === undefined))
     return { outcome: { outcome: "done" } };
   if (!isImplemented)

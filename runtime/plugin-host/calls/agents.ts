@@ -9,6 +9,7 @@ import { errorText } from "../../os/errors.ts";
 import { asOperation } from "../../os/processes/operation-groups.ts";
 import { resourceStarts } from "../../os/programs/spawner/start-queue.ts";
 import type { AgentCall, AgentOutcome, StillStarting } from "../../services/calls.ts";
+import { UNRECORDED_MONITOR } from "../../services/calls.ts";
 import { isNative } from "../../services/executor/ocf.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
 import { type Dispatch, Dispatcher } from "../../services/start-records/dispatcher.ts";
@@ -303,7 +304,8 @@ export class AgentCalls {
   }
 
   /** A report lasts until the next monitor or stop, whatever its outcome. */
-  #report({ verb, resource }: AgentCall, report: Attempt["report"]): void {
+  #report({ verb, resource, meta }: AgentCall, report: Attempt["report"]): void {
+    if (UNRECORDED_MONITOR in meta) return;
     if (verb === "monitor" || verb === "stop" || verb === "release") this.#deps.onReport?.(resource.id, report);
   }
 }

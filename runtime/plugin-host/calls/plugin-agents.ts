@@ -10,11 +10,13 @@ import { given } from "../../kernel/objects.ts";
 import { oneLine } from "../../model/one-line.ts";
 import { withCurrentNames } from "../../model/records/renamed-parameters.ts";
 import { errorText } from "../../os/errors.ts";
-import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
+import { type AgentCall, type AgentOutcome, UNRECORDED_MONITOR } from "../../services/calls.ts";
 import { placementOf } from "../../services/executor/placement-meta.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 import { asUnstartable } from "../../services/start-records/readings.ts";
 import { isStarting } from "../../services/start-records/starts.ts";
+import type { Caller } from "../capabilities/context.ts";
+import { tracelessContext } from "../capabilities/read-only.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { readParameters, readUsableParameters, usableParameters } from "../catalogue/parameters.ts";
 import { type ResolvedParameters, resolveSecrets } from "../catalogue/secret-references.ts";
@@ -92,6 +94,10 @@ function withPermissions(manifest: Manifest, permissions: Invocation["permission
   return isDeepStrictEqual(all, manifest.permissions) ? manifest : { ...manifest, permissions: all };
 }
 
+function withoutTraces(caller: Caller): Caller {
+  return { ...caller, contextOf: (attempt) => tracelessContext(caller.contextOf(attempt)) };
+}
+
 function withNotes(outcome: AgentOutcome, restart: readonly string[] | undefined): AgentOutcome {
   return restart === undefined ? outcome : { notes: { restart }, ...outcome };
 }
@@ -156,7 +162,8 @@ export class PluginAgents {
       invocation.begin({ permissions: { ...manifest.permissions }, defaults, ...given({ code }) });
 
       const placement = placementOf(call);
-      const caller = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable, placement });
+      const full = instance.caller(signal, endsMs, { intervalMs: call.intervalMs, isRepeatable, placement });
+      const caller = UNRECORDED_MONITOR in call.meta ? withoutTraces(full) : full;
       const invoke = (path: string, args: readonly unknown[]) => pluginProcess.call(path, args, 0, caller);
       const listWatches = () =>
         invoke("watch", []).catch((error: unknown) => Promise.reject(new Error(instance.redact(errorText(error)))));

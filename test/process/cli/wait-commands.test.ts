@@ -34,6 +34,7 @@ const CASES: Readonly<Record<string, Case>> = {
   "resource start": { setup: ["resource stop web"], words: "web", fault: "start" },
   "resource stop": { words: "web", fault: "stop" },
   "resource update": { words: "web --param delay=1s", fault: "start" },
+  "resource rename": { words: "web shop", fault: "start" },
   "resource restart": { words: "web", fault: "start" },
   "resource manage": { setup: ["resource unmanage web", "standby n1"], words: "web", fault: "start" },
   "resource group": { words: "site web db", fault: "start" },
@@ -110,6 +111,38 @@ test("a cleanup with --wait fails if the service fails again", async (t) => {
   cluster.faults.clear();
   assert.equal((await run("resource cleanup web --wait")).code, 0);
   assert.deepEqual(cluster.where("web"), ["n1"]);
+});
+
+test("a corrected timeout starts a banned service, and the preview and the wait know it", async (t) => {
+  const cluster = new FaultyCluster(RESOURCES, CONSTRAINTS);
+  const run = await serve(t, cluster);
+  cluster.faults.add("start");
+  await run("resource restart web");
+  cluster.run(5_000);
+
+  const { actions } = JSON.parse((await run("defaults set timeout 1min --operations --plan --json")).out);
+  assert.deepEqual(
+    actions.map(({ kind, subject }) => `${kind} ${subject}`),
+    ["start web"],
+  );
+  assert.equal((await run("defaults set timeout 1min --operations --wait")).code, 1);
+
+  cluster.faults.clear();
+  assert.equal((await run("defaults set timeout 2min --operations --wait")).code, 0);
+  assert.deepEqual(cluster.where("web"), ["n1"]);
+});
+
+test("the preview of a deletion shows the dependents that its stop interrupts", async (t) => {
+  const run = await serve(t, new FaultyCluster(RESOURCES, CONSTRAINTS));
+  const interrupted = async () => {
+    const { actions } = JSON.parse((await run("resource delete web --force --plan --json")).out);
+    return actions.flatMap(({ interrupts, subject }) => (interrupts ? subject : [])).sort();
+  };
+  await run("resource group site web db --wait");
+  assert.deepEqual(await interrupted(), ["db", "web"]);
+
+  assert.equal((await run("resource ungroup web --wait")).code, 0);
+  assert.deepEqual(await interrupted(), ["web"]);
 });
 
 describe("with --wait, exit code 1 and the failed operation", { concurrency: 8 }, () => {

@@ -79,6 +79,15 @@ export class Corrections {
   }
 }
 
+/** The failures that the coordinator clears after this change, of the resources that run nowhere. */
+export function correctedFailures(before: Element, after: Element, moment: Moment): Failure[] {
+  return recoveredFailures(after).filter(
+    ({ resource }) =>
+      isDown(after, resource) &&
+      circumstancesOf(before, baseId(resource), moment) !== circumstancesOf(after, baseId(resource), moment),
+  );
+}
+
 export function isDown(cib: Element, resource: string): boolean {
   return !nodeStates(cib).some((state) => isHealthyOn(cib, idOf(state), resource));
 }
