@@ -5,6 +5,7 @@ import type { ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
 import { publish, resourceId, withdraw } from "../shared/replication/peers.ts";
 import { hasData } from "./files.ts";
+import { staleLockEnvironment } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
 import { stopServer } from "./shutdown.ts";
 
@@ -48,7 +49,9 @@ export async function begin(ctx: Ctx, job: Job, program: string, args: readonly 
   await stopServer(ctx);
   await withdraw(ctx);
   await publish(ctx, { role: job === "resting" ? "replica" : "empty" });
-  await ctx.daemon.start(program, args, { user: ctx.params.user });
+  // pg_rewind runs a server of its own.
+  const env = job === "rewinding" ? await staleLockEnvironment(ctx) : {};
+  await ctx.daemon.start(program, args, { user: ctx.params.user, env });
   await ctx.schedule.recheck(RECHECK_MS);
 }
 

@@ -196,7 +196,6 @@ export const permissions = {
     "unlink {dataDirectory}/pg_wal/*.history",
     "unlink {dataDirectory}/recovery.signal",
     "unlink {dataDirectory}/standby.signal",
-    "unlink {dataDirectory}/postmaster.pid",
     "removeEmptyDirectory /**",
     "removeTree /**/*.systole-copy/**",
     "removeTree /**/*.systole-files",

@@ -6,6 +6,7 @@ import type { Notice } from "../shared/replication/peers.ts";
 import { forgetPrimaryStart } from "./examination.ts";
 import { dataVersion, hasFile, isReady, readControl } from "./files.ts";
 import { isDamaged } from "./health/condition.ts";
+import { staleLockEnvironment } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
 
@@ -80,7 +81,7 @@ async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
   await recordRestart(ctx);
 
   const args = ["-D", dataDirectory, "-p", `${port}`, ...configurationFile(ctx, ["-c"], "config_file")];
-  await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user });
+  await ctx.daemon.start(`${binaries}/postgres`, [...args, ...options], { user, env: await staleLockEnvironment(ctx) });
 }
 
 /** Does not wait for readiness. `options`: additional arguments, which must include `raisedLimits`. */

@@ -2,30 +2,23 @@
 // accept writes beside the primary.
 
 import { AgentError, backoff, gracePeriodMs, pollUntil } from "systole/sdk";
-import { forEachPath, identityOf, ifFailed } from "../shared/file-queries.ts";
+import { forEachPath, identityOf } from "../shared/file-queries.ts";
 import { examineStrayServer } from "./examination.ts";
+import { type Holder, holderOf } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
 
 /** In an immediate shutdown, a postmaster kills its processes after this time. */
 const IMMEDIATE_MS = 5_000;
 
-/**
- * The process in postmaster.pid, while the instance has no server. `reused`: another process has the pid of a crashed
- * server.
- */
-async function lockHolder(ctx: Ctx): Promise<"server" | "reused" | "exited" | "nobody"> {
+/** The process in postmaster.pid, while the instance has no server. */
+async function lockHolder(ctx: Ctx): Promise<Holder | "nobody"> {
   const { dataDirectory } = ctx.params;
   // A stop must succeed on an unreadable disk.
   const text = await ctx.fs.readText(`${dataDirectory}/postmaster.pid`).catch(() => undefined);
   // A negative pid is a single-user server: it has no clients, and pg_ctl cannot stop it.
   const [pid] = /^\d+/.exec(text ?? "") ?? [];
-  if (pid === undefined) return "nobody";
-  // A server's working directory is its data directory.
-  const directory = await identityOf(userFiles(ctx), `/proc/${pid}/cwd`);
-  const data = await identityOf(userFiles(ctx), dataDirectory);
-  if (directory === undefined || data === undefined) return "exited";
-  return directory === data ? "server" : "reused";
+  return pid === undefined ? "nobody" : await holderOf(ctx, pid);
 }
 
 /** The pids of all server processes on this data. Those of a killed postmaster can outlive it, and still write. */
@@ -76,7 +69,4 @@ export async function stopStrayServer(ctx: Ctx, graceMs: number): Promise<void> 
   if (!isGone)
     throw new AgentError("generic", `A server on ${dataDirectory} does not exit. Check whether its storage hangs.`);
   if (holder === "server") await examineStrayServer(ctx, false);
-
-  // PostgreSQL refuses to start while any process of its user has that pid.
-  if (holder === "reused") await userFiles(ctx).unlink(`${dataDirectory}/postmaster.pid`).catch(ifFailed);
 }

@@ -307,7 +307,7 @@ test("a switchover begins with a checkpoint, but not in a preview or on a full d
 
 test("postmaster.pid: a server that the cluster has not started is a failure, and a reused pid is not", async () => {
   const { world, context, ran } = instance();
-  world.files.set("/data/postmaster.pid", "4711\n/data\n");
+  world.files.set("/data/postmaster.pid", "4711\n/data\n").set("/proc/4711/status", "Name:\tpostgres\n");
   world.server.inodes.set("/data", "1").set("/proc/4711/cwd", "1");
   assert.match(JSON.stringify(await spec.monitor(context())), /^{"failed"/);
   world.files.set("/data/postmaster.pid", "-4711\n/data\n");
@@ -317,7 +317,7 @@ test("postmaster.pid: a server that the cluster has not started is a failure, an
   world.server.inodes.set("/proc/4711/cwd", "2");
   assert.equal(await spec.monitor(context()), "stopped");
   await spec.start(context());
-  assert.deepEqual([ran("pg_ctl "), world.files.has("/data/postmaster.pid")], [[], false]);
+  assert.deepEqual([ran("pg_ctl "), world.files.has("/data/postmaster.pid")], [[], true]);
 });
 
 test("a start whose query fails because the server is exiting is judged by that exit", async () => {
