@@ -7,9 +7,11 @@ import { engineOf, promotedReplicas } from "../../model/cib/replicas.ts";
 import { moveConstraints } from "../../model/edits/move.ts";
 import { type EditPlan, findResource, plan, putConstraint } from "../../model/edits/plan.ts";
 import { restartEdits } from "../../model/edits/restart.ts";
+import { CARRIER_PREFIX, readCarrier } from "../../model/records/carrier.ts";
 import { handoverConstraint } from "../../model/records/handover.ts";
 import type { Activity } from "../../model/status/schema.ts";
 import { orThrow, refused } from "../../os/errors.ts";
+import { attributeEdit } from "../../services/attributes/edits.ts";
 import { isRunning, type Snapshot, snapshotOf } from "../wait/snapshot.ts";
 import { hasWork } from "../wait/verdict.ts";
 
@@ -155,9 +157,31 @@ export function prepareStep(now: Snapshot, subject: Subject, step: RollingStep):
   if (kind === "restart") return { step, edit, after };
 
   const target = nodesOf("promote").find((one) => one !== node);
-  if (target === undefined)
-    throw refused("not-promotable", `"${id}" cannot switch over from ${node}: ${whyNoSuccessor(now, subject, node)}`);
+  if (target === undefined) {
+    const reason = linkObstacle(after, clone, node) ?? whyNoSuccessor(now, subject, node);
+    throw refused("not-promotable", `"${id}" cannot switch over from ${node}: ${reason}`);
+  }
   return { step: { ...step, target }, edit, after };
+}
+
+/** Names the link of a virtual IP, if the switchover would be planned without its trouble. */
+function linkObstacle({ cib, status }: Snapshot, clone: string, primary: string): string | undefined {
+  for (const { id, name: node, attributes } of status.nodes) {
+    const links = Object.keys(attributes).filter((name) => name.startsWith(CARRIER_PREFIX));
+    if (node === primary || links.length === 0) continue;
+
+    const removals = links.flatMap((name) => attributeEdit(cib, id, name, null) ?? []);
+    const edited = applyEdits(cib, removals);
+    if (!edited.ok) continue;
+    const steady = snapshotOf(edited.cib);
+    const actions = steady.partsOf([clone]).flatMap((part) => steady.planned(part).actions);
+    if (!actions.some((action) => action.operation === "promote" && action.node === node)) continue;
+
+    return links.some((name) => readCarrier(attributes[name]) === "down")
+      ? `the link of a virtual IP has no carrier on ${node}. Check its cable and interface, and try again.`
+      : `the link of a virtual IP has recently lost its carrier on ${node}. Try again when it is steady: after 10 s, or up to 5 minutes if it was lost repeatedly.`;
+  }
+  return undefined;
 }
 
 function whyNoSuccessor(now: Snapshot, subject: Subject, primary: string): string {

@@ -22,8 +22,8 @@ function commit(cluster: FaultyCluster, result: EditResult): void {
 }
 
 /** n1 is promoted. */
-function pair(replicaScore: string | null, constraints = "") {
-  const cluster = new FaultyCluster(PROMOTABLE, constraints);
+function pair(replicaScore: string | null, constraints = "", others = "") {
+  const cluster = new FaultyCluster(PROMOTABLE + others, constraints);
   cluster.input(1, { type: "attribute", name: "master-db", value: "1000" });
   cluster.input(2, { type: "attribute", name: "master-db", value: replicaScore });
   cluster.run(SETTLE_MS);
@@ -73,6 +73,22 @@ test("a refused switchover advises to clear a move only if there is one", () => 
 
   assert.throws(() => prepareStep(pinned.now, pinned.subject, SWITCHOVER), /systole resource clear dbs/);
   assert.throws(() => prepareStep(unable.now, unable.subject, SWITCHOVER), /^(?!.*resource clear).*resource why db/);
+});
+
+test("a refused switchover names the link of a virtual IP only if that is the obstacle", () => {
+  const address = `<primitive id="ip" class="ocf" provider="systole" type="dummy"><meta_attributes id="im"><nvpair id="f" name="follow-carrier" value="true"/></meta_attributes></primitive>`;
+  const colocation = `<rsc_colocation id="c" rsc="ip" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/>`;
+  const switchover = (score: string, carrier: string | null) => () => {
+    const { cluster, subject } = pair(score, colocation, address);
+    cluster.input(2, { type: "attribute", name: "systole-carrier-ip", value: carrier });
+    cluster.run(SETTLE_MS);
+    return prepareStep(snapshotOf(cluster.cib), subject, SWITCHOVER).step.target;
+  };
+
+  assert.equal(switchover("100", null)(), "n2");
+  assert.throws(switchover("100", "unsteady"), { code: "not-promotable", message: /lost its carrier on n2/ });
+  assert.throws(switchover("100", "down"), { code: "not-promotable", message: /no carrier on n2/ });
+  assert.throws(switchover("-INFINITY", "unsteady"), { code: "not-promotable", message: /resource why db/ });
 });
 
 test("the constraint of a switchover whose command has died bans no node, shows in the status, and ends", () => {
