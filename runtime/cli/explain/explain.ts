@@ -83,7 +83,9 @@ export async function explain(io: CliIo, options: ExplainOptions, file: string |
     const node = findAnyNode(cib, options.node);
     if ("refused" in node) throw refused("not-found", node.refused);
   }
-  const report = reportOn(cib, nowEpochSeconds, given({ resource: options.resource, node: options.node }));
+  const { resource, node, json } = options;
+  const isOverview = resource === undefined && node === undefined && !json;
+  const report = reportOn(cib, nowEpochSeconds, { ...given({ resource, node }), isOverview });
   if (options.json) io.out(`${JSON.stringify(asData(cib, report))}\n`);
   else print(io, explanationLines(report, subject.status));
 }

@@ -14,7 +14,7 @@ import { isTrue, sameText } from "../../../model/values/text.ts";
 import type { ActionExplanation, InstanceExplanation, NodeExplanation, Schedule } from "../result.ts";
 import { isBlocked } from "./action-explanation.ts";
 import { type NodeView, nodeView } from "./node-view.ts";
-import { briefNodes, isBannedByFailures, MAX_NODES } from "./remedies/brief.ts";
+import { briefNodes, FAILED_THERE, isBannedByFailures, MAX_NODES, NODE_DOWN } from "./remedies/brief.ts";
 import { type Effect, effectsOf } from "./remedies/effects.ts";
 import { type Goal, isPromotable } from "./remedies/goal.ts";
 import { createSearches, type NodeReport } from "./remedies/searches.ts";
@@ -27,6 +27,8 @@ export interface ReportRequest extends Planned {
   readonly node?: string;
   /** Only the reasons, and one remedy for a resource that does not run. */
   readonly brief?: true;
+  /** Search for remedies only where something is wrong. Each search schedules the CIB many times. */
+  readonly isOverview?: boolean;
 }
 
 export interface InstanceReport extends Omit<InstanceExplanation, "nodes"> {
@@ -69,7 +71,7 @@ export function instancesOf(cib: Element, all: readonly InstanceExplanation[], i
 
 /** Undefined if the resource does not exist. */
 export function explainReport(request: ReportRequest): ExplainReport | undefined {
-  const { cib, resource, node, brief, schedule } = request;
+  const { cib, resource, node, brief, isOverview, schedule } = request;
   const plan = schedule(cib, { explain: true });
   const { instances: all = [], nodeActions = [] } = plan.explanation ?? {};
   const ids = resource === undefined ? undefined : idsIn(cib, resource);
@@ -77,9 +79,11 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
   if (ids?.size === 0 && wanted.length === 0) return undefined;
 
   const isAsked = (about: { readonly node?: string }) => node === undefined || sameText(about.node, node);
-  const goals = (one: InstanceExplanation, each: NodeExplanation) => goalsOf(cib, one, each, node !== undefined);
+  const isSearched = isOverview ? troubleIn(all) : () => true;
+  const goals = (one: InstanceExplanation, each: NodeExplanation) =>
+    isSearched(one, each) ? goalsOf(cib, one, each, node !== undefined) : [];
   const questions = wanted.flatMap((one) => one.nodes.filter(isAsked).flatMap((each) => goals(one, each)));
-  const searches = createSearches(request, plan, brief ? MAX_NODES : questions.length);
+  const searches = createSearches(request, plan, brief ? MAX_NODES : questions.length, isOverview);
   const inFull = (one: InstanceExplanation) =>
     one.nodes.filter(isAsked).map((each) => searches.answer(one, each, goals(one, each)));
   const nodesOf = brief ? briefNodes(cib, wanted, searches) : inFull;
@@ -96,6 +100,22 @@ export function explainReport(request: ReportRequest): ExplainReport | undefined
     unanswered: searches.skipped.size,
     afterMaintenance: afterMaintenance(cib, plan, schedule).filter(isRelevant),
     all,
+  };
+}
+
+/** An enabled instance does not run, lacks a primary, or has failed on the node. A node that is down has no remedy. */
+function troubleIn(all: readonly InstanceExplanation[]) {
+  const promoted = all.filter((one) => one.role === "Promoted" && !isBlocked(one, "promote"));
+  const withPrimary = new Set(promoted.map(({ resource }) => baseId(resource)));
+
+  return (one: InstanceExplanation, each: NodeExplanation): boolean => {
+    const code = each.excluded?.code ?? "";
+    if (one.because.some((reason) => reason.code === "target-role")) return false;
+    if (FAILED_THERE.has(code)) return true;
+
+    const hasRoles = one.role === "Unpromoted" || one.role === "Promoted";
+    const lacksPrimary = hasRoles && !withPrimary.has(baseId(one.resource));
+    return !NODE_DOWN.has(code) && (one.node === undefined || isBlocked(one, "start") || lacksPrimary);
   };
 }
 

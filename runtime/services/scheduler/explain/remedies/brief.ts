@@ -15,7 +15,7 @@ export const MAX_NODES = 4;
 const OBSTACLE_COST = 1_000_000;
 
 /** Reasons that no configuration change can fix. */
-const NODE_DOWN: ReadonlySet<string> = new Set([
+export const NODE_DOWN: ReadonlySet<string> = new Set([
   "node-offline",
   "node-unclean",
   "node-pending",
@@ -24,7 +24,7 @@ const NODE_DOWN: ReadonlySet<string> = new Set([
   "unfenceable",
 ]);
 /** Codes of bans that last until a cleanup or a repair. */
-const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier", "unfenceable"]);
+export const FAILED_THERE: ReadonlySet<string> = new Set(["failures", "failed-for-good", "carrier", "unfenceable"]);
 
 /**
  * For the first missing instance, the node with the cheapest remedy. For the others, the nodes that they leave or have

@@ -9,6 +9,8 @@ import { MAX_TRIALS, type Planned, type SearchResult, smallestChange } from "./s
 const MAX_SEARCHES = 200;
 /** Budget of one report, in scheduled pairs of instance and node: a few seconds. */
 const MAX_PAIRS = 400_000;
+/** An overview gets this part of the searches and of the budget. */
+const OVERVIEW_SHARE = 0.1;
 /** The part of the budget for side effects on unrelated resources. */
 const MAX_FAR_PAIRS = 60_000;
 /** A search with fewer trials finds nothing. */
@@ -26,15 +28,22 @@ export interface NodeReport extends NodeExplanation {
 export interface Searches {
   /** Omits the goals that are already reached, and those beyond the budget. */
   answer(instance: InstanceExplanation, node: NodeExplanation, goals: readonly Goal[]): NodeReport;
-  /** The searches beyond MAX_SEARCHES. */
+  /** The searches beyond the limit. */
   readonly skipped: ReadonlySet<string>;
 }
 
-export function createSearches({ cib, schedule }: Planned, plan: Schedule, questions: number): Searches {
+export function createSearches(
+  { cib, schedule }: Planned,
+  plan: Schedule,
+  questions: number,
+  isOverview = false,
+): Searches {
+  const scale = isOverview ? OVERVIEW_SHARE : 1;
+  const maxSearches = MAX_SEARCHES * scale;
   const pairs = Math.max(1, (plan.explanation?.instances[0]?.nodes.length ?? 1) * plan.placements.length);
-  const share = MAX_PAIRS / pairs / Math.max(1, Math.min(questions, MAX_SEARCHES));
+  const share = (MAX_PAIRS * scale) / pairs / Math.max(1, Math.min(questions, maxSearches));
   const common = { cib, schedule, plan, maxTrials: Math.min(MAX_TRIALS, Math.max(MIN_TRIALS, share)) };
-  let fullPlansLeft = Math.max(1, Math.floor(MAX_FAR_PAIRS / pairs));
+  let fullPlansLeft = Math.max(1, Math.floor((MAX_FAR_PAIRS * scale) / pairs));
 
   const excerptOf = excerptsOf(cib);
   const known = new Map<string, ChangeReport[]>();
@@ -43,7 +52,7 @@ export function createSearches({ cib, schedule }: Planned, plan: Schedule, quest
     const key = `${goal} ${resource} ${node}`;
     if (known.has(key) || isReached(cib, resource, node, goal, plan)) return known.get(key) ?? [];
 
-    if (known.size < MAX_SEARCHES) {
+    if (known.size < maxSearches) {
       const thorough = fullPlansLeft > 0;
       const result = smallestChange({ ...common, resource, node, goal, thorough, excerpt: excerptOf(resource) });
       if (result.change !== undefined) fullPlansLeft -= 1;

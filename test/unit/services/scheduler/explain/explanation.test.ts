@@ -94,6 +94,23 @@ test("a report says how many searches were skipped", () => {
   assert.equal(unanswered({ resource: "a69" }), 0);
 });
 
+test("an overview searches for remedies only where something is wrong", () => {
+  const cib = cibFromLines(`nodes n1 n2
+property stonith-enabled=false
+primitive healthy
+primitive banned
+<primitive id="disabled" class="ocf" provider="pacemaker" type="Dummy"><meta_attributes id="m"><nvpair id="t" name="target-role" value="Stopped"/></meta_attributes></primitive>
+<rsc_location id="not-n1" rsc="banned" node="n1" score="-INFINITY"/>
+<rsc_location id="not-n2" rsc="banned" node="n2" score="-INFINITY"/>`);
+  const searched = (isOverview: boolean) =>
+    explainReport({ cib, schedule: plan, isOverview })
+      ?.instances.filter(({ nodes }) => nodes.some(({ changes }) => changes.length > 0))
+      .map(({ resource }) => resource);
+
+  assert.deepEqual(searched(false), ["healthy", "banned", "disabled"]);
+  assert.deepEqual(searched(true), ["banned"]);
+});
+
 test("a report covers only the requested subject", () => {
   const cib = cibFromLines(`nodes n1 n2
 property stonith-enabled=false
