@@ -304,7 +304,7 @@ export default defineResourceAgent({
   traits: { supplies: "service", packagedUnits: "postgresql", siteDefaultsParameter: "siteDefaults" },
   parameters,
   permissions,
-  reloadable: ["synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],
+  reloadable: ["addresses", "synchronous", "maxLag", "maxLagBytes", "takeDataOf", "killAfter"],
   cloneMeta: { notify: "true" },
   timeouts: { monitor: "30s", start: "120s", stop: "60s", promote: "120s", demote: "120s", notify: "20s" },
   monitor: withDefaults(monitor, { mayGuess: true }),

@@ -1,4 +1,4 @@
-// Finds what still names a node that was removed from the cluster.
+// Finds what still names a node that was removed from the cluster, or an address that a node has given up.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { idOf, subtree } from "./cib/elements.ts";
@@ -10,7 +10,7 @@ import { resourcePlaces } from "./edits/plan.ts";
 import { sameText } from "./values/text.ts";
 
 export interface NodeReference {
-  readonly kind: "constraint" | "fence-device" | "fencing-level";
+  readonly kind: "constraint" | "resource" | "fence-device" | "fencing-level";
   readonly id: string;
   /** What it is, and how to change it. */
   readonly text: string;
@@ -18,6 +18,30 @@ export interface NodeReference {
 
 export function referencesToNode(cib: Element, node: string): NodeReference[] {
   return [...constraintsNaming(cib, node), ...devicesNaming(cib, node), ...levelsNaming(cib, node)];
+}
+
+/** `successors`: the new address for each old one. */
+export function referencesToAddresses(cib: Element, successors: ReadonlyMap<string, string>): NodeReference[] {
+  return [...resourcePlaces(cib)].flatMap(([id, place]) =>
+    Object.entries(readOptions(parametersOf(place))).flatMap(([name, value]): NodeReference[] => {
+      const updated = withSuccessors(value, successors);
+      if (updated === value) return [];
+
+      const kind = place.isFenceDevice ? "fence-device" : "resource";
+      return [
+        { kind, id, text: `${name} of ${id}: ${commandLine(kind, "update", id, "--param", `${name}=${updated}`)}` },
+      ];
+    }),
+  );
+}
+
+/** Replaces whole addresses only. A colon is part of an IPv6 address, but ends an IPv4 address. */
+function withSuccessors(value: string, successors: ReadonlyMap<string, string>): string {
+  const successorOf = (word: string) => successors.get(word.toLowerCase());
+  return value.replace(
+    /[\w.:]+/g,
+    (word) => successorOf(word) ?? word.replace(/[^:]+/g, (part) => successorOf(part) ?? part),
+  );
 }
 
 function constraintsNaming(cib: Element, node: string): NodeReference[] {

@@ -2,12 +2,13 @@
 // it overwrites the standby's last WAL. So a standby first replays its own WAL, which is then compared with the primary's.
 
 import { AgentError } from "systole/sdk";
+import { addressOf } from "../shared/replication/parameters.ts";
 import { type Peer, publish } from "../shared/replication/peers.ts";
 import { provenanceOf } from "../shared/replication/provenance.ts";
 import { readRecord } from "../shared/replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 import { type Reading, replayedPosition } from "./reading.ts";
-import { sql } from "./session.ts";
+import { replicationLoginError, sql } from "./session.ts";
 import { reconfigure, upstreamSettings } from "./settings.ts";
 import { findChildren } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
@@ -67,4 +68,39 @@ export async function connect(ctx: Ctx, primary: Peer, reading: Reading | undefi
   await reconfigure(ctx, await upstreamSettings(ctx, undefined));
   await publish(ctx, { role: "empty" });
   return isReplaying ? "replaying" : "incompatible";
+}
+
+/** Asks the record, because the address in the standby's settings may be a former one. */
+export async function isStreamingFrom(ctx: Ctx, primary: Peer, reading: Reading): Promise<boolean> {
+  if (!reading.isStreaming || !reading.isSettled) return false;
+
+  const record = await readRecord(ctx.record);
+  return record?.primary === primary.node && record.history === reading.history && record.followers.includes(ctx.node);
+}
+
+async function whyUnusable(ctx: Ctx, primary: Peer, reading: Reading): Promise<string | undefined> {
+  try {
+    const diagnosis = await diagnose(ctx, primary.node, replayedPosition(reading));
+    const hasSameData = diagnosis === "compatible" || diagnosis === "wal-removed";
+    return hasSameData ? await replicationLoginError(ctx, primary.node) : "the server there has other data";
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "generic") throw error;
+    return error.message;
+  }
+}
+
+/**
+ * For a standby that streams from this primary with outdated settings, as after a change of `addresses`. Commits may
+ * wait for its stream, so it keeps that until the new connection works. Resolves with the problem in that case.
+ */
+export async function reconnect(ctx: Ctx, primary: Peer, reading: Reading): Promise<string | undefined> {
+  const reason = await whyUnusable(ctx, primary, reading);
+  if (reason !== undefined) {
+    const address = addressOf(ctx.params.addresses, primary.node);
+    return `It keeps its old connection to ${primary.node}, because it cannot replicate from ${address}. Check the parameter addresses, listen_addresses, .pgpass and pg_hba.conf: ${reason}`;
+  }
+
+  await ensureSlot(ctx, primary);
+  await follow(ctx, primary);
+  return undefined;
 }

@@ -9,7 +9,7 @@ import { hasRegressed, provenanceOf, recordHighWater } from "../shared/replicati
 import { type Position, readRecord } from "../shared/replication/record.ts";
 import { followBacklog } from "./archive/backlog.ts";
 import { replayPenalty } from "./candidate.ts";
-import { connect } from "./connection.ts";
+import { connect, isStreamingFrom, reconnect } from "./connection.ts";
 import { UNPROVEN } from "./copy.ts";
 import { trustData } from "./examination.ts";
 import { RESTARTED } from "./failed-replay.ts";
@@ -105,6 +105,19 @@ async function monitorIncompatible(ctx: Ctx, reading: Reading, primary: Peer, ma
     : outcome;
 }
 
+/** Reports the state after the reconnect, so that a planned change shows no fault. */
+async function monitorOutdated(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean): Promise<ResourceReport> {
+  const problem = await reconnect(ctx, primary, reading);
+  if (problem === undefined) {
+    await ctx.sleep(RECONNECT_MS);
+    return await monitorFollower(ctx, await readIfReady(ctx), primary, mayRepair);
+  }
+
+  await recordContact(ctx, primary, reading.silenceMs);
+  // Nothing may be changed on the word of whichever server has that address.
+  return { ...(await monitorStreaming(ctx, reading, primary, false)), degraded: problem };
+}
+
 /** `reading`: undefined until the server accepts connections. Data is changed only with `mayRepair`. */
 export async function monitorFollower(
   ctx: Ctx,
@@ -112,7 +125,11 @@ export async function monitorFollower(
   primary: Peer,
   mayRepair: boolean,
 ): Promise<ResourceReport> {
-  const link = (await isFollowing(ctx, primary)) ? undefined : await connect(ctx, primary, reading);
+  const isCurrent = await isFollowing(ctx, primary);
+  if (!isCurrent && reading !== undefined && (await isStreamingFrom(ctx, primary, reading)))
+    return await monitorOutdated(ctx, reading, primary, mayRepair);
+
+  const link = isCurrent ? undefined : await connect(ctx, primary, reading);
   if (link === "incompatible" && reading !== undefined)
     return await monitorIncompatible(ctx, reading, primary, mayRepair);
 

@@ -4,6 +4,7 @@
 import { createSocket } from "node:dgram";
 import { isIP, SocketAddress } from "node:net";
 import { entryOf, type Links } from "../../model/node-list.ts";
+import { counted } from "../../model/values/wording.ts";
 import { writeFileAtomic } from "../../os/atomic-file.ts";
 import { SystoleError } from "../../os/errors.ts";
 import { loadConfig, type NodeConfig, parseConfig, readConfigText } from "./config.ts";
@@ -27,8 +28,12 @@ export function refuseOtherBackend({ transport: { name } }: NodeConfig): void {
 
 /** The addresses are spelled as the system reports a datagram's source, because that is how a sender is recognised. */
 export function completeLinks({ name, links }: AddressRequest, present: Readonly<Links>): Links {
-  if (links.length !== present.length)
-    throw refused(`${name} has ${present.length} links. Give one address for each, also for those that stay.`);
+  if (links.length !== present.length) {
+    const advice = present.length === 1 ? "Give one address" : "Give one address for each, also for those that stay";
+    throw refused(
+      `${name} has ${counted(present.length, "link")}. ${advice}. To add a network, see docs/members.md#add-a-network.`,
+    );
+  }
 
   return links.map(({ address, port }, link) => {
     if (isIP(address) === 0) throw refused(`"${address}" is not an IP address.`);

@@ -1,9 +1,9 @@
-// What `member remove` lists as still naming the node.
+// What `member remove` lists as still naming the node, and `member address` as still naming an old address.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../runtime/formats/xml.ts";
-import { referencesToNode } from "../../../runtime/model/node-references.ts";
+import { referencesToAddresses, referencesToNode } from "../../../runtime/model/node-references.ts";
 
 const device = (id: string, name: string, value: string) =>
   `<primitive id="${id}" class="stonith" type="fence_x"><instance_attributes id="${id}-i"><nvpair id="${id}-p" name="${name}" value="${value}"/></instance_attributes></primitive>`;
@@ -25,6 +25,30 @@ test("each reference comes with the command that removes it", () => {
       "fence-device update map --param 'pcmk_host_map=n1:1,2'",
       "fence-device delete own",
       "fence level remove n3 1",
+    ],
+  );
+});
+
+test("an old address is found only as a whole, and replaced by its successor", () => {
+  const service = (id: string, value: string) => device(id, "to", value).replace("stonith", "ocf");
+  const cib = parseXml(`<cib><configuration><resources>
+<clone id="db-clone">${service("db", "n1=192.0.2.1 n2=192.0.2.2 n3=192.0.2.10")}</clone>
+${service("url", "http://192.0.2.1:80/")}${service("six", "[2001:DB8::1]:80")}${device("pdu", "host", "192.0.2.2")}
+${service("others", "192.0.2.11 1192.0.2.1 192.0.2.1.example.org 2001:db8::1:5 2001:db8::10")}
+</resources></configuration></cib>`);
+  const successors = new Map([
+    ["192.0.2.1", "192.0.2.2"],
+    ["192.0.2.2", "192.0.2.22"],
+    ["2001:db8::1", "2001:db8::21"],
+  ]);
+
+  assert.deepEqual(
+    referencesToAddresses(cib, successors).map(({ text }) => text.split(": systole ")[1]),
+    [
+      "resource update db --param 'to=n1=192.0.2.2 n2=192.0.2.22 n3=192.0.2.10'",
+      "resource update url --param to=http://192.0.2.2:80/",
+      "resource update six --param 'to=[2001:db8::21]:80'",
+      "fence-device update pdu --param host=192.0.2.22",
     ],
   );
 });

@@ -14,9 +14,10 @@ import {
 } from "../../../client/members.ts";
 import { queryCib } from "../../../client/session.ts";
 import { given } from "../../../kernel/objects.ts";
-import { referencesToNode } from "../../../model/node-references.ts";
+import { referencesToAddresses, referencesToNode } from "../../../model/node-references.ts";
 import { parseMilliseconds } from "../../../model/values/duration.ts";
 import { counted } from "../../../model/values/wording.ts";
+import type { AddressRequest } from "../../../node/config/addresses.ts";
 import { createKeyFile, keyFingerprint, readKeyFile } from "../../../node/config/key.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import type { CliIo } from "../../io.ts";
@@ -96,6 +97,18 @@ function readAddressChanges(node: string, words: readonly string[]) {
   return changes;
 }
 
+/** Maps each address that a node gives up to the new one of the same link. */
+function successorsOf(members: readonly AddressRequest[], changes: readonly AddressRequest[]): Map<string, string> {
+  const pairs = changes.flatMap(({ name, links }) => {
+    const wanted = links.map(({ address }) => address);
+    const present = members.find((member) => member.name === name)?.links ?? [];
+    return present.flatMap(({ address }, link) =>
+      wanted.includes(address) ? [] : [[address, wanted[link] ?? address] as const],
+    );
+  });
+  return new Map(pairs);
+}
+
 export async function runAddress(
   io: CliIo,
   options: AddressFlags,
@@ -111,17 +124,27 @@ export async function runAddress(
     return printResult(io, options, { file }, `${file} is written. ${next}`);
   }
 
-  const done = await withClient(io, options, (session) => changeAddresses(session, changes));
+  const done = await withClient(io, options, async (session) => {
+    // Before the change, so that a failed query cannot hide its success.
+    const successors = successorsOf(await listMembers(session), changes);
+    const references = referencesToAddresses((await queryCib(session)).cib, successors);
+    return { ...(await changeAddresses(session, changes)), references };
+  });
+
+  const left = done.references.map((reference) => `  ${reference.text}`);
+  const heading =
+    "The configuration still names an old address. Before you remove that from its machine, change it in:";
   const lines = changes.map(({ name, links }) => {
     const addresses = links.map(({ address }) => address).join(" and ");
-    if (!done.pending.includes(name)) return `${name} has ${addresses} now, and needs no other address.`;
+    if (!done.pending.includes(name))
+      return `${name} has ${addresses} now${left.length === 0 ? ", and needs no other address" : ""}.`;
     return `${name} changes to ${addresses} when ${done.awaited.join(", ")} is online and the nodes reach each other there. Until then both addresses are in use.`;
   });
   printResult(
     io,
     options,
     done,
-    lines.join("\n"),
+    [...lines, ...(left.length === 0 ? [] : [heading, ...left])].join("\n"),
     absentLines(done.absent.filter((one) => !done.awaited.includes(one))),
   );
 }
