@@ -6,6 +6,7 @@ import { type TestContext, test } from "node:test";
 import { procedureOf, readPage } from "../docs/pages.ts";
 import { eventually } from "../eventually.ts";
 import { Client } from "../lab/client.ts";
+import { runSync } from "../lab/command.ts";
 import { requires } from "../lab/requires.ts";
 import { Session } from "../lab/session.ts";
 import { SITE, Site } from "../lab/site.ts";
@@ -64,6 +65,7 @@ test("nodes, addresses and networks change while PostgreSQL keeps running", { sk
   const assertUndisturbed = async () => {
     await shows(/replicas in sync 2/);
     await writer.served();
+    assert.equal(await request(site, "SELECT pg_is_in_recovery();"), "f");
     assert.deepEqual(await servers(), original);
   };
 
@@ -94,6 +96,9 @@ test("nodes, addresses and networks change while PostgreSQL keeps running", { sk
 
     for (const node of ["n2", "n3"])
       await eventually(async () => (await upstreamOf(node)) === "192.0.2.21", `${node} has reconnected`);
+    // The machine's own /proc/sys is read-only.
+    assert.ok(site.cluster.networks);
+    runSync([...site.cluster.networks.enter(1), "sysctl", "-w", "net.ipv4.conf.all.promote_secondaries=1"]);
     await site.sh("n1", "ip address del 192.0.2.1/24 dev eth0");
     await assertUndisturbed();
   });
@@ -114,6 +119,6 @@ test("nodes, addresses and networks change while PostgreSQL keeps running", { sk
       numbers.filter((number) => !stored.has(number)),
       [],
     );
-    assert.equal(Math.max(...numbers) - Math.min(...numbers) + 1, numbers.length);
+    assert.equal(writer.failed, 0);
   });
 });
