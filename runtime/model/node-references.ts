@@ -17,7 +17,7 @@ export interface NodeReference {
 }
 
 export function referencesToNode(cib: Element, node: string): NodeReference[] {
-  return [...constraintsNaming(cib, node), ...devicesNaming(cib, node), ...levelsNaming(cib, node)];
+  return [constraintsNaming, servicesNaming, devicesNaming, levelsNaming].flatMap((find) => find(cib, node));
 }
 
 /** `successors`: the new address for each old one. */
@@ -55,6 +55,22 @@ function constraintsNaming(cib: Element, node: string): NodeReference[] {
       const text = `the constraint "${constraintText(constraint)}": ${commandLine("constraint", "remove", id)}`;
       return { kind: "constraint", id, text };
     });
+}
+
+/** Parameters with a value for each node: `n1=192.0.2.1 n2=192.0.2.2`. */
+function servicesNaming(cib: Element, node: string): NodeReference[] {
+  const services = [...resourcePlaces(cib)].filter(([, { isFenceDevice }]) => !isFenceDevice);
+
+  return services.flatMap(([id, place]) =>
+    Object.entries(readOptions(parametersOf(place))).flatMap(([name, value]): NodeReference[] => {
+      const entries = value.split(/\s+/).filter(Boolean);
+      const others = entries.filter((entry) => !entry.startsWith(`${node}=`));
+      if (others.length === entries.length) return [];
+
+      const command = commandLine("resource", "update", id, "--param", `${name}=${others.join(" ")}`);
+      return [{ kind: "resource", id, text: `${name} of ${id}: ${command}` }];
+    }),
+  );
 }
 
 function devicesNaming(cib: Element, node: string): NodeReference[] {

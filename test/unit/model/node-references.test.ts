@@ -10,7 +10,8 @@ const device = (id: string, name: string, value: string) =>
 
 const CIB = parseXml(`<cib><configuration><resources>
 ${device("list", "pcmk_host_list", "n1,N3 n30")}${device("map", "pcmk_host_map", "n1:1,2;n3:3,4")}
-${device("own", "pcmk_host_list", "n3")}${device("other", "pcmk_host_list", "n30")}</resources>
+${device("own", "pcmk_host_list", "n3")}${device("other", "pcmk_host_list", "n30")}
+${device("db", "addresses", "n1=192.0.2.1 n3=192.0.2.3 n30=192.0.2.30").replace("stonith", "ocf")}</resources>
 <constraints><rsc_location id="plain" rsc="own" node="n3" score="1"/><rsc_location id="else" rsc="own" node="n1" score="1"/>
 <rsc_location id="ruled" rsc="own"><rule id="r" score="1"><expression id="e" attribute="#uname" operation="ne" value="n3"/></rule></rsc_location></constraints>
 <fencing-topology><fencing-level id="level" target="n3" index="1" devices="own"/></fencing-topology></configuration></cib>`);
@@ -21,6 +22,7 @@ test("each reference comes with the command that removes it", () => {
     [
       "constraint remove plain",
       "constraint remove ruled",
+      "resource update db --param 'addresses=n1=192.0.2.1 n30=192.0.2.30'",
       "fence-device update list --param 'pcmk_host_list=n1 n30'",
       "fence-device update map --param 'pcmk_host_map=n1:1,2'",
       "fence-device delete own",
