@@ -8,6 +8,7 @@ import { lastWritten } from "../cib/moment.ts";
 import { propertiesIn } from "../cib/properties.ts";
 import { fenceDevicesOf, isResource, resourceIds } from "../cib/resources.ts";
 import { CONSTRAINTS, configSection, constraintsOf, RESOURCE_ATTRIBUTES } from "../cib/sections.ts";
+import { commandLine } from "../command-line.ts";
 import { type EditResult, findResource, plan, type Refused, type ResourcePlace, stepTo } from "./plan.ts";
 
 /** A resource with dependents is deleted only with `force`. */
@@ -19,7 +20,10 @@ export function deleteEdits(cib: Element, id: string, force = false): EditResult
   const levels = fromLevels(cib, ids);
   const losses = [...groupDependents(top), ...constraints.losses, ...levels.losses, ...lastDevice(cib, ids)];
   if (losses.length > 0 && !force) {
-    const text = `"${id}" has dependents, so nothing was changed: ${losses.join("; ")}. Use --force to delete it anyway; --plan shows what that interrupts.`;
+    const ungroup = commandLine("resource", "ungroup", id);
+    const remedy =
+      groupDependents(top).length === 0 ? "" : ` To keep the other members running, first run "${ungroup}".`;
+    const text = `"${id}" has dependents, so nothing was changed: ${losses.join("; ")}.${remedy} Use --force to delete it anyway.`;
     return { refused: text, code: "needed" };
   }
   const others = [...ids].filter((one) => one !== id);
