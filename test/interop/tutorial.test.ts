@@ -140,14 +140,19 @@ test("the playbook builds the tutorial's cluster, and its second run changes not
     const output = await machines.sh("client", `LC_ALL=C.UTF-8 ansible-playbook ${flags} ${ROOT}docs/tutorial.yml`);
     return output.match(/(?<= changed=)\d+/g)?.map(Number);
   };
-  const state = () =>
-    runOn(machines, "n1", "systole cib history --json; sha256sum /etc/systole/{node.json,cluster.key}");
+  // The coordinator writes its own records at any time, such as a minute after a resource's first start.
+  const state = async () => {
+    const { changes } = JSON.parse(await runOn(machines, "n1", "systole cib history --json --limit 1000"));
+    const files = await runOn(machines, "n1", "sha256sum /etc/systole/{node.json,cluster.key}");
+    return { files, changes: changes.filter(({ who }) => !who.startsWith("coordinator ")) };
+  };
 
   assert.deepEqual(await play(), [8, 2, 2]);
   const before = await state();
+  assert.notDeepEqual(before.changes, []);
 
   assert.deepEqual(await play(), [0, 0, 0]);
-  assert.equal(await state(), before);
+  assert.deepEqual(await state(), before);
   assert.match(await machines.sh("client", "curl -s http://192.0.2.10/"), /^Served by /);
   await assertHealthy(runner(machines, "n1"));
 });

@@ -60,6 +60,7 @@ const LONG = [
   "interop/two-node-site.test.ts",
   "interop/total-loss.test.ts",
   "interop/drill.test.ts",
+  "interop/systemd-units.test.ts",
   "interop/postgresql-addresses.test.ts",
   "interop/migration/database.test.ts",
   "interop/migration/web-stack.test.ts",
