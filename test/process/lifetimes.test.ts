@@ -113,6 +113,17 @@ test("lifetimes", async (t) => {
     assert.deepEqual([await overrides(), (await lifetimes()).length], [["standby n3"], 1]);
   });
 
+  await t.test("a lifetime survives a restart of all nodes", async () => {
+    await cluster.sh(n2, "systole standby n3 --lifetime 1h; systole maintenance on --lifetime 8s");
+    await Promise.all(cluster.nodes.map((node) => cluster.powerOff(node)));
+    await cluster.startAll();
+
+    // The fence device has ended with its node, so the plan is not empty.
+    await eventually(async () => (await lifetimes()).some(({ objection }) => objection), "the objection");
+    assert.deepEqual([await overrides(), (await lifetimes()).length], [["maintenance cluster", "standby n3"], 2]);
+    await cluster.sh(n2, "systole maintenance off --yes --wait");
+  });
+
   await t.test("the next coordinator ends it", async () => {
     await cluster.sh(n2, "systole standby n3 --lifetime 4s");
     cluster.signal(n1, "SIGTERM");
