@@ -1,5 +1,5 @@
 // The plugin SDK: `import { defineResourceAgent, Type } from "systole/sdk"`. Most plugins need only the core
-// names, which docs/sdk.md lists first.
+// names, which docs/reference/sdk.md lists first.
 
 export type { Static, TSchema } from "typebox";
 export {

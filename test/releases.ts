@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } f
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 
-/** Oldest first, as in the table of docs/upgrade.md. */
+/** Oldest first, as in the table of docs/operate/upgrade.md. */
 export const RELEASES = [
   { name: "ebed24a", version: "0.1.0", featureLevel: 1, commit: "ebed24a876fb792b3e944f77e46c6c8ec6e9501e" },
   { name: "5ee2072", version: "0.1.0", featureLevel: 4, commit: "5ee2072116c2df9ec8c1fb1c1a6a0d118f163619" },

@@ -1,5 +1,5 @@
 // The table of all problems. A row says how grave a problem is and what it blocks, and words it from the facts. Its key
-// is the problem's code, unless it is a special case of another row. docs/problems.md is generated from it.
+// is the problem's code, unless it is a special case of another row. docs/reference/problems.md is generated from it.
 
 import { given } from "../kernel/objects.ts";
 import { type Diagnostic, UNPLACED } from "../model/validate/diagnostic.ts";

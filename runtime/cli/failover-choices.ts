@@ -19,7 +19,7 @@ export const FAILOVER_CHOICES = [
     consequence:
       "A node that is cut off resets itself, and the other takes over after that time. Safe for any data. The arbiter needs a third machine.",
     flags: "--arbiter URL",
-    how: "see docs/watchdog.md",
+    how: "see docs/operate/watchdog.md",
   },
   {
     name: "The unfenced mode",

@@ -88,7 +88,7 @@ const FLAG_HINTS: Readonly<Record<string, string>> = {
   force: "; --force applies the file anyway.",
   ignoreFailedReload: ", or restart with --ignore-failed-reload.",
   node: " with --node.",
-  stopFirst: ". To keep it running outside the cluster instead, see docs/agents.md#release-a-service.",
+  stopFirst: ". To keep it running outside the cluster instead, see docs/operate/services.md#release-a-service.",
 };
 
 /** An error of the client library names the option that resolves it in `data.option`. Adds the matching flag. */

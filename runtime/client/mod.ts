@@ -1,4 +1,4 @@
-// `systole/client`: the administrative operations of a cluster as a typed library. See docs/client.md.
+// `systole/client`: the administrative operations of a cluster as a typed library. See docs/topics/client.md.
 
 import { DEFAULT_SOCKET } from "../os/paths.ts";
 import { aclOperations } from "./acls.ts";

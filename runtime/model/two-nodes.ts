@@ -15,10 +15,10 @@ const ONLY_LOWEST =
   "With the tie breaker, only the node with the lowest id has quorum alone. If that node is lost, nothing fails over.";
 
 const FILE_REMEDY =
-  'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/quorum.md).';
+  'Set "quorum": { "twoNode": true } in the configuration file of both nodes, or an arbiter (docs/operate/quorum.md).';
 
 export const TWO_NODE_REMEDY =
-  'With a fence device, run "systole cluster quorum fence" (in the files: quorum.twoNode). Or use an arbiter (docs/quorum.md).';
+  'With a fence device, run "systole cluster quorum fence" (in the files: quorum.twoNode). Or use an arbiter (docs/operate/quorum.md).';
 
 export const UNFENCED_COMMAND = "systole cluster unfenced on";
 export const UNFENCED_REMEDY = `If all services are stateless, two nodes fail over without fencing: ${UNFENCED_COMMAND}`;

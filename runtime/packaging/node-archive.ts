@@ -11,7 +11,7 @@ export const NODE_MAJOR = 24;
 
 const CHECKSUMS = "SHASUMS256.txt";
 
-export const ARCHIVES_ADVICE = `To use a release of the Node.js project, set SYSTOLE_NODE_ARCHIVES to a directory with its archive and ${CHECKSUMS}. See docs/install.md.`;
+export const ARCHIVES_ADVICE = `To use a release of the Node.js project, set SYSTOLE_NODE_ARCHIVES to a directory with its archive and ${CHECKSUMS}. See docs/start/install.md.`;
 
 function findArchive(archives: string, arch: string): { readonly name: string; readonly version: string } {
   const pattern = new RegExp(`^node-v(${NODE_MAJOR}\\.\\d+\\.\\d+)-linux-${arch}\\.tar\\.xz$`);

@@ -1,4 +1,4 @@
-// Decides what another process with a daemon's command or address means. docs/daemon-agents.md has the table.
+// Decides what another process with a daemon's command or address means. docs/plugins/daemon-agents.md has the table.
 
 import type { DaemonStop } from "../context.ts";
 import { AgentError, isAgentError } from "../errors.ts";

@@ -1,4 +1,5 @@
-// The agents of docs/daemon-agents.md through the kit. test/interop/real-service/ runs them with their programs.
+// The agents of docs/plugins/daemon-agents.md through the kit. test/interop/real-service/ runs them with their
+// programs.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -53,7 +54,7 @@ testResourceAgent(dnsmasq, {
 test("the manual shows each of them, in at most 25 lines", () => {
   for (const { spec } of [memcached, mosquitto, dnsmasq]) {
     const source = readFileSync(join(ROOT, `test/interop/real-service/daemons/${spec.name}.ts`), "utf8");
-    assert.ok(readPage("docs/daemon-agents.md").text.includes(source), spec.name);
+    assert.ok(readPage("docs/plugins/daemon-agents.md").text.includes(source), spec.name);
     assert.ok(source.split("\n").length <= 25, spec.name);
   }
 });

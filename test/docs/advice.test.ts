@@ -123,7 +123,7 @@ test("every advised command fits the command tree", () => {
 });
 
 test("every cited page exists", () => {
-  const citation = /(?<=\bdocs\/)[\w/-]+(?=\.md)|(?<=")[\w/-]+(?=(\.md)?" in the manual)/g;
+  const citation = /(?<=\bdocs\/)[\w/-]+(?=\.md)/g;
   const pages = texts.flatMap(({ text }) => text.match(citation) ?? []);
   assert.ok(pages.length > 20);
   assert.deepEqual(

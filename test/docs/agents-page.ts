@@ -1,4 +1,5 @@
-// Generates the end of each page in docs/agents/ from the agent's manifest: parameters, timeouts and permissions.
+// Generates the end of each page in docs/reference/agents/ from the agent's manifest: parameters, timeouts and
+// permissions.
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -93,7 +94,7 @@ function reloadableText({ reloadable = [], parameters }: Manifest): string[] {
   if (reloadable.length === 0) return [];
   const isAll = reloadable.length === Object.keys(parameters.properties).length;
   const names = isAll ? "all of them" : reloadable.map(code).join(", ");
-  return [`These change [without a restart](../restarts.md#changed-parameters): ${names}.`];
+  return [`These change [without a restart](../../operate/restarts.md#changed-parameters): ${names}.`];
 }
 
 function timeoutText({ timeouts }: Manifest): string {

@@ -12,7 +12,7 @@ import { ROOT, readPage } from "./pages.ts";
 const agents = await readAgents();
 
 for (const [name, manifest] of agents) {
-  const path = `docs/agents/${name}.md`;
+  const path = `docs/reference/agents/${name}.md`;
 
   test(`${path} has the parameters and permissions of the agent`, () => {
     const file = join(ROOT, path);
@@ -51,10 +51,10 @@ for (const [name, manifest] of agents) {
   });
 }
 
-test("docs/agents.md names every agent and its page", () => {
-  const index = readPage("docs/agents.md").text;
+test("docs/operate/services.md names every agent and its page", () => {
+  const index = readPage("docs/operate/services.md").text;
   assert.deepEqual(
-    [...agents.keys()].filter((name) => !index.includes(`[${name}](agents/${name}.md)`)),
+    [...agents.keys()].filter((name) => !index.includes(`[${name}](../reference/agents/${name}.md)`)),
     [],
   );
 });

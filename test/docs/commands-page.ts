@@ -1,4 +1,4 @@
-// Generates docs/commands.md from the command definitions.
+// Generates docs/reference/commands.md from the command definitions.
 
 import type { Argument, Command, Option } from "commander";
 import { ALIASES } from "../../runtime/cli/aliases.ts";

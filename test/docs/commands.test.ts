@@ -1,4 +1,4 @@
-// docs/commands.md matches the program. `npm run golden -- --rewrite` regenerates it.
+// docs/reference/commands.md matches the program. `npm run golden -- --rewrite` regenerates it.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { ROOT } from "./pages.ts";
 
 test("the page has every command, option and exit code of the program", async () => {
   const page = await commandsPage();
-  const file = join(ROOT, "docs/commands.md");
+  const file = join(ROOT, "docs/reference/commands.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
   assert.equal(readFileSync(file, "utf8"), page, 'regenerate it with "npm run golden -- --rewrite"');
 });

@@ -1,4 +1,4 @@
-// docs/configuration.md lists exactly the keys of a node's configuration file, with their types and defaults.
+// docs/reference/configuration.md lists exactly the keys of a node's configuration file, with their types and defaults.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { NOBODY } from "../../runtime/plugin-host/sandbox/program.ts";
 import { configSchema } from "../../runtime/protocol/config-schema.ts";
 import { readPage } from "./pages.ts";
 
-const page = readPage("docs/configuration.md");
+const page = readPage("docs/reference/configuration.md");
 
 /** Defaults that are filled in where the value is used. */
 const FILLED_IN_LATER: Readonly<Record<string, string>> = {

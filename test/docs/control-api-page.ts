@@ -1,4 +1,4 @@
-// Generates docs/control-api.md from the schemas of the control API, their doc comments and the access rules.
+// Generates docs/reference/control-api.md from the schemas of the control API, their doc comments and the access rules.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -28,9 +28,9 @@ const INTRODUCTION = `# Control API
 
 ${GENERATED}
 
-Every node serves this API on a Unix socket, \`/run/systole/control.sock\` by default. The \`systole\` command and the library [\`systole/client\`](client.md) are its clients.
+Every node serves this API on a Unix socket, \`/run/systole/control.sock\` by default. The \`systole\` command and the library [\`systole/client\`](../topics/client.md) are its clients.
 This page describes the wire
-protocol. [Internals](internals/control-api.md) covers compatibility between releases.
+protocol. [Internals](../internals/control-api.md) covers compatibility between releases.
 
 ## Protocol
 
@@ -50,12 +50,12 @@ Send \`featureLevel\` only if \`hello\` has it, and then ignore unknown members 
 A request may have ${API_LIMITS.requestBytes / MIB} MiB. A client may have ${API_LIMITS.requestsInFlight} pending requests.
 
 A node serves ${API_LIMITS.clients} connections of agents and services, and as many of operators with full access, up to ${API_LIMITS.clientsPerProcess} of one process.
-Besides them it serves ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user, and ${API_LIMITS.readersPerUser} of [booth's user](access.md#booth).
+Besides them it serves ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user, and ${API_LIMITS.readersPerUser} of [booth's user](../operate/access.md#booth).
 As many again get \`hello\`, and their requests wait for a free connection. A client gets \`too-many-clients\` after a minute of waiting, or at once if the queue is full.
 
 ## Access
 
-The node identifies the caller by the peer credentials of the socket. [Read-only users](access.md) may call the methods marked "read-only", and get responses with
+The node identifies the caller by the peer credentials of the socket. [Read-only users](../operate/access.md) may call the methods marked "read-only", and get responses with
 secrets redacted. All other methods need full access.`;
 
 /** Formats a JSON schema as a TypeScript type, or as the name of a shared type. */

@@ -2,12 +2,12 @@
 // followed each procedure that is listed for it, and database-procedures.test.ts fails if a block is in none.
 
 export const PAGES = {
-  replication: "docs/replication.md",
-  switchover: "docs/switchover.md",
-  postgresql: "docs/agents/postgresql.md",
-  operations: "docs/agents/postgresql-operations.md",
-  redis: "docs/agents/redis.md",
-  mariadb: "docs/agents/mariadb.md",
+  replication: "docs/operate/replication.md",
+  switchover: "docs/operate/switchover.md",
+  postgresql: "docs/reference/agents/postgresql.md",
+  operations: "docs/reference/agents/postgresql-operations.md",
+  redis: "docs/reference/agents/redis.md",
+  mariadb: "docs/reference/agents/mariadb.md",
 } as const;
 
 /** A page, and the name in the comments above the blocks. */

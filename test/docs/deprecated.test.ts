@@ -40,7 +40,7 @@ function deprecatedUses(include: readonly string[]): string[] {
 
 test("no template, bundled plugin or example uses a deprecated name", () => {
   writeFileSync(join(directory, "control.mts"), CONTROL);
-  for (const { path, blocks } of allPages().filter(({ path }) => path !== "docs/sdk.md")) {
+  for (const { path, blocks } of allPages().filter(({ path }) => path !== "docs/reference/sdk.md")) {
     for (const { line, text } of blocks.filter(({ language }) => language === "ts"))
       writeFileSync(join(directory, `${basename(path)}-${line}.mts`), text);
   }

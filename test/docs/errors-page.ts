@@ -1,4 +1,4 @@
-// Generates docs/errors.md from the table of error codes.
+// Generates docs/reference/errors.md from the table of error codes.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ const CATEGORIES: Readonly<Record<ErrorCategory, string>> = {
   inUse: "Another process holds a port, a directory or a service.",
   permission: "Permission was denied.",
   config:
-    "The node's configuration is invalid, or the node [was fenced but still ran](fencing.md#a-fenced-node-that-still-runs).",
+    "The node's configuration is invalid, or the node [was fenced but still ran](../operate/fencing.md#a-fenced-node-that-still-runs).",
 };
 
 const INTRODUCTION = `# Error codes
@@ -25,7 +25,7 @@ const INTRODUCTION = `# Error codes
 ${GENERATED}
 
 Every expected failure has a stable code. Commands print it with \`--json\`, and the [control API](control-api.md) returns it. Match on the code in scripts: the
-message may be reworded. To search by symptom, see [Troubleshooting](troubleshooting.md).
+message may be reworded. To search by symptom, see [Troubleshooting](../operate/troubleshooting.md).
 
 ## Exit codes
 

@@ -1,4 +1,4 @@
-// Generates docs/explain-json.md from the schema and the codes that the tests of `systole explain` enforce.
+// Generates docs/reference/explain-json.md from the schema and the codes that the tests of `systole explain` enforce.
 
 import type { TObject } from "typebox";
 import { isRecord } from "../../runtime/kernel/objects.ts";
@@ -11,7 +11,7 @@ const INTRODUCTION = `# Explanations as JSON
 
 ${GENERATED}
 
-With \`--json\`, [explain](explain.md) prints one \`Explanation\`. Its members and codes are stable, but texts may be reworded. A member with \`?\` is optional.
+With \`--json\`, [explain](../operate/explain.md) prints one \`Explanation\`. Its members and codes are stable, but texts may be reworded. A member with \`?\` is optional.
 \`Edit\` is that of the [control API](control-api.md#shared-types), and a \`Patchset\` has the form of \`forth\` in its \`PastChange\`.`;
 
 const NAMED = { ...EXPLAIN_OBJECTS, Edit: editSchema, Patchset: patchsetSchema };

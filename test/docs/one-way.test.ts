@@ -12,9 +12,9 @@ import { allPages, ROOT, readPage } from "./pages.ts";
 import { CORE_NAMES } from "./sdk-core.ts";
 import { EXAMPLES, OTHER_WAYS } from "./sdk-page.ts";
 
-const REFERENCE = readPage("docs/standard-apis.md");
+const REFERENCE = readPage("docs/reference/standard-apis.md");
 /** The SDK reference lists every type, so only its examples count. The others do not teach authors. */
-const EXEMPT = /^(docs\/(standard-apis\.md|sdk\.md|internals\/)|CHANGELOG\.md)|\.(test|mock)\.ts$/;
+const EXEMPT = /^(docs\/(reference\/(standard-apis|sdk)\.md|internals\/)|CHANGELOG\.md)|\.(test|mock)\.ts$/;
 
 const MEMBER = `(${OTHER_WAYS.join("|")})`;
 const PATTERNS = [
@@ -53,9 +53,9 @@ test("the core of the SDK is small", () => {
 
 test("the templates and the pages import only core names, and the authors' pages teach no other", () => {
   const [index = ""] = /^## Write plugins$.*?^## /ms.exec(readPage("docs/README.md").text) ?? [];
-  const pages = allPages().filter(({ path }) => path !== "docs/sdk.md");
+  const pages = allPages().filter(({ path }) => path !== "docs/reference/sdk.md");
   const forAuthors = pages.filter(({ path }) => index.includes(`(${path.replace("docs/", "")})`));
-  assert.ok(forAuthors.some(({ path }) => path === "docs/write-a-plugin.md"));
+  assert.ok(forAuthors.some(({ path }) => path === "docs/plugins/write-a-plugin.md"));
 
   const used = [
     ...[...templates, ...pages].flatMap(({ path, text }) => importsIn(text).map((name) => ({ path, name }))),
@@ -74,7 +74,8 @@ test("the agent for an HTTP API is short", () => {
 });
 
 test("the guide to fence drivers quotes its template", () => {
-  const { text = "" } = readPage("docs/write-a-fence-driver.md").blocks.find(({ language }) => language === "ts") ?? {};
+  const { text = "" } =
+    readPage("docs/plugins/write-a-fence-driver.md").blocks.find(({ language }) => language === "ts") ?? {};
   const template = readFileSync(join(ROOT, "templates/fence-device-rest/example-cloud.ts"), "utf8");
   for (const quote of text.split("\n\n")) assert.ok(template.includes(quote.replace(/^/gm, "  ")), quote);
 });

@@ -1,4 +1,4 @@
-// Generates docs/options.md from the option definitions.
+// Generates docs/reference/options.md from the option definitions.
 
 import {
   INERT_OPERATION_META,

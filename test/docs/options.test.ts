@@ -1,4 +1,4 @@
-// docs/options.md matches the program, and its defaults are the effective ones. `npm run golden -- --rewrite`
+// docs/reference/options.md matches the program, and its defaults are the effective ones. `npm run golden -- --rewrite`
 // regenerates it.
 
 import assert from "node:assert/strict";
@@ -17,7 +17,7 @@ import { optionsPage } from "./options-page.ts";
 import { ROOT } from "./pages.ts";
 
 test("the page has every option", () => {
-  const file = join(ROOT, "docs/options.md");
+  const file = join(ROOT, "docs/reference/options.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, optionsPage());
   assert.equal(readFileSync(file, "utf8"), optionsPage(), 'regenerate it with "npm run golden -- --rewrite"');
 });

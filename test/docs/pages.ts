@@ -27,7 +27,7 @@ export interface Block {
 }
 
 export interface Page {
-  /** Relative to the project's root, such as docs/start.md. */
+  /** Relative to the project's root, such as docs/start/setup.md. */
   readonly path: string;
   readonly text: string;
   readonly blocks: readonly Block[];

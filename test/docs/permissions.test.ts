@@ -1,4 +1,4 @@
-// docs/permissions.md names every permission, and the limits that the host enforces.
+// docs/reference/permissions.md names every permission, and the limits that the host enforces.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { type InstanceLimits, openLimits } from "../../runtime/plugin-host/capab
 import { PERMISSION_FLAGS, PERMISSION_KINDS } from "../../sdk/permissions.ts";
 import { readPage } from "./pages.ts";
 
-const { text } = readPage("docs/permissions.md");
+const { text } = readPage("docs/reference/permissions.md");
 
 test("each permission has a row", () => {
   assert.deepEqual(

@@ -1,4 +1,4 @@
-// Generates docs/problems.md from the table of problems.
+// Generates docs/reference/problems.md from the table of problems.
 
 import { CHANGES, PROCEDURES } from "../../runtime/advice/table/changes.ts";
 import { DAEMON } from "../../runtime/advice/table/daemon.ts";
@@ -17,7 +17,7 @@ const INTRODUCTION = `# Problem codes
 <!-- Written by the program. After a change of runtime/advice/table/: npm run golden -- --rewrite -->
 
 Every problem has a code, and most have a subject, such as a node or a resource. \`systole doctor\` lists all problems of the present. The other commands list a
-part of them, with the same codes. For the steps, see [Is the cluster healthy?](status.md#is-the-cluster-healthy)
+part of them, with the same codes. For the steps, see [Is the cluster healthy?](../operate/status.md#is-the-cluster-healthy)
 
 With \`--json\`, the member \`problems\` has them: in \`doctor\`, \`status --check\`, \`what-if\`, \`compare\`, \`fencing\`, \`upgrade check\`, and each \`--plan\` that has any.
 When \`patch\` gives up, \`problem\` has the cause. Match the \`code\`, because the texts may be reworded. A later release may add codes.
@@ -50,7 +50,7 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   [
     "Failover",
     { ...FAULTS, ...EVIDENCE },
-    "The warnings are the [faults](readiness.md#faults) of the readiness assessment. They share the alert `failover-at-risk`, which is also their code in the `findings` of `upgrade check`.",
+    "The warnings are the [faults](../operate/readiness.md#faults) of the readiness assessment. They share the alert `failover-at-risk`, which is also their code in the `findings` of `upgrade check`.",
   ],
   [
     "Machines",

@@ -12,10 +12,10 @@ import { ROOT, readPage } from "./pages.ts";
 import { problemsPage } from "./problems-page.ts";
 
 for (const [path, generate] of Object.entries({
-  "docs/errors.md": errorsPage,
-  "docs/problems.md": problemsPage,
-  "docs/control-api.md": controlApiPage,
-  "docs/explain-json.md": explainPage,
+  "docs/reference/errors.md": errorsPage,
+  "docs/reference/problems.md": problemsPage,
+  "docs/reference/control-api.md": controlApiPage,
+  "docs/reference/explain-json.md": explainPage,
 })) {
   test(`${path} is up to date`, () => {
     const file = join(ROOT, path);
@@ -30,7 +30,8 @@ test("every error code has a row", () => {
 });
 
 test("the error codes in the troubleshooting guide exist", () => {
-  const section = readPage("docs/troubleshooting.md").text.split("\n## A command fails\n")[1]?.split("\n## ")[0] ?? "";
+  const section =
+    readPage("docs/operate/troubleshooting.md").text.split("\n## A command fails\n")[1]?.split("\n## ")[0] ?? "";
   const cells = [...section.matchAll(/^\| (`.+?) \|/gm)].map(([, cell = ""]) => cell);
   const codes = cells.flatMap((cell) => cell.replaceAll("`", "").split(", "));
   assert.ok(codes.length > 5);

@@ -12,7 +12,7 @@ import { ROOT } from "./pages.ts";
 const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
 test("the table of releases lists the earlier ones and this one", () => {
-  assert.deepEqual(read("docs/upgrade.md").match(/^\| \d+\.\d+\.\d+ .*/gm), [
+  assert.deepEqual(read("docs/operate/upgrade.md").match(/^\| \d+\.\d+\.\d+ .*/gm), [
     ...RELEASES.map(({ version, commit, featureLevel }) => `| ${version} | ${commit.slice(0, 7)} | ${featureLevel} |`),
     `| ${releaseVersion()} | See \`systole --version\` | ${FEATURE_LEVEL} |`,
   ]);
@@ -30,7 +30,7 @@ test("this release has a new version, which the changelog and the lock file name
 });
 
 test("the manual installs the packages of this release", () => {
-  for (const page of ["install", "pacemaker-tools", "start", "tutorial", "upgrade"]) {
+  for (const page of ["start/install", "start/setup", "start/tutorial", "operate/upgrade", "topics/pacemaker-tools"]) {
     const versions = read(`docs/${page}.md`).match(/(?<=\.\/systole[a-z_-]+)\d+\.\d+\.\d+/g);
     assert.deepEqual(new Set(versions), new Set([releaseVersion()]), page);
   }

@@ -1,5 +1,5 @@
-// Generates docs/sdk.md from the package's types, the examples in sdk-examples/, the tables of the bundler and the
-// sandbox, and the rules of the kit.
+// Generates docs/reference/sdk.md from the package's types, the examples in sdk-examples/, the tables of the bundler
+// and the sandbox, and the rules of the kit.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
@@ -38,7 +38,7 @@ const MODULES = [
 
 type Module = (typeof MODULES)[number];
 
-/** The members of `ctx` that only docs/standard-apis.md presents. */
+/** The members of `ctx` that only docs/reference/standard-apis.md presents. */
 export const OTHER_WAYS = ["run", "spawn", "shell", "fetch", "http"];
 
 export const EXAMPLES_DIRECTORY = join(ROOT, "test/docs/sdk-examples");
@@ -72,7 +72,7 @@ ${rows.join("\n")}`;
 
 const ONE_WAY = `## One way
 
-Run a command with [\`ctx.$\`](zx.md), make a request with the global [\`fetch\`](zx.md#requests), and use a file with [\`ctx.fs\`](#ctxfs). Choose another way only in these cases:
+Run a command with [\`ctx.$\`](../plugins/zx.md), make a request with the global [\`fetch\`](../plugins/zx.md#requests), and use a file with [\`ctx.fs\`](#ctxfs). Choose another way only in these cases:
 
 | choose | if |
 |---|---|
@@ -187,7 +187,7 @@ function ruleTable(
 function rulesSection(): string {
   return [
     "## Conformance rules",
-    "[The kit](conformance.md) checks a plugin against the rules for the functions that it has. The name of a rule never changes.",
+    "[The kit](../plugins/conformance.md) checks a plugin against the rules for the functions that it has. The name of a rule never changes.",
     ruleTable("every plugin", { ...DEFINITION_RULES, ...CALL_RULES }, {}),
     ruleTable("resource agents", AGENT_RULES),
     ruleTable("fence devices", DEVICE_RULES),
@@ -201,7 +201,7 @@ export function sdkPage(): string {
   const moduleLinks = MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`);
   const opening = `# SDK reference
 
-This page is generated from the types of the SDK. To begin, read [Write a resource agent](write-a-plugin.md) or [Write a fence driver](write-a-fence-driver.md).
+This page is generated from the types of the SDK. To begin, read [Write a resource agent](../plugins/write-a-plugin.md) or [Write a fence driver](../plugins/write-a-fence-driver.md).
 
 [Core names](#core-names) · [One way](#one-way) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Modules](#modules) · [Globals](#globals) · [Conformance rules](#conformance-rules) · [Deprecated names](#deprecated-names)`;
   const sections = [

@@ -1,4 +1,4 @@
-// docs/sdk.md matches the built types. `npm run golden -- --rewrite` regenerates it.
+// docs/reference/sdk.md matches the built types. `npm run golden -- --rewrite` regenerates it.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { EXAMPLES, EXAMPLES_DIRECTORY, OTHER_WAYS, sdkPage } from "./sdk-page.ts
 const page = sdkPage();
 
 test("the reference is up to date", () => {
-  const file = join(ROOT, "docs/sdk.md");
+  const file = join(ROOT, "docs/reference/sdk.md");
   if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
   assert.equal(readFileSync(file, "utf8"), page, 'regenerate it with "npm run golden -- --rewrite"');
 });

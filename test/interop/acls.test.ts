@@ -141,7 +141,8 @@ function factsOf({ name, attributes, children }: Element, above = ""): string[] 
 }
 
 /**
- * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/acls.md lists these.
+ * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/operate/acls.md lists
+ * these.
  */
 function causeOfStrictness(before: Element, after: Element, rules: readonly Rule[], kind: string): string {
   if (deniedWrite(before, after, rules) === undefined) return "names hidden content";

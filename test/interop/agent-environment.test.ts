@@ -131,7 +131,7 @@ async function observe(lab: CorosyncRing, manager: Manager): Promise<ReadonlyMap
   return new Map(CALLS.map((call) => [call, read(call)]));
 }
 
-/** The deliberate differences, which docs/ocf-agents.md lists, and Systole's additions. */
+/** The deliberate differences, which docs/operate/ocf-agents.md lists, and Systole's additions. */
 const IGNORED = /^((HA|PCMK)_log(facility|file)|SYSTOLE_\w+|HA_SBIN_DIR|HOME|LVM_SUPPRESS_FD_WARNINGS)$/i;
 /** Times, versions and sentences: only their presence is compared. */
 const VARYING = /^CRM_(alert|notify)_(timestamp\w*|exec_time|node_sequence|version|desc)$|_crm_feature_set$/;

@@ -29,7 +29,7 @@ const skip = requires("namespaces", "overlays", "../shared/cases/open/sites/unpa
 const SHORT_TIMES = { expire: 24, "renewal-freq": 5, "acquire-after": 4, timeout: 1 };
 
 function recipe(place: string): string {
-  const block = readPage("docs/tickets.md").blocks.find(({ note }) => note?.value === `recipe, ${place}`);
+  const block = readPage("docs/topics/tickets.md").blocks.find(({ note }) => note?.value === `recipe, ${place}`);
   assert.ok(block, `the page has no recipe ${place}`);
   return Object.entries(SHORT_TIMES).reduce(
     (text, [key, seconds]) =>

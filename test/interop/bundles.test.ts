@@ -21,7 +21,7 @@ const skip = requires("namespaces", "overlays", PODMAN, {
   curl: "curl",
 });
 
-const PAGE = "docs/bundles.md";
+const PAGE = "docs/topics/bundles.md";
 const ADDRESSES = ["192.0.2.30", "192.0.2.31"];
 
 /** It can be promoted only by a score on the node of its container. Its monitor tries a forbidden write. */

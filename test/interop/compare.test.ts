@@ -17,7 +17,7 @@ test("an edit is shown and can be accepted, and a missing include is a fault", {
   const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const [first, second] = [cluster.node("n1"), cluster.node("n2")];
   for (const node of cluster.nodes) await cluster.sh(node, `echo 'server { listen 8082; return 200; }' > ${SITE}`);
-  await followRecipe(cluster, "docs/agents/nginx.md");
+  await followRecipe(cluster, "docs/reference/agents/nginx.md");
 
   const client = cluster.client(first);
   const exitCode = async (line: string) => (await cluster.attempt(first, `systole ${line}`)).code;

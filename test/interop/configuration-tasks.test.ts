@@ -75,14 +75,14 @@ test("everyday changes of the configuration", { skip }, async (t) => {
     assert.deepEqual(steps, ["Stop app", "Stop check", "Start shop-app", "Start check"]);
 
     const pid = await unit("MainPID");
-    await follow("docs/changes.md", "rename");
+    await follow("docs/operate/changes.md", "rename");
     assert.ok(!["0", pid].includes(await unit("MainPID")));
     assert.match(await site.sh("n1", "systole resource show shop-app"), /target-role=Started/);
     await site.sh("n1", "systole resource rename shop-app app");
   });
 
   await t.test("a node is renamed", async () => {
-    await follow("docs/members.md", "rename");
+    await follow("docs/operate/members.md", "rename");
     assert.equal(await site.cluster.runs(site.cluster.node("n1"), "web", (node) => node === "n4"), "n4");
     assert.ok(!(await json("doctor")).problems.some(({ code }: { code: string }) => code === "unknown-node"));
   });
@@ -90,7 +90,7 @@ test("everyday changes of the configuration", { skip }, async (t) => {
   await t.test("a service is left to systemd", async () => {
     await site.sh("n1", "systole resource delete check");
     const pid = await unit("MainPID");
-    await follow("docs/agents.md", "release");
+    await follow("docs/operate/services.md", "release");
     assert.deepEqual([await unit("MainPID"), await unit("Restart")], [pid, "always"]);
   });
 });

@@ -1,5 +1,5 @@
-// Runs the procedures of docs/agents/postgresql-operations.md on one cluster with a client at work. Only example values
-// are replaced: a node's name and a time. Each procedure begins where the last one ended.
+// Runs the procedures of docs/reference/agents/postgresql-operations.md on one cluster with a client at work. Only
+// example values are replaced: a node's name and a time. Each procedure begins where the last one ended.
 
 import assert from "node:assert/strict";
 import { homedir } from "node:os";

@@ -102,14 +102,14 @@ function labelAsOldRelease(run: Run, directory: "release" | "current", version: 
   run("sed", "-i", `s/"${releaseVersion()}"/"${version}"/`, `/usr/lib/systole/${directory}/package.json`);
 }
 
-/** Follows docs/web-access.md. */
+/** Follows docs/operate/web-access.md. */
 function enableWebTls(run: Run): void {
   const subject = "-subj /CN=console -addext subjectAltName=IP:127.0.0.1";
   const files = "-keyout /etc/systole/console.key -out /etc/systole/console.crt";
   run("sh", "-c", `openssl req -x509 -newkey ed25519 -nodes ${subject} ${files} 2>/dev/null`);
   // LoadCredential needs shared mounts, which systemd sets up itself only outside a container.
   run("mount", "--make-shared", "/run");
-  const dropIn = readPage("docs/web-access.md").blocks.find(({ language }) => language === "ini");
+  const dropIn = readPage("docs/operate/web-access.md").blocks.find(({ language }) => language === "ini");
   configureWeb(run, "tls", dropIn?.text ?? "");
 }
 

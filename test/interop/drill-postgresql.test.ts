@@ -21,7 +21,7 @@ const BREAK_NEXT_START = "echo 'unix_socket_group = absent' > /etc/postgresql/15
 
 test("a drill of PostgreSQL loses no write", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, cluster.node("n2"), 3);
   const { session, sh, proven, failed, incidents, drill } = operatorOf(cluster);
   await eventually(async () => (await planDrill(session, "db")).plan.skipped.length === 0, "both replicas are ready");

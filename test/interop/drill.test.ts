@@ -17,7 +17,7 @@ const skip = requires("namespaces", "overlays", {
 
 test("a drill of an address over a clone of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
-  await followRecipe(cluster, "docs/agents/nginx.md");
+  await followRecipe(cluster, "docs/reference/agents/nginx.md");
   const { session, sh, moves, proven, failed, incidents, drill } = operatorOf(cluster);
 
   await t.test("keeps the operator's move, and needs a check that passes beforehand", async () => {
@@ -98,7 +98,9 @@ test("a drill of an address over a clone of nginx", { skip }, async (t) => {
 
 test("a drill of HAProxy on two nodes", { skip }, async (t) => {
   const cluster = await recipeHosts(t);
-  await followRecipe(cluster, "docs/agents/haproxy.md", (script) => script.replace(/server app1.*/, "monitor-uri /"));
+  await followRecipe(cluster, "docs/reference/agents/haproxy.md", (script) =>
+    script.replace(/server app1.*/, "monitor-uri /"),
+  );
   const { session, sh, moves, failed, drill } = operatorOf(cluster);
   const first = await planDrill(session, "balancer");
   // The first drill leaves the service on the other node.

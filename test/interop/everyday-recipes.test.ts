@@ -1,4 +1,5 @@
-// Runs the recipes of docs/everyday.md unchanged, on two machines with a real systemd. All steps share one cluster.
+// Runs the recipes of docs/operate/everyday.md unchanged, on two machines with a real systemd. All steps share one
+// cluster.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -17,7 +18,7 @@ const skip = requires(...SYSTEMD, "overlays", {
   arping: "iputils-arping",
 });
 
-const page = "docs/everyday.md";
+const page = "docs/operate/everyday.md";
 
 /** Release 1.1 dies later than a start without `health` would notice. */
 const releases = (directory: string) => `

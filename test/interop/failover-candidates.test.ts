@@ -25,7 +25,7 @@ async function predicts(cluster: Cluster, node: ClusterNode, wanted: string): Pr
 test("Redis fails over as predicted, and not when its replicas are cut off", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   const others = (node: ClusterNode) => cluster.nodes.filter((one) => one !== node);
-  await followRecipe(cluster, "docs/agents/redis.md");
+  await followRecipe(cluster, "docs/reference/agents/redis.md");
   const first = cluster.node(await cluster.runs(cluster.node("n1"), "kv-ip"));
   const [survivor = assert.fail()] = others(first);
 

@@ -118,7 +118,7 @@ inNamespaces("fencing through the drivers", { hosts: HOSTS, skip: requires({ ope
     const create = async (name: string): Promise<void> => {
       await cluster.give(one, configuration(cluster, { fencing: "", resources: "" }));
       await followProcedure(cluster, {
-        page: "docs/fence-devices.md",
+        page: "docs/reference/fence-devices.md",
         name,
         adapt: (script) => adapted(script, directory),
       });

@@ -79,7 +79,7 @@ function debians(
 }
 
 function defineTests(): void {
-  const page = readFileSync(new URL("../../docs/agents/filesystem.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/reference/agents/filesystem.md", import.meta.url), "utf8");
   for (const { name, play, expected, debian } of SCENARIOS) {
     test(`${name}: filesystem`, async (t) => {
       const [fixture, agents] = [new FilesystemFixture(), new AgentHarness()];

@@ -31,7 +31,7 @@ function defineTests(): void {
         text,
       );
 
-    await followHealthyRecipe(cluster, "docs/agents/filesystem.md");
+    await followHealthyRecipe(cluster, "docs/reference/agents/filesystem.md");
     const first = cluster.node(await cluster.runs(cluster.node("n1"), "site"));
     await cluster.sh(first, "echo one > /srv/site/page");
     await served("one");

@@ -1,5 +1,5 @@
-// Runs a pair of the real keepalived through the failures of its checks, follows docs/keepalived.md, and expects the
-// same choices of Systole.
+// Runs a pair of the real keepalived through the failures of its checks, follows docs/topics/keepalived.md, and expects
+// the same choices of Systole.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -105,7 +105,7 @@ test("an imported keepalived.conf places the address as keepalived does, and fai
   await expectStates(cluster, ["STOP", "STOP"], "keepalived");
   // The machines of the lab share their host name.
   const adapt = (script: string) => `cd ${cluster.directory}; ${script.replace("--peer", "--node n1 --peer")}`;
-  await followRecipe(cluster, "docs/keepalived.md", adapt);
+  await followRecipe(cluster, "docs/topics/keepalived.md", adapt);
   await assertHealthy((script) => cluster.attempt(n1, script));
   await followSteps(cluster, "Systole");
 

@@ -25,7 +25,7 @@ test("PostgreSQL: a failover by hand is adopted in maintenance, and left to the 
   };
   const pgCtl = (node: ClusterNode, verb: string) =>
     cluster.sh(node, `runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl -D ${data} ${verb}`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
 
   await cluster.sh(one, "systole maintenance on --yes --wait");
@@ -62,7 +62,7 @@ test("Redis: a primary that was restarted by hand is replaced, and one that refu
     eventually(() => cluster.sh("client", `timeout 5 ${client} -h 192.0.2.10 SET ${key} kept`), key);
   const primary = async () => cluster.node(await cluster.runs(one, "kv-ip"));
   const pid = `${cli} INFO server | tr -d '\\r' | sed -n 's/^process_id://p'`;
-  await followRecipe(cluster, "docs/agents/redis.md");
+  await followRecipe(cluster, "docs/reference/agents/redis.md");
   await set("before");
 
   const first = await primary();

@@ -1,5 +1,5 @@
-// Migrates a real Corosync and Pacemaker cluster to Systole by hand, as in docs/migrate.md: its files are imported, and
-// its service keeps running. Systole does not manage the service while Pacemaker runs.
+// Migrates a real Corosync and Pacemaker cluster to Systole by hand, as in docs/topics/migrate.md: its files are
+// imported, and its service keeps running. Systole does not manage the service while Pacemaker runs.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
-// Migrates a Systole cluster to real Pacemaker with the commands of docs/migrate.md. Its services keep running, also
-// those of Systole's own agents.
+// Migrates a Systole cluster to real Pacemaker with the commands of docs/topics/migrate.md. Its services keep running,
+// also those of Systole's own agents.
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -36,7 +36,7 @@ ${primitive("plugin", "systole", "process", { program: "/bin/sleep", arguments: 
 </configuration>`;
 
 function documentedScripts(): string[] {
-  const page = readFileSync(join(ROOT, "docs/migrate.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/topics/migrate.md"), "utf8");
   const section = page.split("\n## ").find((text) => text.startsWith("Move to Pacemaker")) ?? "";
   return [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, script = ""]) => script);
 }

@@ -109,7 +109,7 @@ test("a new plugin project is created in the working directory, and its test pas
 test("a project with a cluster scenario conforms, installs elsewhere, and takes a new copy of Systole", {
   skip,
 }, async () => {
-  const page = readFileSync(join(ROOT, "docs/test-in-a-cluster.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/plugins/test-in-a-cluster.md"), "utf8");
   const [, story = ""] = /<!-- file: my-agent\/story\.test\.ts -->\n```ts\n(.*?)\n```/s.exec(page) ?? [];
   await done(here, SYSTOLE, "new", "resource-agent", "my-agent");
   const project = join(here, "my-agent");
@@ -135,7 +135,7 @@ test("a project with a cluster scenario conforms, installs elsewhere, and takes 
 
 /** The arguments of npm in the manual's command, for this repository. */
 function gitInstallation(): string[] {
-  const page = readFileSync(join(ROOT, "docs/install.md"), "utf8");
+  const page = readFileSync(join(ROOT, "docs/start/install.md"), "utf8");
   const [, command] = /^npm (install .*git\+)URL$/m.exec(page) ?? [];
   assert.ok(command);
   return [...command.split(" ").slice(0, -1), `git+file://${ROOT}`];

@@ -1,4 +1,4 @@
-// Follows docs/patch.md on three machines that reboot, while clients use PostgreSQL and nginx.
+// Follows docs/operate/patch.md on three machines that reboot, while clients use PostgreSQL and nginx.
 
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
@@ -28,8 +28,8 @@ async function buildCluster({ cluster, sh }: Site): Promise<void> {
   await sh("n1", FENCING);
 
   const onSite = (script: string) => `unset SYSTOLE_SOCKET; export SYSTEMCTL_SKIP_SYSV=1\n${script}`;
-  await followRecipe(cluster, "docs/agents/postgresql.md", onSite);
-  await followRecipe(cluster, "docs/agents/nginx.md", (script) => onSite(script).replace(".10/24", ".11/24"));
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md", onSite);
+  await followRecipe(cluster, "docs/reference/agents/nginx.md", (script) => onSite(script).replace(".10/24", ".11/24"));
 }
 
 /** Returns a function that reads the alerts so far, except those that end a risk. */
@@ -75,7 +75,7 @@ test("a failed patch halts and alerts; resumed, it causes no lost write, inciden
   await buildCluster(site);
   const primary = await promotedOn(cluster, cluster.node("n1"), 3);
   const clients = await startClients(t, cluster);
-  const page = new Walkthrough("docs/patch.md", site.sh);
+  const page = new Walkthrough("docs/operate/patch.md", site.sh);
   await page.follow("check");
 
   const alerts = await addPager(site);

@@ -1,5 +1,5 @@
-// Follows the recipes of docs/members.md for a new node, a new address and a second network, under a real systemd. A
-// client keeps writing to PostgreSQL with synchronous commits, and no server may restart.
+// Follows the recipes of docs/operate/members.md for a new node, a new address and a second network, under a real
+// systemd. A client keeps writing to PostgreSQL with synchronous commits, and no server may restart.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -51,7 +51,7 @@ test("nodes, addresses and networks change while PostgreSQL keeps running", { sk
   const site = await Site.create(t, 3);
   const writer = await buildSite(t, site);
 
-  const follow = (step: string, shell = site.sh) => new Walkthrough("docs/members.md", shell).follow(step);
+  const follow = (step: string, shell = site.sh) => new Walkthrough("docs/operate/members.md", shell).follow(step);
   const json = async (command: string) => JSON.parse((await site.attempt("n1", `systole ${command} --json`)).out);
   const status = async () => (await site.sh("n1", "systole status")).replace(/\s+/g, " ");
   const shows = (pattern: RegExp) =>

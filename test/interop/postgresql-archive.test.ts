@@ -18,7 +18,7 @@ const skip = requires("namespaces", "overlays", {
   nft: "nftables",
   arping: "iputils-arping",
 });
-const PAGE = "docs/agents/postgresql.md";
+const PAGE = "docs/reference/agents/postgresql.md";
 const AS_POSTGRES = "runuser -u postgres -- /usr/lib/postgresql/15/bin";
 const CUT =
   "nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in tcp dport 5432 drop'";

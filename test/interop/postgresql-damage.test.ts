@@ -30,7 +30,7 @@ const LOGIN_FILES = { PG_VERSION: "rm", "pg_filenode.map": ": >", 1259: ": >", 2
 
 test("damaged data is a fault of its standby, and ordinary work is none", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, cluster.node("n2"), 3);
   const { session } = operatorOf(cluster);
   const sql = (node: string, text: string, database = "postgres") =>
@@ -83,7 +83,7 @@ test("a failover promotes the intact standby, with the commits that only a damag
   const cluster = await recipeCluster(t);
   const [primary, damaged, intact] = [cluster.node("n1"), cluster.node("n2"), cluster.node("n3")];
   const sql = (node: ClusterNode, text: string) => cluster.sh(node, `cd /; ${PSQL} -c "${text}"`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, intact, 3);
 
   await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 226) id");

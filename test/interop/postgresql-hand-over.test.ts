@@ -13,7 +13,7 @@ const SERVER = "pg_ctlcluster --skip-systemctl-redirect 15 main";
 test("an administrator takes PostgreSQL over", { skip }, async (t) => {
   const cluster = await recipeCluster(t);
   const one = cluster.node("n1");
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await assertHealthy((script) => cluster.attempt(one, script));
   const primary = await promotedOn(cluster, one, 3);
 
@@ -38,10 +38,10 @@ test("an administrator takes PostgreSQL over", { skip }, async (t) => {
     assert.equal(await score(), before);
   });
 
-  await t.test("after the recipe of docs/uninstall.md, the primary commits alone", async () => {
+  await t.test("after the recipe of docs/operate/uninstall.md, the primary commits alone", async () => {
     for (const node of cluster.nodes) await cluster.attempt(node, `${SERVER} stop`);
     await cluster.sh(primary, `${SERVER} start`);
-    await new Walkthrough("docs/uninstall.md", (_, script) => cluster.sh(primary, script)).follow("alone");
+    await new Walkthrough("docs/operate/uninstall.md", (_, script) => cluster.sh(primary, script)).follow("alone");
 
     const sql = "CREATE TABLE alone (); SELECT count(*) FROM pg_replication_slots";
     assert.equal((await cluster.sh(primary, `timeout 30 runuser -u postgres -- psql -XAtq -c '${sql}'`)).trim(), "0");

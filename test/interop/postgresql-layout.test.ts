@@ -33,7 +33,7 @@ test("a copy keeps tablespaces and linked WAL in their places, and a server star
   };
   const whileStopped = (script: string) =>
     cluster.sh(two, `systole standby n2 --wait --force; ${script}; systole online n2`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
   for (const node of cluster.nodes) await cluster.sh(node, `mkdir -p ${SPACE}; chown postgres /srv/disk ${SPACE}`);
   await sql(one, `CREATE TABLESPACE space LOCATION '${SPACE}'`);

@@ -32,7 +32,7 @@ test("a lock file prevents a start only while a server uses the data", { skip },
     assert.equal(code, 0, err);
     await promotedOn(cluster, one, 2);
   };
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
 
   const hidden = await background(HIDDEN);

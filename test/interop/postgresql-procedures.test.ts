@@ -1,5 +1,5 @@
-// Runs the procedures of docs/replication.md, docs/switchover.md and docs/agents/postgresql.md on one cluster with a
-// client at work. Each begins with the primary on n1.
+// Runs the procedures of docs/operate/replication.md, docs/operate/switchover.md and
+// docs/reference/agents/postgresql.md on one cluster with a client at work. Each begins with the primary on n1.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

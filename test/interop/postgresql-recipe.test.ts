@@ -1,5 +1,5 @@
-// Runs the recipe of docs/agents/postgresql.md unchanged, then the recovery procedures for a broken standby and for
-// lost data.
+// Runs the recipe of docs/reference/agents/postgresql.md unchanged, then the recovery procedures for a broken standby
+// and for lost data.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,7 +31,7 @@ test("the recipe of postgresql, a re-created standby, a pulled cable, a refused 
     );
   const shows = (node: ClusterNode, pattern: RegExp) =>
     eventually(async () => pattern.test(await cluster.sh(node, "systole status")), `status shows ${pattern}`);
-  await followHealthyRecipe(cluster, "docs/agents/postgresql.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/postgresql.md");
   const active = await promotedOn(cluster, two, 3);
   const onActive = (script: string) => cluster.attempt(active, script);
   await assertHealthyWhenUntidy(onActive, "db", "/etc/postgresql/15/main/postgresql.conf", "work_mem = 8MB");

@@ -25,7 +25,7 @@ test("a table's file that is lost while the standby is down, and recreated by re
   const [primary, damaged] = [cluster.node("n1"), cluster.node("n2")];
   const sql = (node: ClusterNode, text: string) => cluster.sh(node, `cd /; ${PSQL} -c "${text}"`);
   const rowsOf = (table: string) => sql(damaged, `SELECT count(*) FROM ${table}`);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, damaged, 3);
 
   await sql(primary, "CREATE TABLE lost AS SELECT generate_series(1, 2260) id; CREATE TABLE queue AS TABLE lost");

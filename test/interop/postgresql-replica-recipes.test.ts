@@ -1,5 +1,5 @@
-// Runs the recipes of docs/replication.md for a read-only address and a nightly backup unchanged, and follows both
-// through a switchover, unfit replicas, their return and a failover.
+// Runs the recipes of docs/operate/replication.md for a read-only address and a nightly backup unchanged, and follows
+// both through a switchover, unfit replicas, their return and a failover.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ test("a read-only address and a nightly backup follow the replicas", { skip }, a
     await readsFrom("replica");
   };
 
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await assertHealthy((script) => cluster.attempt(one, script));
   await sql("192.0.2.10", "CREATE TABLE patients AS SELECT 1 AS id");
   for (const [page, name] of PROCEDURES["postgresql-replica-recipes"]) {

@@ -31,7 +31,7 @@ test("after an upgrade of its files, a node still starts, monitors and stops a d
   // Like a helper with another protocol.
   writeFileSync(join(cluster.directory, "copy.new/dist/file-helper.mjs"), "process.exit(1);");
 
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, one, 2);
   await cluster.sh(two, "systole standby n2 --wait --force; systole online n2");
   await promotedOn(cluster, one, 2);

@@ -46,7 +46,7 @@ async function failOver(cluster: Cluster, resource: string): Promise<ClusterNode
 test("the recipe of ip-address", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
   const ping = "ping -c 1 -W 1 192.0.2.10 && ping -c 1 -W 1 2001:db8::10";
-  await followHealthyRecipe(cluster, "docs/agents/ip-address.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/ip-address.md");
   await clientSucceeds(cluster, ping);
   const node = await failOver(cluster, "app-ip");
   assert.equal(await cluster.runs(node, "app"), node.name);
@@ -55,7 +55,7 @@ test("the recipe of ip-address", { skip }, async (t) => {
 
 test("the recipe of nginx", { skip }, async (t) => {
   const cluster = await recipeCluster(t, 2, TWO_NODES);
-  await followHealthyRecipe(cluster, "docs/agents/nginx.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/nginx.md");
   const onN1 = (script: string) => cluster.attempt(cluster.node("n1"), script);
   await assertHealthyWhenUntidy(onN1, "web", "/etc/nginx/nginx.conf", "worker_rlimit_nofile 2048;");
   await cluster.sh("client", GET_ONCE);
@@ -72,7 +72,7 @@ test("a typo in nginx.conf leaves the site up, and is reported until a reload su
   const count = (code: RegExp) =>
     cluster.watch.events.filter((one) => one.resource === "web" && code.test(one.code)).length;
   const isShown = async () => (await cluster.sh(node, "systole status")).replace(/^Recent$.*/ms, "").includes("oops");
-  await followRecipe(cluster, "docs/agents/nginx.md");
+  await followRecipe(cluster, "docs/reference/agents/nginx.md");
   const pid = await cluster.sh(node, "cat /run/nginx.pid");
 
   await cluster.sh(node, "echo 'oops;' > /etc/nginx/conf.d/typo.conf");
@@ -102,7 +102,9 @@ test("the recipe of http-check, after a server that listens on its virtual IP", 
   await cluster.sh(n1, "systole resource create ip ip-address --param address=192.0.2.10/24 --group reports");
   await cluster.sh(n1, "systole resource create server nginx --group reports");
 
-  const probe = readPage("docs/agents/http-check.md").blocks.find(({ text }) => text.includes("create probe"));
+  const probe = readPage("docs/reference/agents/http-check.md").blocks.find(({ text }) =>
+    text.includes("create probe"),
+  );
   await cluster.sh(n1, probe?.text ?? assert.fail("no recipe"));
   await cluster.runs(n1, "probe");
   await assertHealthy((script) => cluster.attempt(n1, script));
@@ -115,7 +117,7 @@ test("the recipe of haproxy", { skip }, async (t) => {
   const server = 'http.createServer((_, out) => out.end("backend")).listen(8080)';
   const backend = spawn(program, [...words, process.execPath, "-e", server], { stdio: "ignore" });
   t.after(() => backend.kill("SIGKILL"));
-  await followHealthyRecipe(cluster, "docs/agents/haproxy.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/haproxy.md");
   assert.equal(await clientSucceeds(cluster, GET), "backend");
   await failOver(cluster, "balancer");
   assert.equal(await clientSucceeds(cluster, GET), "backend");

@@ -1,4 +1,5 @@
-// Runs the procedures of docs/agents/redis.md on one cluster with a client at work. Each begins where the last one ended.
+// Runs the procedures of docs/reference/agents/redis.md on one cluster with a client at work. Each begins where the
+// last one ended.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -54,7 +54,7 @@ test("the recipe of redis: a move under load, a restart of all servers, a damage
 }, async (t) => {
   const cluster = await recipeCluster(t);
   const { answers, settled, others, crash } = redisIn(cluster);
-  await followHealthyRecipe(cluster, "docs/agents/redis.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/redis.md");
   const first = await settled();
   await answers(VIRTUAL_IP, "SET before kept", /OK/);
   await untilDisksRest(cluster);
@@ -168,7 +168,7 @@ test("with ACL users: a primary that refuses the agent stays, and a slow save co
 }, async (t) => {
   const cluster = await recipeCluster(t);
   const users =
-    readFileSync(new URL("../../docs/agents/redis.md", import.meta.url), "utf8").match(/^ +user .*$/gm) ?? [];
+    readFileSync(new URL("../../docs/reference/agents/redis.md", import.meta.url), "utf8").match(/^ +user .*$/gm) ?? [];
   const settings = ["bind *", "protected-mode no", "unixsocket /run/kv/redis.sock", "repl-diskless-sync-delay 0"];
   const text = [...settings, ...users, "user admin on >my-password ~* +@all"].join("\n");
   for (const node of cluster.nodes) await cluster.sh(node, `echo '${text}' >>/etc/redis/redis.conf`);

@@ -26,7 +26,7 @@ test("an instance that would not start again is a fault, and can still be promot
   const [first, second] = [cluster.node("n1"), cluster.node("n2")];
   const client = cluster.client(first);
   const { session, sh } = operatorOf(cluster);
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await sh("systole resource create web nginx --clone --wait");
   await promotedOn(cluster, second, 3);
   await eventually(async () => (await planDrill(session, "db")).plan.skipped.length === 0, "both replicas are ready");

@@ -36,7 +36,7 @@ test("PostgreSQL loses no commit when two primaries in a row lose power with WAL
     await cluster.sh(node, "ip address flush dev eth0 to 192.0.2.10/32");
     cluster.start(node);
   };
-  await followRecipe(cluster, "docs/agents/postgresql.md");
+  await followRecipe(cluster, "docs/reference/agents/postgresql.md");
   await promotedOn(cluster, two, 3);
   await sql("CREATE TABLE patients AS SELECT 1 AS id");
 
@@ -64,7 +64,7 @@ test("Redis keeps its keys when the server is killed just after a switchover to 
   const set = (key: string) => eventually(() => cluster.sh("client", `${cli} -h 192.0.2.10 SET ${key} kept`), key);
   const hasKey = (node: ClusterNode, key: string) =>
     eventually(async () => (await cluster.sh(node, `${cli} GET ${key}`)) === "kept", `${key} on ${node.name}`);
-  await followRecipe(cluster, "docs/agents/redis.md");
+  await followRecipe(cluster, "docs/reference/agents/redis.md");
   await set("before");
   for (const node of cluster.nodes) await hasKey(node, "before");
   const first = await cluster.runs(cluster.node("n1"), "kv-ip");
@@ -83,7 +83,7 @@ test("Redis fails over on two nodes although the fence takes longer than the lag
   const cluster = await recipeCluster(t, 2, { quorum: { twoNode: true } });
   const cli = "timeout 5 redis-cli -e --no-auth-warning -a my-password -h 192.0.2.10";
   const one = cluster.node("n1");
-  await followRecipe(cluster, "docs/agents/redis.md");
+  await followRecipe(cluster, "docs/reference/agents/redis.md");
   await cluster.sh(one, "systole resource update power --param pcmk_delay_base=25s --yes --wait");
   await eventually(() => cluster.sh("client", `${cli} SET before kept`), "a write");
   await eventually(async () => /replicas in sync 1/.test(await cluster.sh(one, "systole status")), "a replica in sync");

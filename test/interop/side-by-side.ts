@@ -84,7 +84,7 @@ function ocf(directory: string, pair: Pair): Harness["resource"] {
 
 /** Defines two tests for each scenario. */
 export function sideBySide(pair: Pair, scenarios: Readonly<Record<string, Scenario>>): void {
-  const page = readPage(`docs/agents/${pair.ours}.md`);
+  const page = readPage(`docs/reference/agents/${pair.ours}.md`);
   for (const [name, { play, ours, theirs }] of Object.entries(scenarios)) {
     for (const agent of [pair.ours, `ocf:heartbeat:${pair.theirs}`]) {
       test(`${name}: ${agent}`, async (t) => {

@@ -11,7 +11,7 @@ import { requires } from "../lab/requires.ts";
 
 const skip = requires(...SYSTEMD);
 
-/** From docs/start.md of release 0.1.0. */
+/** From docs/start/setup.md of release 0.1.0. */
 const EARLIER_UNIT = `[Unit]
 Description=Systole cluster node
 Wants=network-online.target

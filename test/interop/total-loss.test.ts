@@ -1,4 +1,5 @@
-// Follows docs/total-loss.md for the site of docs/two-node-site.md, which also has the plugin of the tutorial.
+// Follows docs/operate/total-loss.md for the site of docs/start/two-node-site.md, which also has the plugin of the
+// tutorial.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,11 +12,11 @@ import { Walkthrough } from "../lab/walkthrough.ts";
 const skip = requires(...SITE, { memcached: "memcached" });
 
 async function buildSite(site: Site): Promise<void> {
-  const page = new Walkthrough("docs/two-node-site.md", site.sh);
+  const page = new Walkthrough("docs/start/two-node-site.md", site.sh);
   await page.follow("cluster");
   await page.follow("services");
 
-  const cache = readPage("docs/tutorial.md").blocks.find(({ text }) => text.includes("systole plugin add"));
+  const cache = readPage("docs/start/tutorial.md").blocks.find(({ text }) => text.includes("systole plugin add"));
   assert.ok(cache);
   await site.sh("n1", cache.text.replace("192.0.2.10 --group web", "127.0.0.1 --clone"));
 }
@@ -23,7 +24,7 @@ async function buildSite(site: Site): Promise<void> {
 test("the off-site backup brings back the key, a secret, a plugin, the website and the data", { skip }, async (t) => {
   const site = await Site.create(t, 2);
   await buildSite(site);
-  const page = new Walkthrough("docs/total-loss.md", site.sh);
+  const page = new Walkthrough("docs/operate/total-loss.md", site.sh);
   const clients = await startClients(t, site.cluster);
   const keyDigest = () => site.sh("n2", "sha256sum /etc/systole/cluster.key");
 

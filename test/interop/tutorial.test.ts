@@ -1,4 +1,4 @@
-// Runs docs/tutorial.md on three machines in namespaces, with simulated BMCs.
+// Runs docs/start/tutorial.md on three machines in namespaces, with simulated BMCs.
 // The package is not installed, and no systemd runs. The BMCs record their commands, but do not cut any power,
 // and the watchdogs reset nothing.
 
@@ -89,7 +89,7 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
   const machines = await recipeMachines(t);
   const bmcLog = await startBmcs(t, machines);
   await startWatchdogs(machines);
-  const page = new Walkthrough("docs/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
+  const page = new Walkthrough("docs/start/tutorial.md", (machine, script) => runOn(machines, machine, adapt(script)));
 
   const responses = await page.follow("tutorial");
   const onN2 = runner(machines, "n2");
@@ -108,7 +108,9 @@ test("the tutorial leads from empty machines to a failover that a client sees", 
 
 /** The manual's inventory. In place of SSH, each host has an interpreter that enters its machine. */
 function writeInventory(cluster: Cluster): string {
-  let inventory = adapt(readPage("docs/automation.md").blocks.find(({ language }) => language === "ini")?.text ?? "");
+  let inventory = adapt(
+    readPage("docs/topics/automation.md").blocks.find(({ language }) => language === "ini")?.text ?? "",
+  );
   for (const node of cluster.nodes) {
     const python = `python-${node.name}`;
     const enter = cluster.enter(node).join(" ");
@@ -137,7 +139,10 @@ test("the playbook builds the tutorial's cluster, and its second run changes not
   };
   const flags = `-i ${writeInventory(machines)} -c local --skip-tags packages -e '${JSON.stringify(variables)}'`;
   const play = async () => {
-    const output = await machines.sh("client", `LC_ALL=C.UTF-8 ansible-playbook ${flags} ${ROOT}docs/tutorial.yml`);
+    const output = await machines.sh(
+      "client",
+      `LC_ALL=C.UTF-8 ansible-playbook ${flags} ${ROOT}docs/start/tutorial.yml`,
+    );
     return output.match(/(?<= changed=)\d+/g)?.map(Number);
   };
   // The coordinator writes its own records at any time, such as a minute after a resource's first start.

@@ -1,4 +1,4 @@
-// Follows docs/uninstall.md on machines with a real systemd. debian-package.test.ts removes the real package.
+// Follows docs/operate/uninstall.md on machines with a real systemd. debian-package.test.ts removes the real package.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -33,7 +33,7 @@ async function begin(t: TestContext, nodes: readonly string[]) {
 
   const destroy = async (node: string, flags = "") =>
     JSON.parse((await site.attempt(node, `systole cluster destroy --yes --json ${flags}`)).out);
-  return { site, token, destroy, page: new Walkthrough("docs/uninstall.md", site.sh) };
+  return { site, token, destroy, page: new Walkthrough("docs/operate/uninstall.md", site.sh) };
 }
 
 test("a removed node can join again, and a stopped cluster leaves nothing behind", { skip }, async (t) => {

@@ -136,7 +136,7 @@ test("the recipe of virtual-machine", { skip }, async (t) => {
   const cluster = await recipeHosts(t, LIBVIRT_SET_UP);
   await prepareHosts(cluster);
   const vm = new RecipeService(cluster, "guest");
-  await followHealthyRecipe(cluster, "docs/agents/virtual-machine.md");
+  await followHealthyRecipe(cluster, "docs/reference/agents/virtual-machine.md");
   await vm.monitorEvery("1h");
   const client = vm.client(t, ...cluster.nodes.map((node) => () => ask(node)));
   await eventually(() => client.acknowledged.length > 0, "the guest has booted");

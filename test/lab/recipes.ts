@@ -97,7 +97,7 @@ export async function followProcedure(cluster: Cluster, procedure: Procedure): P
   return outputs.join("\n");
 }
 
-/** Follows the recipe of a page, such as docs/agents/nginx.md. */
+/** Follows the recipe of a page, such as docs/reference/agents/nginx.md. */
 export async function followRecipe(cluster: Cluster, page: string, adapt = (script: string) => script): Promise<void> {
   await followProcedure(cluster, { page, name: "recipe", adapt });
 }

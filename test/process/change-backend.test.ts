@@ -1,4 +1,4 @@
-// Switches the backend while services keep running, as in docs/backends.md. The new backend is `udp` with other
+// Switches the backend while services keep running, as in docs/topics/backends.md. The new backend is `udp` with other
 // addresses. Nodes would still meet at those of the roster, so it also has another key.
 // test/interop/change-backend.test.ts switches between different backends.
 

@@ -1,4 +1,4 @@
-// Performs the backend change of docs/backends.md on a running cluster, and checks its invariants.
+// Performs the backend change of docs/topics/backends.md on a running cluster, and checks its invariants.
 
 import assert from "node:assert/strict";
 import { processFacts } from "../../runtime/os/processes/find.ts";

@@ -29,7 +29,7 @@ const DETECTION_MS = 4_000;
 const SYSTEM_DIRECTORIES = /(?<![\w.])\/(?=(?:etc|run|var\/lib)\/systole)/g;
 
 /** Generated pages, whose examples test/process/examples.test.ts runs. */
-const ELSEWHERE = ["docs/commands.md"];
+const ELSEWHERE = ["docs/reference/commands.md"];
 const pages = allPages().filter(({ path }) => !ELSEWHERE.includes(path));
 const isCommand = ({ language }: Block): boolean => ["sh", "console"].includes(language);
 

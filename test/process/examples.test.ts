@@ -20,7 +20,7 @@ const SYSTEM_DIRECTORIES = /(?<= )\/(?=(?:usr|var)\/)/g;
 const USAGE = 64;
 
 /** Generated from the help; test/docs/ checks that they match. */
-const page = allPages().find(({ path }) => path === "docs/commands.md");
+const page = allPages().find(({ path }) => path === "docs/reference/commands.md");
 
 test("every example in the help is a valid command line", { skip: requires("namespaces") }, async (t) => {
   const cluster = await Cluster.create(t, { nodes: 1, networks: true });

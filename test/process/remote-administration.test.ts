@@ -1,5 +1,5 @@
-// Follows docs/remote-nodes.md on real processes: a machine joins as a remote node, gets a new key, is lost, joins
-// again, and is removed.
+// Follows docs/topics/remote-nodes.md on real processes: a machine joins as a remote node, gets a new key, is lost,
+// joins again, and is removed.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";

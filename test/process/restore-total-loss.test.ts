@@ -1,4 +1,4 @@
-// Follows docs/backup.md on real nodes after the loss of all members.
+// Follows docs/operate/backup.md on real nodes after the loss of all members.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { eraseMachine } from "../lab/lost-machine.ts";
 import { RemoteNodes } from "../lab/remote-nodes.ts";
 import { systole } from "../unit/cli/fake-node.ts";
 
-const PAGE = allPages().find(({ path }) => path === "docs/backup.md");
+const PAGE = allPages().find(({ path }) => path === "docs/operate/backup.md");
 
 /** Runs the first line of a block of the manual for this node, and types the passphrase. */
 async function follow(cluster: Cluster, node: ClusterNode, command: "backup" | "restore", ...flags: string[]) {

@@ -1,4 +1,4 @@
-// Tests `systole upgrade check` and the steps of docs/upgrade.md, with real nodes of the previous release.
+// Tests `systole upgrade check` and the steps of docs/operate/upgrade.md, with real nodes of the previous release.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -57,7 +57,9 @@ function writeConfig(node: ClusterNode, changes: object, file = `${node.configPa
 
 /** The lab stands in for systemd, and has its own path for the node's file. */
 async function followPage(cluster: Cluster, node: ClusterNode, whileDown = async () => {}): Promise<void> {
-  const blocks = readPage("docs/upgrade.md").blocks.filter(({ note }) => note?.value === "upgrade, on one node");
+  const blocks = readPage("docs/operate/upgrade.md").blocks.filter(
+    ({ note }) => note?.value === "upgrade, on one node",
+  );
   for (const command of blocks.flatMap(({ text }) => text.trim().split(" && "))) {
     if (command === "systemctl start systole") {
       assert.equal(await cluster.ended(node), 0);

@@ -1,4 +1,4 @@
-// The result of a what-if analysis, as `systole what-if --json` prints it. See docs/readiness.md.
+// The result of a what-if analysis, as `systole what-if --json` prints it. See docs/operate/readiness.md.
 
 import type { Evidence, Fault, Verdict } from "../../model/status/readiness-schema.ts";
 import type { Problem } from "../problem.ts";

@@ -1,5 +1,5 @@
 // Chooses which nodes and which files of a service are compared: the node where it works with those that may run it,
-// without the storage that moves. See docs/compare.md.
+// without the storage that moves. See docs/operate/compare.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";

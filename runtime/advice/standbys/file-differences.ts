@@ -1,5 +1,5 @@
 // Compares the file lists that two nodes have made for one resource. Only a file that a declaration or a configuration
-// names can be a fault. See docs/compare.md.
+// names can be a fault. See docs/operate/compare.md.
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import {

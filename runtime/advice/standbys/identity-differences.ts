@@ -1,5 +1,5 @@
 // Compares what the names in a resource stand for on two nodes: its user, its images and its device. See
-// docs/compare.md.
+// docs/operate/compare.md.
 
 import type { NamedIdentity } from "../../model/records/preflight/survey.ts";
 import type { FileDifference, FileList } from "./file-differences.ts";

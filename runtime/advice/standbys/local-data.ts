@@ -1,5 +1,5 @@
 // Decides from the surveys of two nodes whether a service that moves between them finds its data. Commands and the
-// readiness assessment share it. See docs/service-paths.md.
+// readiness assessment share it. See docs/plugins/service-paths.md.
 
 import { Check } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";

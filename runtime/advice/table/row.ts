@@ -2,7 +2,7 @@
 
 import type { Problem, Procedure } from "../problem.ts";
 
-/** How grave a problem is. docs/problems.md says what each severity does in each view. */
+/** How grave a problem is. docs/reference/problems.md says what each severity does in each view. */
 export const SEVERITIES = {
   critical: { level: 2 },
   warning: { level: 1 },

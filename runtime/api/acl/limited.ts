@@ -28,5 +28,5 @@ export function denial(name: string, { rules }: Privileges, what: string): Systo
       ? `The cluster's ACLs do not allow ${name} to ${what}.`
       : `${name} has no access, because the ACL permission "${broken.id}" cannot be evaluated.`;
   const next = rules.length === 0 ? "for a role" : "to change the roles";
-  return new SystoleError("not-allowed", `${cause} Ask an administrator ${next}. See docs/acls.md.`);
+  return new SystoleError("not-allowed", `${cause} Ask an administrator ${next}. See docs/operate/acls.md.`);
 }

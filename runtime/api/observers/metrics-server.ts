@@ -22,7 +22,7 @@ const IDLE_MS = 30_000;
 const TIMEOUT_MS = 5_000;
 /** The metrics are computed at most this often, however many clients scrape. */
 const CACHE_MS = 1_000;
-const WITHHELD = `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See docs/acls.md.\n`;
+const WITHHELD = `ACLs are enforced, and ${METRICS_USER} may not read the whole CIB. See docs/operate/acls.md.\n`;
 
 export interface MetricsDeps {
   readonly config: Pick<NodeConfig, "metrics">;

@@ -64,7 +64,7 @@ export function refusalOf(cib: Element, writer: Writer, write: Write): Refusal |
   if (node !== undefined && !isPeer(cib, id, node)) return { subject, obstacle: `${id} may not run on ${node}.` };
   if (!grantsOf(cib, id).includes(grant)) return { subject, grant };
   if (!namesPrimaryLate(cib, id, writer, write)) return undefined;
-  return { subject, grant, obstacle: "Running replicas would not notice it: see docs/remote-grants.md." };
+  return { subject, grant, obstacle: "Running replicas would not notice it: see docs/topics/remote-grants.md." };
 }
 
 /**

@@ -28,9 +28,9 @@ export async function manPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([...pages, ["systole.json.5", configurationPage()], ["systole-options.7", optionsPage()]]);
 }
 
-/** Built from the tables in docs/configuration.md, which a test compares with the schema. */
+/** Built from the tables in docs/reference/configuration.md, which a test compares with the schema. */
 function configurationPage(): string {
-  const source = readFileSync(join(ROOT, "docs/configuration.md"), "utf8");
+  const source = readFileSync(join(ROOT, "docs/reference/configuration.md"), "utf8");
   const plain = (cell: string): string => cell.replace(/\[(.+?)\]\(.+?\)/g, "$1").replaceAll("`", "");
   const keys = [...source.matchAll(/^\| `(.+?)` \| (.+?) \| (.+?) \| (.+) \|$/gm)].flatMap(
     ([, key = "", type = "", without = "", meaning = ""]) =>

@@ -84,7 +84,7 @@ function partialTestText({ kind, name }: Fork, members: readonly string[], unfak
 //
 // To run all rules, add that fake to \`world\`, and replace everything below \`setup\` with:
 //   test${noun}(plugin, setup);
-// See "Fake worlds" in node_modules/systole/docs/conformance.md.
+// See "Fake worlds" in node_modules/systole/docs/plugins/conformance.md.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -140,7 +140,7 @@ export function readmeText(fork: Fork): string {
   ];
   const notes = [
     ...notesOf(fork),
-    `An upgrade of Systole does not change this code. For later fixes to ${original}, see "Take over later fixes" in \`node_modules/systole/docs/fork-a-plugin.md\`.`,
+    `An upgrade of Systole does not change this code. For later fixes to ${original}, see "Take over later fixes" in \`node_modules/systole/docs/plugins/fork-a-plugin.md\`.`,
   ];
 
   return `# ${name}

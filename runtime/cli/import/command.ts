@@ -41,7 +41,7 @@ export const importCommand = verb("import", "convert a Corosync, Heartbeat or ke
   .addOption(
     new Option(
       "--transport <name>",
-      "the transport: udp, the default, or the stack of the file, which then keeps running (docs/backends.md)",
+      "the transport: udp, the default, or the stack of the file, which then keeps running (docs/topics/backends.md)",
     ).choices(BACKENDS),
   )
   .option("--force", "overwrite the output file")

@@ -43,7 +43,7 @@ function expectedVotes({ value }: Entry, { votes, hasDevice }: CorosyncSettings)
 
 function twoNode({ value }: Entry, { twoNode: possible, hasDevice }: CorosyncSettings): Judgement {
   if (!isOn(value)) return unneeded("This is off, as in Systole.");
-  if (possible) return taken('"twoNode" is on. It needs a fence device for each node: docs/fencing.md.');
+  if (possible) return taken('"twoNode" is on. It needs a fence device for each node: docs/operate/fencing.md.');
   if (hasDevice) return unneeded("The quorum device takes its place.");
   return unsupported("This applies only to exactly two nodes with one vote each.");
 }
@@ -150,7 +150,7 @@ const OTHERS: Readonly<Record<string, Rule>> = {
   "resources.watchdog_device": ({ value }) =>
     value === "" || value === "off"
       ? unneeded("No watchdog is used until the CIB says so.")
-      : taken(`"watchdog.device" is ${value}. It is used when the CIB says so: docs/fencing.md.`),
+      : taken(`"watchdog.device" is ${value}. It is used when the CIB says so: docs/operate/fencing.md.`),
 };
 
 const RULES: Readonly<Record<string, Rule>> = { ...TOTEM, ...QUORUM, ...OTHERS };
@@ -158,7 +158,7 @@ const RULES: Readonly<Record<string, Rule>> = { ...TOTEM, ...QUORUM, ...OTHERS }
 /** Sections with one verdict for all their keys. */
 const SECTIONS: Readonly<Record<string, Judgement>> = {
   "quorum.device": unsupported(
-    "Use an arbiter in its place: docs/quorum.md. Until then, half of the nodes have no quorum.",
+    "Use an arbiter in its place: docs/operate/quorum.md. Until then, half of the nodes have no quorum.",
   ),
   "logging.logger_subsys": unsupported('There is one level for the whole log ("log.level").'),
   nozzle: unsupported("Create the tunnel with your system's network tools."),

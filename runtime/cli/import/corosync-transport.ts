@@ -51,6 +51,6 @@ export function keepCorosync(
       ...(autoTieBreaker ? { quorum: { autoTieBreaker } } : {}),
     },
     lastStep:
-      "Leave Corosync (version 3 or later) running on all nodes, and stop Pacemaker before you start Systole: docs/backends.md has all steps.",
+      "Leave Corosync (version 3 or later) running on all nodes, and stop Pacemaker before you start Systole: docs/topics/backends.md has all steps.",
   };
 }

@@ -94,7 +94,7 @@ export function importHaresources(text: string, out: string, local: LocalHost): 
     summary: "a CIB with these services",
     steps: [
       `Check it on a node: systole cib verify ${out}`,
-      "Add a fence device for each node: docs/fencing.md. Without one, the cluster starts nothing.",
+      "Add a fence device for each node: docs/operate/fencing.md. Without one, the cluster starts nothing.",
       `Stop Heartbeat on all nodes, start Systole, and give it the services: systole cib apply ${out}`,
     ],
   };

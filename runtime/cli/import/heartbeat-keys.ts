@@ -30,9 +30,11 @@ const NETWORK: Rule = (_words, { droppedLinks }) =>
 const OWN_PROTOCOL = unneeded("This tunes Heartbeat's own protocol.");
 const JOURNAL = changed("The log goes to the journal: journalctl -u systole.");
 const PING = unsupported(
-  "Use the agent ping, and a rule that keeps services off nodes without a network: docs/agents/ping.md.",
+  "Use the agent ping, and a rule that keeps services off nodes without a network: docs/reference/agents/ping.md.",
 );
-const FENCING = unsupported("Write a fence device for each node into the CIB: docs/fencing.md. Two nodes need one.");
+const FENCING = unsupported(
+  "Write a fence device for each node into the CIB: docs/operate/fencing.md. Two nodes need one.",
+);
 const CLIENTS = unneeded("The groups systole and systole-admin control access to the node.");
 const PACEMAKER: Rule = ([value = ""]) =>
   isOff(value)
@@ -74,7 +76,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   respawn: ([, program = ""]) =>
     /ipfail|pingd|dopd/.test(program)
       ? PING
-      : unsupported("Make it a resource with the agent process: docs/agents/process.md."),
+      : unsupported("Make it a resource with the agent process: docs/reference/agents/process.md."),
   ping: PING,
   ping_group: PING,
   hbaping: PING,
@@ -82,7 +84,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   stonith: FENCING,
   stonith_host: FENCING,
   watchdog: ([device = ""]) =>
-    taken(`"watchdog.device" is ${device}. It is used when the CIB says so: docs/fencing.md.`),
+    taken(`"watchdog.device" is ${device}. It is used when the CIB says so: docs/operate/fencing.md.`),
   debug: ([level = "0"]) => (level === "0" ? unneeded("This is off, as in Systole.") : taken('"log.level" is debug.')),
   logfile: JOURNAL,
   debugfile: JOURNAL,

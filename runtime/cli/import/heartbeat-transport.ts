@@ -24,13 +24,13 @@ export const KEPT: Readonly<Record<string, Rule>> = {
 
 /** The last step in the report. */
 export const AS_MEMBER =
-  "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/backends.md has all steps.";
+  "Stop Heartbeat on the nodes of Systole, and leave it running on the others: docs/topics/backends.md has all steps.";
 
 /** `manager`: the value of `crm` or `pacemaker`. */
 export function missingManager(manager: string | undefined): readonly string[] {
   if (manager !== undefined && !isOff(manager)) return [];
   return [
-    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/migrate.md.',
+    'The file has no "pacemaker respawn", so Heartbeat runs the services of haresources itself. It then stops them whenever another node returns from a network failure, even one that runs nothing. Leave out --transport, and move both machines: docs/topics/migrate.md.',
   ];
 }
 

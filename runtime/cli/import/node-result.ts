@@ -25,7 +25,7 @@ export interface FoundCluster {
 
 /** The last step when Systole replaces another stack. */
 export const replacing = (stack: string): string =>
-  `Stop ${stack} on all nodes before you start Systole: docs/migrate.md has all steps.`;
+  `Stop ${stack} on all nodes before you start Systole: docs/topics/migrate.md has all steps.`;
 
 /** The content is empty if there are gaps. */
 export function finishNodeFile(found: FoundCluster): Imported {

@@ -56,7 +56,7 @@ const README_END = `
 - With Deno, run \`deno test -A\` and \`deno check\`.
 - \`vendor/\` holds a copy of Systole, which is in no registry. Commit it: \`npm install\` then works on any machine.
 - After an upgrade of Systole, run \`systole vendor\` and \`npm install\` here.
-- The SDK reference is \`node_modules/systole/docs/sdk.md\`, beside the rest of the manual.
+- The SDK reference is \`node_modules/systole/docs/reference/sdk.md\`, beside the rest of the manual.
 `;
 
 /**

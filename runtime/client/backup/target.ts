@@ -33,7 +33,7 @@ export function existingTarget(path: string, node: string | undefined): Target {
 export function newTarget(path: string, node: string, backup: Backup, keys: BackupKeys | undefined): Target {
   const saved = keys?.nodeFile ?? backup.settings?.content;
   if (saved === undefined) {
-    const text = `${path} does not exist, and this backup has no node's file, so nothing was restored. Write the file first: see docs/configuration.md.`;
+    const text = `${path} does not exist, and this backup has no node's file, so nothing was restored. Write the file first: see docs/reference/configuration.md.`;
     throw new SystoleError("config-unreadable", text);
   }
 
@@ -67,7 +67,7 @@ function refuseOtherMachine({ self, nodes, file }: NodeConfig): void {
   const owner = nodes.find(isHere)?.name;
   if (owner === undefined || isHere(self)) return;
 
-  const text = `This machine has an address of ${owner} and none of ${self.name}, so nothing was restored. Use --node ${owner}. If the nodes have new addresses, write ${file} first: see docs/backup.md.`;
+  const text = `This machine has an address of ${owner} and none of ${self.name}, so nothing was restored. Use --node ${owner}. If the nodes have new addresses, write ${file} first: see docs/operate/backup.md.`;
   throw new SystoleError("address-missing", text);
 }
 

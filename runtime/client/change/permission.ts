@@ -32,7 +32,7 @@ export function denialWarnings(denial: string | undefined): Problem[] {
 export function aclWarnings(before: Element, after: Element): Problem[] {
   if (!isEnforced(after) || isEnforced(before)) return [];
   const text =
-    "Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker's commands other than crm_node as another user fails until that user has a role. See docs/acls.md.";
+    "Users without a role lose their access, except root and hacluster. An agent that calls Pacemaker's commands other than crm_node as another user fails until that user has a role. See docs/operate/acls.md.";
   return [problem("access-lost", text)];
 }
 

@@ -1,4 +1,5 @@
-// Compares the files of services between their nodes, and declares differences as intended. See docs/compare.md.
+// Compares the files of services between their nodes, and declares differences as intended. See
+// docs/operate/compare.md.
 
 import { connectedRemotes } from "../../advice/forecast/remote-nodes.ts";
 import { membersOf } from "../../advice/forecast/survivors.ts";

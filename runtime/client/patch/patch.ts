@@ -1,4 +1,4 @@
-// Patches the node on this machine without an outage, in turn with the other nodes. See docs/patch.md.
+// Patches the node on this machine without an outage, in turn with the other nodes. See docs/operate/patch.md.
 
 import { randomUUID } from "node:crypto";
 import { FEATURES } from "../../kernel/release.ts";

@@ -43,7 +43,7 @@ export async function verifyProblems(cib: Element): Promise<Problem[]> {
     }
 
     // The command in the text of a missing grant is only one step of the repair.
-    const repair = `${id} cannot replicate on a remote node without a grant, so a failover can lose its data. Repair it before the upgrade: see docs/remote-grants.md.`;
+    const repair = `${id} cannot replicate on a remote node without a grant, so a failover can lose its data. Repair it before the upgrade: see docs/topics/remote-grants.md.`;
     return diagnosticProblem(diagnostic, code === "grant-missing" ? repair : text);
   });
 }

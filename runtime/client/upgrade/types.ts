@@ -5,7 +5,7 @@ import type { Problem } from "../../advice/problem.ts";
 export interface UpgradeFinding {
   /** `blocker`: do not restart the node yet. `unchecked`: it may apply, and only the operator can tell. */
   readonly severity: "blocker" | "warning" | "unchecked";
-  /** Listed in docs/problems.md, or the code of an error. */
+  /** Listed in docs/reference/problems.md, or the code of an error. */
   readonly code: string;
   readonly text: string;
   /** Corrects it, or tells more. It works while nodes run the previous release. */

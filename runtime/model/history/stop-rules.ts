@@ -1,5 +1,5 @@
 // The exceptions to "a failed stop leads to on-fail", as the history shows them. The scheduler and the status both read
-// them here. docs/fencing.md has the decision table.
+// them here. docs/operate/fencing.md has the decision table.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { memoize } from "../../kernel/objects.ts";

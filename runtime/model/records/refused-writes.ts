@@ -38,11 +38,11 @@ export function readRefusedWrites(text: string | undefined): RefusedWrites {
 export function refusalText(cib: Element, id: string, writes: readonly RefusedWrite[]): string {
   const forbidden = writes.find(({ grant }) => grant === undefined);
   const cause = `Its agent was not allowed to write ${(forbidden ?? writes[0])?.subject} from a remote node.`;
-  if (forbidden !== undefined) return `${cause} No grant can allow that: see docs/remote-grants.md.`;
+  if (forbidden !== undefined) return `${cause} No grant can allow that: see docs/topics/remote-grants.md.`;
 
   const wanted = writes.flatMap(({ grant }) => grant ?? []);
   const command = grantCommand(cib, id, wanted);
   return command === undefined
-    ? `${cause} It has the grant now, but has not repeated the write: see docs/remote-grants.md.`
+    ? `${cause} It has the grant now, but has not repeated the write: see docs/topics/remote-grants.md.`
     : `${cause} To grant it: ${command}`;
 }

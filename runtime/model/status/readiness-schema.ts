@@ -1,4 +1,4 @@
-// Schema of the readiness assessment, as the nodes exchange it and the status shows it. See docs/readiness.md.
+// Schema of the readiness assessment, as the nodes exchange it and the status shows it. See docs/operate/readiness.md.
 
 import type { Static, TSchema } from "typebox";
 import * as Type from "typebox";

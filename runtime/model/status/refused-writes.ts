@@ -60,5 +60,5 @@ function unrecordedPrimary(cib: Element, id: string, primaries: readonly string[
     const isNode = remoteNodes(cib).has(named) || findConfiguredNode(cib, named) !== undefined;
     if (!isNode || primaries.includes(named) || targetsHost(cib, id)) return undefined;
   }
-  return `The property ${primaryProperty} does not name this primary, so its replicas may lack its data. To repair that, see docs/remote-grants.md.`;
+  return `The property ${primaryProperty} does not name this primary, so its replicas may lack its data. To repair that, see docs/topics/remote-grants.md.`;
 }

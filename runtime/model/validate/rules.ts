@@ -38,7 +38,7 @@ function has(found: Found, ...names: readonly string[]): boolean {
 function checkPermission({ element, place }: Found, problems: Diagnostics): void {
   const { xpath } = element.attributes;
   if (xpath === undefined || parseSelector(xpath) !== undefined) return;
-  const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. docs/acls.md describes it.`;
+  const text = `${shownValue("xpath", xpath)} is not in the XPath subset that ACLs can use. docs/operate/acls.md describes it.`;
   problems.add("error", "invalid-value", place, text);
 }
 

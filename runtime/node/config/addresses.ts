@@ -31,7 +31,7 @@ export function completeLinks({ name, links }: AddressRequest, present: Readonly
   if (links.length !== present.length) {
     const advice = present.length === 1 ? "Give one address" : "Give one address for each, also for those that stay";
     throw refused(
-      `${name} has ${counted(present.length, "link")}. ${advice}. To add a network, see docs/members.md#add-a-network.`,
+      `${name} has ${counted(present.length, "link")}. ${advice}. To add a network, see docs/operate/members.md#add-a-network.`,
     );
   }
 

@@ -1,6 +1,6 @@
-// Lists the APIs that work in the sandbox, for its types and for docs/sdk.md. The list is read from the bundler's
-// tables and the sources in sdk/standard/. Those also export stubs, so that libraries can be imported; a stub is
-// recognised by its return type `never`.
+// Lists the APIs that work in the sandbox, for its types and for docs/reference/sdk.md. The list is read from the
+// bundler's tables and the sources in sdk/standard/. Those also export stubs, so that libraries can be imported; a stub
+// is recognised by its return type `never`.
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -1,4 +1,4 @@
-// Determines the version of a build: that of package.json, with the commit of the sources. See docs/upgrade.md.
+// Determines the version of a build: that of package.json, with the commit of the sources. See docs/operate/upgrade.md.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";

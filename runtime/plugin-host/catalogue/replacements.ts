@@ -10,7 +10,7 @@ export function needsPacemaker(
   if (agentClass === "stonith" || provider === "systole") return undefined;
   const name = [agentClass, provider, type].filter((part) => part !== undefined).join(":");
   if (foreignAgent(name).needsCorosync && transport !== "corosync")
-    return `The agent ${name} runs only with Corosync as the backend, because DLM needs it (docs/shared-storage.md).`;
+    return `The agent ${name} runs only with Corosync as the backend, because DLM needs it (docs/topics/shared-storage.md).`;
 
   const why = foreignAgent(name.replace(/\.service$/, "")).needsPacemaker;
   return why === undefined ? undefined : `The agent ${name} cannot run here: ${why}.`;

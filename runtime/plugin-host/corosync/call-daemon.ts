@@ -34,7 +34,7 @@ function refusal(name: string, result: number): AgentError {
   if (result === RESULT.access) {
     return new AgentError(
       "privileges",
-      "Corosync does not let this user connect. Run the node as root, or name its user in /etc/corosync/uidgid.d (see docs/backends.md).",
+      "Corosync does not let this user connect. Run the node as root, or name its user in /etc/corosync/uidgid.d (see docs/topics/backends.md).",
     );
   }
   if (result === RESULT.exist)

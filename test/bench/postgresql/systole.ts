@@ -1,4 +1,4 @@
-// Systole as docs/agents/postgresql.md sets it up, with all defaults.
+// Systole as docs/reference/agents/postgresql.md sets it up, with all defaults.
 
 import assert from "node:assert/strict";
 import type { Scope } from "../../scope.ts";

@@ -1,5 +1,5 @@
-// The stable schema of `systole explain --json`. Tests check the output against it, and docs/explain-json.md is
-// generated from it and from codes.ts.
+// The stable schema of `systole explain --json`. Tests check the output against it, and docs/reference/explain-json.md
+// is generated from it and from codes.ts.
 
 import Type, { type Static } from "typebox";
 import type { ExplainData } from "../../../runtime/cli/explain/explain.ts";

@@ -9,7 +9,7 @@ export interface Launch {
   readonly script?: string;
   /** Of the worker. */
   readonly processes?: number;
-  /** The modes that can lose the worker: see docs/node-process.md. */
+  /** The modes that can lose the worker: see docs/reference/node-process.md. */
   readonly missedIn?: readonly Mode[];
 }
 

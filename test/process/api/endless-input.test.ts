@@ -27,7 +27,7 @@ test("a file of exactly the limit is read, and one byte more is not", () => {
 });
 
 test("the manual has the real limits of a CIB", () => {
-  const manual = readFileSync(new URL("../../../docs/changes.md", import.meta.url), "utf8").replaceAll(",", "");
+  const manual = readFileSync(new URL("../../../docs/operate/changes.md", import.meta.url), "utf8").replaceAll(",", "");
   const rows = {
     "whole document": `${MAX_CIB_BYTES / 2 ** 20} MiB`,
     "elements in the configuration": CIB_LIMITS.elements,

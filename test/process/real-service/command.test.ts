@@ -39,7 +39,7 @@ test("wrong flags are usage errors", async () => {
 });
 
 test("the manual names only rules that are checked, and states those of its own", () => {
-  const { text } = readPage("docs/real-service.md");
+  const { text } = readPage("docs/plugins/real-service.md");
   const named = [...text.matchAll(/(?<=^\|.*)`([a-z]+(?:-[a-z]+)+)`/gm)].map(([, rule = ""]) => rule);
 
   assert.deepEqual(

@@ -1,5 +1,5 @@
-// Follows docs/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of its
-// failures. All steps share one cluster.
+// Follows docs/topics/remote-nodes.md with real processes: what runs on a remote node, how it is operated, and each of
+// its failures. All steps share one cluster.
 
 import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";

@@ -176,7 +176,7 @@ esac
 `;
 
 function withZpoolAgent(...words: readonly string[]): string {
-  const block = readPage("docs/write-a-plugin.md").blocks.find(({ note }) => note?.value.endsWith("/zpool.ts"));
+  const block = readPage("docs/plugins/write-a-plugin.md").blocks.find(({ note }) => note?.value.endsWith("/zpool.ts"));
   writeFileSync(join(scratch, "zpool.ts"), block?.text ?? "");
 
   const options = { cwd: scratch, env: { ...process.env, PATH: `${scratch}:${process.env["PATH"]}` } };

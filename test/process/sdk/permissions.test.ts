@@ -29,7 +29,7 @@ export default defineResourceAgent({
 const PASTED = Object.fromEntries(
   Array.from(
     ["write-a-plugin", "test-in-a-cluster", "conformance"]
-      .map((page) => readFileSync(join(ROOT, `docs/${page}.md`), "utf8"))
+      .map((page) => readFileSync(join(ROOT, `docs/plugins/${page}.md`), "utf8"))
       .join("")
       .matchAll(/(?:<!-- file: [\w-]+\/(\S+) -->\n)?```ts\n([\s\S]*?)```/g),
     ([, file, text = ""], index) => [file ?? `pasted-${index}.ts`, { text }],

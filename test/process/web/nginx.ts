@@ -1,4 +1,4 @@
-// A real nginx with the site of docs/web-access.md.
+// A real nginx with the site of docs/operate/web-access.md.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -31,7 +31,8 @@ export async function startNginx(
   const certificate = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout ${file("key")} -out ${file("crt")}`;
   execFileSync("openssl", certificate.split(" "), { stdio: "ignore" });
 
-  const [, recipe = ""] = /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "docs/web-access.md"), "utf8")) ?? [];
+  const [, recipe = ""] =
+    /```nginx\n(.*?)```/s.exec(readFileSync(join(ROOT, "docs/operate/web-access.md"), "utf8")) ?? [];
   const site = recipe
     .replace("443", `127.0.0.1:${port}`)
     .replace("ha.example.com", "localhost")

@@ -1,4 +1,5 @@
-// Judges the decision table for stops (docs/fencing.md) in each combination of obstacle, state, reason and agent.
+// Judges the decision table for stops (docs/operate/fencing.md) in each combination of obstacle, state, reason and
+// agent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

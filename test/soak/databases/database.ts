@@ -44,7 +44,7 @@ export interface Database {
 }
 
 export const POSTGRESQL: Database = {
-  page: "docs/agents/postgresql.md",
+  page: "docs/reference/agents/postgresql.md",
   resource: "db",
   programs: { pg_ctlcluster: "postgresql" },
   disk: "/var/lib/postgresql",
@@ -77,7 +77,7 @@ export const POSTGRESQL: Database = {
 };
 
 export const REDIS: Database = {
-  page: "docs/agents/redis.md",
+  page: "docs/reference/agents/redis.md",
   resource: "kv",
   programs: { "redis-server": "redis-server" },
   disk: "/var/lib/redis",

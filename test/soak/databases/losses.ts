@@ -1,4 +1,4 @@
-// Finds the lost writes that violate a guarantee of docs/replication.md.
+// Finds the lost writes that violate a guarantee of docs/operate/replication.md.
 
 import type { Acknowledgement } from "../../lab/client.ts";
 

@@ -167,7 +167,7 @@ const postgresql: Service = {
     await onEveryNode(cluster, POSTGRESQL_FILES);
     // With `on`, the survivor of two nodes would commit nothing.
     const adapt = (script: string) => forLab(script).replace("synchronous=on", "synchronous=preferred");
-    await followRecipe(cluster, "docs/agents/postgresql.md", adapt);
+    await followRecipe(cluster, "docs/reference/agents/postgresql.md", adapt);
 
     const table = "CREATE TABLE orders (id serial PRIMARY KEY, token bytea, words tsvector)";
     await cluster.sh("client", `${PSQL} -c "CREATE EXTENSION pgcrypto; ${table}; ${ORDER}"`);
@@ -199,7 +199,7 @@ const redis: Service = {
   check: `${REDIS_CLI} --pass my-password PING`,
   async install(cluster) {
     await onEveryNode(cluster, REDIS_FILES);
-    await followRecipe(cluster, "docs/agents/redis.md", forLab);
+    await followRecipe(cluster, "docs/reference/agents/redis.md", forLab);
     await cluster.sh("client", `${REDIS_CLI} ${REDIS_LOGIN} SET greeting Welcome`);
   },
 };

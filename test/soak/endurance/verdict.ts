@@ -21,7 +21,7 @@ type Rule =
   /** It grows by design, and no sample may exceed this. */
   | { readonly bound: (progress: Progress) => number };
 
-/** The bounds are those of docs/node-process.md. */
+/** The bounds are those of docs/reference/node-process.md. */
 const RULES = {
   "live heap MiB": { perHour: 1, errors: 0 },
   // Garbage makes it swing by tens of MiB, so only a slope that chance does not explain is a trend.

@@ -147,7 +147,8 @@ async function restart(scene: Scene): Promise<void> {
 }
 
 /**
- * The rolling upgrade of docs/upgrade.md. The reboot then uses the new unit for services that the old node has started.
+ * The rolling upgrade of docs/operate/upgrade.md. The reboot then uses the new unit for services that the old node has
+ * started.
  */
 async function upgrade(scene: Scene): Promise<void> {
   const { cluster, checks } = scene;

@@ -84,7 +84,10 @@ export const REMOTE_ROUTINES: Readonly<Record<string, Routine>> = {
   daemon: (operator, random) => operator.upgradeDaemon(random.pick(operator.remotes?.nodes ?? [])),
 };
 
-/** The first upgrade from the latest release, as docs/upgrade.md describes it. The stack has its default stickiness. */
+/**
+ * The first upgrade from the latest release, as docs/operate/upgrade.md describes it. The stack has its default
+ * stickiness.
+ */
 export async function upgradeFromRelease(operator: Operator, random: Random): Promise<void> {
   await operator.run(
     random.pick(operator.nodes),

@@ -58,7 +58,7 @@ test("availability is shown for a period, with the incident of each outage", opt
 
 test("an incident is printed as in the manual, and names the nodes that did not answer", options, async (t) => {
   const node = await recordingNode(t, "web");
-  const { blocks = [] } = allPages().find(({ path }) => path === "docs/incidents.md") ?? {};
+  const { blocks = [] } = allPages().find(({ path }) => path === "docs/operate/incidents.md") ?? {};
   const manual = blocks.find(({ language }) => language === "console")?.text.replace(/^\$.*\n/, "") ?? assert.fail();
   const { out } = await node.run(`incident ${ID}`, { columns: 100 });
   assert.equal(out.slice(0, manual.length), manual);

@@ -292,7 +292,7 @@ test("resource delete of an unmanaged service refers to the recipe that keeps it
   await node.run("resource unmanage a");
   assert.match(
     (await node.run("resource delete a --yes", { columns: 1000 })).err,
-    /docs\/agents\.md#release-a-service/,
+    /docs\/operate\/services\.md#release-a-service/,
   );
   assert.match((await node.run("resource delete a --no-wait --plan")).out, /Stop +a /);
 });

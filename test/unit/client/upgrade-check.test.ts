@@ -61,7 +61,7 @@ test("a missing grant leads to the whole repair", async () => {
     findings.map(({ code, command }) => [code, command]),
     [["grant-missing", undefined]],
   );
-  assert.match(findings[0]?.message ?? "", /docs\/remote-grants\.md/);
+  assert.match(findings[0]?.message ?? "", /docs\/topics\/remote-grants\.md/);
 });
 
 const OBSTACLES: [code: string, cause: (cluster: Cluster) => void][] = [

@@ -1,4 +1,4 @@
-// An incident, as `systole incident --json` prints it. See docs/incidents.md.
+// An incident, as `systole incident --json` prints it. See docs/operate/incidents.md.
 
 import type { Outage, RecordedFault } from "../../../model/records/availability/record.ts";
 import type { DurationRange } from "../availability/totals.ts";

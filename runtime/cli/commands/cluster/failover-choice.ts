@@ -40,7 +40,7 @@ export async function withChoice<Flags extends ChoiceFlags>(
     case "--unfenced":
       return { ...flags, unfenced: true };
     case "--arbiter URL":
-      throw usage("Start the arbiter first (docs/quorum.md), then run this command with --arbiter URL.");
+      throw usage("Start the arbiter first (docs/operate/quorum.md), then run this command with --arbiter URL.");
     case undefined:
       throw usage(`"${answer}" is not one of the choices.`);
   }

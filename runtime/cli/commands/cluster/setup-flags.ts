@@ -31,7 +31,7 @@ function schemaAt(path: readonly string[], file: TSchema): TSchema {
       ? Type.RecordValue(schema)
       : new Map(Object.entries(known)).get(key);
     if (inner === undefined) {
-      const hint = didYouMean(key, Object.keys(known)) || ` "configuration" in the manual lists the keys.`;
+      const hint = didYouMean(key, Object.keys(known)) || " The keys are listed in docs/reference/configuration.md.";
       throw usage(`Unknown setting "${path.join(".")}".${hint}`);
     }
     schema = inner;

@@ -51,7 +51,7 @@ export function requireReturn(io: CliIo): void {
   const unit = systemctl(io, "show", "--property=LoadState,WantedBy", FINISH_UNIT);
   if (unit.status !== 0) throw refusal("--reboot needs systemd, which does not answer.");
   if (/^LoadState=(?!loaded$)|^WantedBy=$/m.test(unit.stdout))
-    throw refusal(`Install ${FINISH_UNIT}, and the systole.service that starts it. See docs/patch.md.`);
+    throw refusal(`Install ${FINISH_UNIT}, and the systole.service that starts it. See docs/operate/patch.md.`);
   if (systemctl(io, "is-enabled", "systole.service").status !== 0)
     throw refusal('Systole does not start at boot. Run "systemctl enable systole".');
 }

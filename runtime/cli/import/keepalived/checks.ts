@@ -104,7 +104,7 @@ function processTrack(name: string, { block }: Statement, { report }: CheckConte
   const process = statementNamed(block, "process");
   const [, program, ...args] = process?.words ?? [];
   if (program === undefined || statementNamed(block, "param_match", "quorum_max") !== undefined)
-    return unsupported("This check is not converted. Write a script-check: docs/agents/script-check.md.");
+    return unsupported("This check is not converted. Write a script-check: docs/reference/agents/script-check.md.");
 
   const fullCommand = statementNamed(block, "full_command");
   const quorumLine = statementNamed(block, "quorum");

@@ -8,10 +8,12 @@ const PROTOCOL = unneeded("It belongs to VRRP, which the nodes no longer use.");
 const DAEMON = unneeded("It is a setting of keepalived's own process.");
 const KEY = unneeded("The cluster key protects the messages between the nodes.");
 const PEERS = unneeded('The nodes learn their addresses from "systole cluster join".');
-const ANNOUNCEMENTS = changed("The agent announces an address on its own schedule: docs/agents/ip-address.md.");
-const MAIL = unsupported("No mail is sent. Add an alert: docs/alerts.md.");
+const ANNOUNCEMENTS = changed(
+  "The agent announces an address on its own schedule: docs/reference/agents/ip-address.md.",
+);
+const MAIL = unsupported("No mail is sent. Add an alert: docs/operate/alerts.md.");
 const NOTIFY = unsupported(
-  "This notification is not sent. Use docs/agents/script-notify.md, or an alert: docs/alerts.md.",
+  "This notification is not sent. Use docs/reference/agents/script-notify.md, or an alert: docs/operate/alerts.md.",
 );
 const BALANCER = unsupported(
   'Systole is not a load balancer. Let "keepalived --check" keep doing this, or use haproxy.',
@@ -50,11 +52,11 @@ const BY_KEYWORD: readonly (readonly [RegExp, Judgement])[] = [
   [/^no_accept$/, unsupported("A node accepts the packets for its addresses. Add a firewall rule.")],
   [
     /^(vrrp_)?track_file$/,
-    unsupported("The file is not read. Test it with a script-check: docs/agents/script-check.md."),
+    unsupported("The file is not read. Test it with a script-check: docs/reference/agents/script-check.md."),
   ],
   [
     /^(bfd_instance|track_bfd)$/,
-    unsupported("There is no BFD. The agent ping can watch a router: docs/agents/ping.md."),
+    unsupported("There is no BFD. The agent ping can watch a router: docs/reference/agents/ping.md."),
   ],
 ];
 

@@ -1,5 +1,5 @@
-// Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster. docs/pacemaker.md has
-// them all.
+// Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster.
+// docs/topics/pacemaker.md has them all.
 
 import { settingsWithoutEffect } from "../../../advice/checks/configuration/unused.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
@@ -79,7 +79,7 @@ function ofCluster({ conversion: { cib, mode }, nodeFile, moment }: FailoverInpu
     [
       "fence-race",
       isTwoNode && fencingEnabled,
-      "In a partition, one node delays its fence so that only one goes down (docs/quorum.md).",
+      "In a partition, one node delays its fence so that only one goes down (docs/operate/quorum.md).",
     ],
     [
       "fence-reaction",

@@ -89,7 +89,7 @@ function checkNodes(draft: Draft, before: Element): void {
       .sort()
       .join(", "),
   );
-  const text = `The cluster has the nodes ${now}, but Corosync was set up for ${then}. Move back by hand: docs/migrate.md.`;
+  const text = `The cluster has the nodes ${now}, but Corosync was set up for ${then}. Move back by hand: docs/topics/migrate.md.`;
   if (now !== then) draft.report(blocking("nodes-differ", text));
 }
 

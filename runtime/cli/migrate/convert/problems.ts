@@ -85,9 +85,9 @@ function aclFindings({ cib, properties }: Draft): MigrationNote[] {
   const unusable = permissions
     .filter(({ paths }) => paths === undefined)
     .map(({ id }) =>
-      blocking("acls", `The XPath of the ACL permission "${id}" cannot be used. Rewrite it (docs/acls.md).`),
+      blocking("acls", `The XPath of the ACL permission "${id}" cannot be used. Rewrite it (docs/operate/acls.md).`),
     );
   const text =
-    'ACLs stay in force. Their users need the group "systole-admin" in place of "haclient", or "systole" if they only read (docs/acls.md).';
+    'ACLs stay in force. Their users need the group "systole-admin" in place of "haclient", or "systole" if they only read (docs/operate/acls.md).';
   return [...unusable, note("acls", text)];
 }

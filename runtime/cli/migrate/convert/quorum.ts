@@ -10,7 +10,7 @@ import { blocking, type Choices, difference, type FailoverMode, note } from "../
 import type { Draft } from "./draft.ts";
 import { convertUnfenced, unfencedChoice } from "./unfenced.ts";
 
-const ARBITER = "Set up an arbiter (docs/quorum.md), and add --arbiter URL.";
+const ARBITER = "Set up an arbiter (docs/operate/quorum.md), and add --arbiter URL.";
 
 function fencingMode(draft: Draft): FailoverMode {
   if (!draft.properties.fencingEnabled) return "majority";

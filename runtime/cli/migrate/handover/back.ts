@@ -63,7 +63,7 @@ export async function checkBack(
   lost: readonly string[],
 ): Promise<{ readonly journal: Journal; readonly findings: readonly MigrationNote[] }> {
   if (earlier === undefined && local.config !== undefined) {
-    const text = `Nothing was changed: this node has not come from Pacemaker with "systole migrate". Move the cluster by hand: see "migrate" in the manual.`;
+    const text = `Nothing was changed: this node has not come from Pacemaker with "systole migrate". Move the cluster by hand: see docs/topics/migrate.md.`;
     throw refused("migration-blocked", text);
   }
 

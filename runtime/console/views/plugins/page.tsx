@@ -11,7 +11,7 @@ import { Badge, Callout, Empty, Loaded } from "../../ui/status.tsx";
 import { Isolation, KINDS, ORIGINS, PluginState, PluginUsers, pluginHref, processOf } from "./labels.tsx";
 import { Trace } from "./trace.tsx";
 
-/** As in docs/permissions.md. */
+/** As in docs/reference/permissions.md. */
 const PERMISSIONS: ReadonlyMap<string, string> = new Map([
   ["run", "Runs these commands"],
   ["shell", "Runs any script and any command"],

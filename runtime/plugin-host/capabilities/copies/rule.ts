@@ -1,4 +1,4 @@
-// Decides from the evidence whether a process is a copy of a daemon. docs/daemon-agents.md has the same table.
+// Decides from the evidence whether a process is a copy of a daemon. docs/plugins/daemon-agents.md has the same table.
 
 import type { DaemonCopy } from "../../../../sdk/mod.ts";
 

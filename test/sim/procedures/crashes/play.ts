@@ -260,7 +260,7 @@ export class CrashPlay {
     const needed = cluster === "pair" ? 1 : 2;
 
     const hasTarget = running.some((node) => !faulty.includes(node) && node !== this.#standby);
-    // The last survivor of a pair resumes alone only in the cases of docs/quorum.md.
+    // The last survivor of a pair resumes alone only in the cases of docs/operate/quorum.md.
     const hasQuorum = cluster === "pair" && running.length === 1 ? running.some(isPrimary) : true;
     return running.length - faulty.length >= needed && hasTarget && hasQuorum;
   }

@@ -1,4 +1,5 @@
-// The step in which the administrator recovers the cluster from a node that has missed writes, as in docs/recovery.md.
+// The step in which the administrator recovers the cluster from a node that has missed writes, as in
+// docs/operate/recovery.md.
 
 import { eventually } from "../../../eventually.ts";
 import { type Administrator, REACTION_MS } from "../administrator.ts";

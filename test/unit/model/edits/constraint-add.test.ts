@@ -182,7 +182,7 @@ describe("location rules", () => {
   }
 
   test("the examples of the manual are accepted, and both columns are equivalent", () => {
-    const page = readFileSync(join(ROOT, "docs/constraints.md"), "utf8");
+    const page = readFileSync(join(ROOT, "docs/operate/constraints.md"), "utf8");
     const rows = [...page.matchAll(/^\| `([^`]+ nodes where [^`]+)` \| `([^`]+)` \|$/gm)];
     assert.ok(rows.length > 0);
     for (const [, shown = "", typed = ""] of rows) assert.deepEqual(listed(typed), [shown]);
