@@ -1,13 +1,13 @@
 // Each bundled agent has a page whose tables match the agent and whose examples are valid.
 
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import { checkUse } from "../../runtime/plugin-host/catalogue/use-check.ts";
 import { agentReference, BEGIN, readAgents } from "./agents-page.ts";
-import { ROOT, readPage } from "./pages.ts";
+import { assertPage, ROOT, readPage } from "./pages.ts";
 
 const agents = await readAgents();
 
@@ -19,9 +19,7 @@ for (const [name, manifest] of agents) {
     assert.ok(existsSync(file), `write ${path}: what the agent is for, and an example`);
     const text = readFileSync(file, "utf8");
     const own = text.includes(BEGIN) ? text.slice(0, text.indexOf(BEGIN)) : `${text.trimEnd()}\n\n`;
-    const wanted = `${own}${agentReference(manifest)}`;
-    if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, wanted);
-    assert.equal(readFileSync(file, "utf8"), wanted, 'regenerate it with "npm run golden -- --rewrite"');
+    assertPage(path, `${own}${agentReference(manifest)}`);
   });
 
   test(`the examples of ${path} can run`, async () => {

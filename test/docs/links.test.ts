@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
 import { test } from "node:test";
-import { allPages, type Page, ROOT, readPage } from "./pages.ts";
+import { allPages, type Page, ROOT, readPage, runtimePages } from "./pages.ts";
 
 const pages = allPages();
 
@@ -26,15 +26,16 @@ function anchorsOf(text: string): Set<string> {
   );
 }
 
-test("each link leads to a file that the packages contain, and to a heading in it", () => {
+test("each link leads to a file and a heading in it, and none leads out of the packages", () => {
   const { files } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+  const isPackaged = (path: string) => files.includes(path.split("/")[0]);
   const broken: string[] = [];
-  for (const page of pages) {
+  for (const page of [...pages, ...runtimePages()]) {
     for (const [, link = ""] of prose(page).matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^[a-z]+:/.test(link)) continue;
       const [path = "", anchor] = link.split("#");
       const file = path === "" ? page.path : normalize(join(dirname(page.path), path));
-      const isThere = existsSync(join(ROOT, file)) && files.includes(file.split("/")[0]);
+      const isThere = existsSync(join(ROOT, file)) && (isPackaged(file) || !isPackaged(page.path));
       if (!isThere || (anchor !== undefined && !anchorsOf(readFileSync(join(ROOT, file), "utf8")).has(anchor)))
         broken.push(`${page.path}: ${link}`);
     }
@@ -55,7 +56,8 @@ test("the index links to every page", () => {
 
 test("each path that a developer's page names exists", () => {
   const missing: string[] = [];
-  for (const page of pages.filter(({ path }) => /^docs\/internals\/|^CONTRIBUTING/.test(path))) {
+  const internals = pages.filter(({ path }) => /^docs\/internals\/|^CONTRIBUTING/.test(path));
+  for (const page of [...internals, ...runtimePages()]) {
     for (const [, path = ""] of prose(page).matchAll(/`((?:runtime|sdk|plugins|templates|test|docs)\/[\w./-]*)`/g)) {
       if (!existsSync(join(ROOT, path))) missing.push(`${page.path}: ${path}`);
     }

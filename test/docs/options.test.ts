@@ -2,8 +2,6 @@
 // regenerates it.
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { parseXml } from "../../runtime/formats/xml.ts";
 import { propertiesOf } from "../../runtime/model/cib/properties.ts";
@@ -14,12 +12,10 @@ import {
 } from "../../runtime/model/validate/option-descriptions.ts";
 import { CLUSTER_PROPERTIES, OPERATION_META, RESOURCE_META } from "../../runtime/model/validate/options.ts";
 import { optionsPage } from "./options-page.ts";
-import { ROOT } from "./pages.ts";
+import { assertPage } from "./pages.ts";
 
 test("the page has every option", () => {
-  const file = join(ROOT, "docs/reference/options.md");
-  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, optionsPage());
-  assert.equal(readFileSync(file, "utf8"), optionsPage(), 'regenerate it with "npm run golden -- --rewrite"');
+  assertPage("docs/reference/options.md", optionsPage());
 });
 
 /** The effective settings when one property is set. */

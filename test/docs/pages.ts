@@ -8,9 +8,10 @@
 //   with: PATH ...      these project files are in the working directory of the commands below it
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { wrapProse } from "./wrap.ts";
 
 /** The project's root directory. */
 export const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -35,18 +36,37 @@ export interface Page {
 
 const WORDS = ["not run", "plan only", "keeps running", "file", "with"];
 
-/** Every page that users and developers read. */
-export function allPages(): readonly Page[] {
-  const inDocs = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
+/** The paths of the Markdown files below a directory of the project. */
+function pagesIn(directory: string): readonly string[] {
+  return readdirSync(join(ROOT, directory), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .sort()
-    .map((name) => `docs/${name}`);
-  return ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", ...inDocs].map(readPage);
+    .map((name) => `${directory}/${name}`);
+}
+
+/** Every page that the packages contain. */
+export function allPages(): readonly Page[] {
+  return ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", ...pagesIn("docs")].map(readPage);
+}
+
+/** The READMEs that explain a directory of the runtime. */
+export function runtimePages(): readonly Page[] {
+  return pagesIn("runtime").map(readPage);
 }
 
 export function readPage(path: string): Page {
   const text = readFileSync(join(ROOT, path), "utf8");
   return { path, text, blocks: blocksOf(path, text) };
+}
+
+/** Asserts that the page has this text, wrapped. With `--rewrite`, it is written first. */
+export function assertPage(path: string, text: string): void {
+  const wanted = wrapProse(text);
+  const file = join(ROOT, path);
+  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1" && readFileSync(file, "utf8") !== wanted)
+    writeFileSync(file, wanted);
+
+  assert.equal(readFileSync(file, "utf8"), wanted, `update ${path} with "npm run golden -- --rewrite"`);
 }
 
 /** The procedure that a block belongs to, and where it runs: `every node`, `one node`, or the names of nodes. */

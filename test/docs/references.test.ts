@@ -1,14 +1,12 @@
 // The generated reference pages match the source. `npm run golden -- --rewrite` regenerates them.
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { ERROR_CODES } from "../../runtime/os/errors.ts";
 import { controlApiPage } from "./control-api-page.ts";
 import { errorsPage } from "./errors-page.ts";
 import { explainPage } from "./explain-page.ts";
-import { ROOT, readPage } from "./pages.ts";
+import { assertPage, readPage } from "./pages.ts";
 import { problemsPage } from "./problems-page.ts";
 
 for (const [path, generate] of Object.entries({
@@ -17,11 +15,7 @@ for (const [path, generate] of Object.entries({
   "docs/reference/control-api.md": controlApiPage,
   "docs/reference/explain-json.md": explainPage,
 })) {
-  test(`${path} is up to date`, () => {
-    const file = join(ROOT, path);
-    if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, generate());
-    assert.equal(readFileSync(file, "utf8"), generate(), 'regenerate it with "npm run golden -- --rewrite"');
-  });
+  test(`${path} is up to date`, () => assertPage(path, generate()));
 }
 
 test("every error code has a row", () => {

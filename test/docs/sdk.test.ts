@@ -2,21 +2,18 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import * as sdk from "../../sdk/mod.ts";
 import { createFakeWorld } from "../../sdk/testing/fakes.ts";
-import { ROOT } from "./pages.ts";
+import { assertPage, ROOT } from "./pages.ts";
 import { CORE_NAMES } from "./sdk-core.ts";
 import { EXAMPLES, EXAMPLES_DIRECTORY, OTHER_WAYS, sdkPage } from "./sdk-page.ts";
 
 const page = sdkPage();
 
 test("the reference is up to date", () => {
-  const file = join(ROOT, "docs/reference/sdk.md");
-  if (process.env["SYSTOLE_GOLDEN_REWRITE"] === "1") writeFileSync(file, page);
-  assert.equal(readFileSync(file, "utf8"), page, 'regenerate it with "npm run golden -- --rewrite"');
+  assertPage("docs/reference/sdk.md", page);
 });
 
 test("it has every value that the SDK exports", () => {
