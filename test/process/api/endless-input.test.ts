@@ -27,7 +27,8 @@ test("a file of exactly the limit is read, and one byte more is not", () => {
 });
 
 test("the manual has the real limits of a CIB", () => {
-  const manual = readFileSync(new URL("../../../docs/operate/changes.md", import.meta.url), "utf8").replaceAll(",", "");
+  const page = new URL("../../../docs/reference/cib-limits.md", import.meta.url);
+  const manual = readFileSync(page, "utf8").replaceAll(",", "");
   const rows = {
     "whole document": `${MAX_CIB_BYTES / 2 ** 20} MiB`,
     "elements in the configuration": CIB_LIMITS.elements,
