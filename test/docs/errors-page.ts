@@ -17,7 +17,7 @@ const CATEGORIES: Readonly<Record<ErrorCategory, string>> = {
   inUse: "Another process holds a port, a directory or a service.",
   permission: "Permission was denied.",
   config:
-    "The node's configuration is invalid, or the node [was fenced but still ran](../operate/fencing.md#a-fenced-node-that-still-runs).",
+    "The node's configuration is invalid, or the node [was fenced but still ran](fencing-rules.md#a-fenced-node-that-still-runs).",
 };
 
 const INTRODUCTION = `# Error codes

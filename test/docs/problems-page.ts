@@ -50,7 +50,7 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   [
     "Failover",
     { ...FAULTS, ...EVIDENCE },
-    "The warnings are the [faults](../operate/readiness.md#faults) of the readiness assessment. They share the alert `failover-at-risk`, which is also their code in the `findings` of `upgrade check`.",
+    "The warnings are the [faults](../operate/readiness.md#problems-that-endanger-a-failover) of the readiness assessment. They share the alert `failover-at-risk`, which is also their code in the `findings` of `upgrade check`.",
   ],
   [
     "Machines",
