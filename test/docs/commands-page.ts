@@ -15,17 +15,17 @@ const OPENING = `# Commands
 
 <!-- Written by the program. After a change of its commands: npm run golden -- --rewrite -->
 
-\`systole COMMAND --help\` prints the same for one command.
+This page lists every command of \`systole\`, with its arguments, options and examples. \`systole COMMAND --help\` prints the same text for one command.
 
 ## Options of many commands
 
 | option | what it does |
 |---|---|
-| \`--json\` | Prints one JSON document instead of text. An error is one, too: \`{"ok":false,"error":{...}}\`. |
-| \`--socket <path>\` | The control socket of the node that is asked. Without it, the variable \`SYSTOLE_SOCKET\` counts, then \`/run/systole/control.sock\`. |
-| \`--reason <text>\` | Why you change something. The history shows it (\`systole cib history\`). |
+| \`--json\` | Prints one JSON document instead of text. An error is printed as JSON too: \`{"ok":false,"error":{...}}\`. |
+| \`--socket <path>\` | The control socket of the node to connect to. The default is the variable \`SYSTOLE_SOCKET\`, or else \`/run/systole/control.sock\`. |
+| \`--reason <text>\` | The reason for a change, which \`systole cib history\` shows. |
 | \`--plan\` | Only shows what would change, and what the cluster would do then. Nothing is changed. |
-| \`--yes\` | Does not ask before services stop or move. Only a person at a terminal is asked that, and not with \`--json\`. But a command that has you type a name, such as \`cluster stop\` or \`fence\`, needs \`--yes\` in a script: without a terminal it exits with 64. |
+| \`--yes\` | Skips the confirmation. Most commands ask for one before services stop or move, but only at a terminal, and not with \`--json\`. A command that makes you type a name, such as \`cluster stop\` or \`fence\`, always needs a confirmation: without a terminal and without \`--yes\`, it exits with 64. |
 | \`--help\` | Prints the help of the command. |`;
 
 /** No output and no prompts: only the definitions are read. */

@@ -45,13 +45,22 @@ client:  {"id":2,"method":"why","params":{"resource":"wbe"},"featureLevel":8}
 node:    {"id":2,"error":{"code":"not-found","message":"…"}}
 \`\`\`
 
-Send \`featureLevel\` only if \`hello\` has it, and then ignore unknown members and pushes. Without it, responses have only the members of earlier releases.
+The *feature level* is a number that identifies what a release can do. If the node's \`hello\` has a \`featureLevel\`, send your client's level in each request, and ignore any members and pushes that you do not know. If \`hello\` has none, do not send one. A request without a level gets a response that is limited to the members that the oldest clients know, because those clients reject any others.
 
-A request may have ${API_LIMITS.requestBytes / MIB} MiB. A client may have ${API_LIMITS.requestsInFlight} pending requests.
+## Limits
 
-A node serves ${API_LIMITS.clients} connections of agents and services, and as many of operators with full access, up to ${API_LIMITS.clientsPerProcess} of one process.
-Besides them it serves ${API_LIMITS.readers} of read-only users, up to ${API_LIMITS.readersPerUser} of one user, and ${API_LIMITS.readersPerUser} of [booth's user](../operate/access.md#booth).
-As many again get \`hello\`, and their requests wait for a free connection. A client gets \`too-many-clients\` after a minute of waiting, or at once if the queue is full.
+A request may be up to ${API_LIMITS.requestBytes / MIB} MiB long. A client may have up to ${API_LIMITS.requestsInFlight} pending requests.
+
+A node limits its connections separately for each kind of client:
+
+| clients | connections at the same time |
+|---|---|
+| agents and services | ${API_LIMITS.clients}, and up to ${API_LIMITS.clientsPerProcess} from one process |
+| operators with full access | ${API_LIMITS.clients}, and up to ${API_LIMITS.clientsPerProcess} from one process |
+| read-only users | ${API_LIMITS.readers}, and up to ${API_LIMITS.readersPerUser} from one user |
+| [booth's user](../operate/access.md#booth) | ${API_LIMITS.readersPerUser} |
+
+Further clients wait in a queue, which has the same limits. A waiting client gets \`hello\`, but its requests are served only when a connection becomes free. It gets the error \`too-many-clients\` after a minute of waiting, or at once if the queue is full.
 
 ## Access
 
@@ -136,7 +145,7 @@ export function controlApiPage(): string {
     "A member of type `object` is a CIB element: `{ name, attributes, children }`. Members that end in `Ms` are milliseconds.",
     ...sections,
     "## Pushes",
-    "After [subscribe](#subscribe), the node pushes each event, `changed` when the CIB or the quorum state has changed, and `dropped` if the client reads too slowly.",
+    "A push is a message that the node sends without a request. After [subscribe](#subscribe), the node pushes each event. It also pushes `changed` when the CIB or the quorum state has changed, and `dropped` if it has discarded pushes because the client reads too slowly.",
     codeBlock({ Hello: helloSchema, Push: pushSchema }),
     "## Shared types",
     codeBlock(SHARED, expandType),

@@ -24,12 +24,11 @@ const INTRODUCTION = `# Error codes
 
 ${GENERATED}
 
-Every expected failure has a stable code. Commands print it with \`--json\`, and the [control API](control-api.md) returns it. Match on the code in scripts: the
-message may be reworded. To search by symptom, see [Troubleshooting](../operate/troubleshooting.md).
+Every expected failure has a stable code. Commands print it with \`--json\`, and the [control API](control-api.md) returns it. In scripts, match the code, because the message may be reworded. To search by symptom, see [Troubleshooting](../operate/troubleshooting.md).
 
 ## Exit codes
 
-Exit codes follow \`sysexits.h\`. Where an error code lists two, it depends on the command. \`status --check\`, \`config plan\` and \`agent run\` have
+Exit codes follow \`sysexits.h\`. The tables below give the exit code of each error. Where they give two, the exit code depends on the command. \`status --check\`, \`config plan\` and \`agent run\` have
 [exit codes of their own](commands.md).`;
 
 /** The table's sections, which exist only as comments in its source. */

@@ -11,8 +11,9 @@ const INTRODUCTION = `# Explanations as JSON
 
 ${GENERATED}
 
-With \`--json\`, [explain](../operate/explain.md) prints one \`Explanation\`. Its members and codes are stable, but texts may be reworded. A member with \`?\` is optional.
-\`Edit\` is that of the [control API](control-api.md#shared-types), and a \`Patchset\` has the form of \`forth\` in its \`PastChange\`.`;
+With \`--json\`, [\`systole explain\`](../operate/explain.md) prints one object of the type [\`Explanation\`](#explanation). This page describes that type and the types in it, for scripts that read the output. The members and codes are stable, but texts may be reworded. A member whose name ends in \`?\` is optional.
+
+Two types are defined among the [shared types of the control API](control-api.md#shared-types): \`Edit\`, and \`Patchset\`, which is the type of \`patch.forth\` in \`PastChange\`.`;
 
 const NAMED = { ...EXPLAIN_OBJECTS, Edit: editSchema, Patchset: patchsetSchema };
 const NAMES = new Map(Object.entries(NAMED).map(([name, schema]) => [JSON.stringify(schema), name]));

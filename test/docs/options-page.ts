@@ -28,15 +28,15 @@ all resources prefer the node on which they already run.
 The options are stored in the CIB, which all nodes share. The keys of a node's own file are in
 [configuration](configuration.md).
 
-- \`systole property list\` and \`systole defaults list\` show the same with the current values.
+- \`systole property list\` and \`systole defaults list\` show these options with their current values.
 - An invalid value is refused, and the message says what is allowed.
-- An option without effect is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`. These values are not reported: ${HARMLESS.join(", ")}.
+- Some options are accepted, but have no effect in Systole. Such an option is reported when it is set, and by \`systole cib verify\` and \`systole doctor\`. These settings are harmless, and are not reported: ${HARMLESS.join(", ")}.
 - A duration is a number with a unit, such as \`20s\`, \`500ms\` or \`5min\`, or ISO 8601 (\`PT1H\`). A number without a unit means seconds.
 - A score is a whole number. \`INFINITY\` (1,000,000) outweighs everything, and \`-INFINITY\` forbids.`;
 
 const CLOSING = `## Settings that an earlier release ignored
 
-If an earlier release stored a setting but ignored it, such as \`shutdown-lock=true\`, the setting stays dormant after an upgrade, and \`systole status\` names it.
+An upgrade never puts a setting into effect by itself. If an earlier release stored a setting but ignored it, such as \`shutdown-lock=true\`, the setting stays dormant after the upgrade, and \`systole status\` names it.
 To activate it, set it again with \`systole property set\`. Changing its value activates it too, but applying an unchanged configuration does not.`;
 
 const INERT_VALUES = [INERT_PROPERTIES, INERT_RESOURCE_META, INERT_OPERATION_META].flatMap(({ values }) => values);
@@ -74,7 +74,7 @@ export function optionsPage(): string {
     section(
       [
         "Resources",
-        "Set them with `systole resource update ID --meta NAME=VALUE`, or for all with `systole defaults set NAME VALUE`.",
+        "Set them with `systole resource update ID --meta NAME=VALUE`, or for all resources with `systole defaults set NAME VALUE`.",
       ],
       RESOURCE_META,
       RESOURCE_META_DESCRIPTIONS,
@@ -82,7 +82,7 @@ export function optionsPage(): string {
     section(
       [
         "Operations",
-        'Set them with `systole resource update ID --op "OPERATION NAME=VALUE"`, or for all with `systole defaults set NAME VALUE --operations`.',
+        'Set them with `systole resource update ID --op "OPERATION NAME=VALUE"`, or for all operations with `systole defaults set NAME VALUE --operations`.',
       ],
       OPERATION_META,
       OPERATION_META_DESCRIPTIONS,

@@ -26,9 +26,14 @@ const MODULES = [
     name: "systole/sdk",
     file: "mod.d.ts",
     summary:
-      "What a plugin imports. The [core names](#core-names) come first. The table has the others, which serve special needs.",
+      "The module that a plugin imports. The [core names](#core-names) are described first. This table lists the other exports, which serve special needs.",
   },
-  { name: "systole/sdk/testing", file: "testing/mod.d.ts", summary: "The kits and the fake world, for tests." },
+  {
+    name: "systole/sdk/testing",
+    file: "testing/mod.d.ts",
+    summary:
+      "The [conformance kit](../plugins/conformance.md) and its fake world, which test a plugin without a real machine.",
+  },
   {
     name: "systole/testing",
     file: "cluster/mod.d.ts",
@@ -63,7 +68,7 @@ function coreSection(): string {
   const rows = Object.entries(CORE_NAMES).map(([name, line]) => `| ${linked(name)} | ${line} |`);
   return `## Core names
 
-The templates and the guides import only these ${rows.length} names from \`systole/sdk\`.
+Most plugins need only the core names. The templates and the guides import only these ${rows.length} names from \`systole/sdk\`.
 
 | name | purpose |
 |---|---|
@@ -72,11 +77,11 @@ ${rows.join("\n")}`;
 
 const ONE_WAY = `## One way
 
-Run a command with [\`ctx.$\`](../plugins/zx.md), make a request with the global [\`fetch\`](../plugins/zx.md#requests), and use a file with [\`ctx.fs\`](#ctxfs). Choose another way only in these cases:
+The SDK has several APIs for commands and requests, but one of each is the standard. Run a command with [\`ctx.$\`](../plugins/zx.md), make a request with the global [\`fetch\`](../plugins/zx.md#requests), and use a file with [\`ctx.fs\`](#ctxfs). Choose another way only in these cases:
 
 | choose | if |
 |---|---|
-| [\`ctx.run\`](#run) | you must catch a denied command, which with \`$\` fails the whole call; or memory is scarce: \`$\` adds about 10 MiB to the plugin's process, which is why the bundled plugins avoid it |
+| [\`ctx.run\`](#run) | you must catch the error of a denied command (with \`$\`, a denial fails the whole call); or you must save memory (\`$\` adds about 10 MiB to the plugin's process, which is why the bundled plugins avoid it) |
 | [\`ctx.spawn\`](#spawn) | a program's output is binary, or you need it as a stream without the memory of \`$\` |
 | [\`ctx.fetch\`](#fetch) | the request must go through a [proxy](permissions.md#proxies), or you pass it to a helper such as [\`urlHealth\`](#urlhealth) |
 | [\`ctx.http\`](#http) | the server listens on a Unix socket |`;
@@ -95,9 +100,9 @@ function modulesSection(): string {
   });
   return `## Modules
 
-These only compute, and are available as they are: ${listed(modules.filter(({ working }) => working === "all").map(({ name }) => name))}.
+A plugin can import these modules of Node.js without restriction, because they do not reach the machine: ${listed(modules.filter(({ working }) => working === "all").map(({ name }) => name))}.
 
-Of the following, the listed exports are available, within the plugin's permissions.
+From the following modules, only the listed exports are available, within the plugin's permissions.
 
 | module | exports |
 |---|---|
@@ -112,7 +117,7 @@ ${unavailable.join("\n")}`;
 
 function globalsSection(): string {
   const names = new Set(["console", ...KEPT, ...WEB_GLOBALS, ...INJECTED_GLOBALS]);
-  return `## Globals\n\nBesides those of JavaScript itself: ${listed([...names].sort())}.`;
+  return `## Globals\n\nBesides the globals of JavaScript itself, the sandbox has these: ${listed([...names].sort())}.`;
 }
 
 function capabilitiesSection(): string {
@@ -167,7 +172,7 @@ function deprecatedSection(): string {
 
   return [
     "## Deprecated names",
-    "These members and exports keep working, but each has a better way.",
+    "These members and exports keep working, but new code should use their replacements.",
     `| member | instead |\n|---|---|\n${rows.join("\n")}`,
     ...entries(all.filter(({ isDeprecated }) => isDeprecated)),
   ].join("\n\n");
@@ -201,7 +206,7 @@ export function sdkPage(): string {
   const moduleLinks = MODULES.map(({ name }) => `[${name}](#${name.replaceAll("/", "")})`);
   const opening = `# SDK reference
 
-This page is generated from the types of the SDK. To begin, read [Write a resource agent](../plugins/write-a-plugin.md) or [Write a fence driver](../plugins/write-a-fence-driver.md).
+The SDK is the library with which plugins are written and tested. This page lists everything that it exports, and is generated from its types. To begin, read [Write a resource agent](../plugins/write-a-plugin.md) or [Write a fence driver](../plugins/write-a-fence-driver.md).
 
 [Core names](#core-names) · [One way](#one-way) · [Using ctx](#using-ctx) · ${moduleLinks.join(" · ")} · [Modules](#modules) · [Globals](#globals) · [Conformance rules](#conformance-rules) · [Deprecated names](#deprecated-names)`;
   const sections = [
