@@ -58,7 +58,7 @@ const SECTIONS: readonly (readonly [title: string, rows: Readonly<Record<string,
   [
     "Failover",
     { ...FAULTS, ...EVIDENCE },
-    "The [readiness assessment](../operate/readiness.md#faults) finds these problems. Those with the severity warning share the alert `failover-at-risk`. In the JSON member `findings` of `upgrade check`, they have that code too.",
+    "The [readiness assessment](../operate/readiness.md#problems-that-endanger-a-failover) finds these problems. Those with the severity warning share the alert `failover-at-risk`. In the JSON member `findings` of `upgrade check`, they have that code too.",
   ],
   [
     "Machines",
