@@ -10,19 +10,19 @@ import { type Manager, NODES, Testbed } from "../lab/testbed.ts";
 import type { Scope } from "../scope.ts";
 import type { Machine } from "./footprint-usage.ts";
 
-const ADDRESS = "10.77.0.80";
+export const ADDRESS = "10.77.0.80";
 const DIRECTORY = "/run/site";
 const NGINX_FILE = "/run/nginx.conf";
 const BMC = { address: "127.0.0.1", port: "9623", login: { username: "admin", password: "secret" } };
 /** A measurement takes whole minutes, so it sees each monitor equally often under both managers. */
 const INTERVALS = { service: "10s", device: "60s" };
 /** The default of `detectionTimeoutMs`, which the lab would raise. Corosync has its default in the lab. */
-const DEFAULT_DETECTION_MS = 1_000;
+export const DEFAULT_DETECTION_MS = 1_000;
 /** Processes of a machine that are not the manager's: the services, and the `sleep` of its init. */
-const FOREIGN_PROGRAMS = ["nginx", "ipmi_sim", "sleep"];
+export const FOREIGN_PROGRAMS = ["nginx", "ipmi_sim", "sleep"];
 
 /** Each node has a private /run, and a BMC on its loopback interface. */
-const PREPARATION = `mkdir ${DIRECTORY}
+export const PREPARATION = `mkdir ${DIRECTORY}
 echo 'pid /run/nginx.pid; error_log /run/nginx.log; events {} http { access_log off; server { listen 80; return 200 $hostname; } }' >${NGINX_FILE}
 LAB_DIR=/run ${join(LAB, "bmc-sim")} start --addr ${BMC.address} --port ${BMC.port}`;
 
@@ -52,12 +52,14 @@ ${service("address", "heartbeat", "IPaddr2", { ip: ADDRESS, cidr_netmask: "24", 
 ${service("web", "heartbeat", "nginx", { configfile: NGINX_FILE, httpd: "/usr/sbin/nginx", port: "80" })}</group>
 ${device("fence_ipmilan", { ip: BMC.address, ipport: BMC.port, lanplus: "1", cipher: "3", pcmk_host_list: NODES.join(" ") })}`,
 };
-const RESOURCE_COUNT = 4;
+export const RESOURCE_COUNT = 4;
 
-function constraints(node: string): string {
-  return ["site", "bmc"]
-    .map((id) => `<rsc_location id="${id}-place" rsc="${id}" node="${node}" score="100"/>`)
-    .join("");
+/** The sections of the configuration that run everything on one node. */
+export function workload(manager: Manager, node: string): string {
+  const locations = ["site", "bmc"].map(
+    (id) => `<rsc_location id="${id}-place" rsc="${id}" node="${node}" score="100"/>`,
+  );
+  return `<resources>${RESOURCES[manager]}</resources><constraints>${locations.join("")}</constraints>`;
 }
 
 function coordinatorIn(status: string): string | undefined {
@@ -94,7 +96,7 @@ export class Site {
     const status = () => lab.sh("n1", "crm_mon --one-shot");
     const activeNode = await eventually(async () => coordinatorIn(await status()), `${manager} has a coordinator`);
 
-    const all = `<configuration><resources>${RESOURCES[manager]}</resources><constraints>${constraints(activeNode)}</constraints></configuration>`;
+    const all = `<configuration>${workload(manager, activeNode)}</configuration>`;
     await lab.sh(activeNode, `cibadmin --modify --xml-text '${all}'`);
     return new Site(lab, activeNode);
   }

@@ -1,16 +1,19 @@
 // Benchmarks the footprint of idle nodes: memory, CPU time and wake-ups of three nodes that run a small web site, under
 // Systole and under Pacemaker with Corosync. Both clusters run at the same time, so that other load affects them
-// equally.
+// equally. With `--systemd`, Systole runs alone under its unit.
 
 import { execFileSync } from "node:child_process";
 import { delimiter, join, resolve } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { IDLE_ROUNDS, ROUND_MS } from "../../runtime/advice/standbys/rounds/preflights.ts";
+import { SYSTEMD } from "../lab/machines/systemd.ts";
 import { requires } from "../lab/requires.ts";
 import { COROSYNC, type Manager, NODES } from "../lab/testbed.ts";
 import { withScope } from "../scope.ts";
+import { reportPaired } from "./against.ts";
 import { reportComparison } from "./comparison.ts";
 import { machineName, Site } from "./footprint-site.ts";
+import { SystemdSite } from "./footprint-systemd.ts";
 import { measureNodes, type NodeUsage, type Usage } from "./footprint-usage.ts";
 import { numberOption, numbersOption, textOption } from "./options.ts";
 
@@ -38,7 +41,8 @@ wake-ups: context switches of all threads
 guest:    the sandbox of one plugin
 Not counted: nginx, the simulated BMC, the kernel, and the memory of short-lived processes.`;
 
-interface Times {
+interface Settings {
+  readonly usesSystemd: boolean;
   readonly detectionMs: number | undefined;
   readonly settleMs: number;
   readonly seconds: number;
@@ -99,10 +103,10 @@ function reportTotals(role: string, ours: Usage, theirs: Usage): void {
 }
 
 /** The reason why the benchmark cannot run, or false. */
-function footprintMissing(managers: readonly Manager[]): string | false {
+function footprintMissing(managers: readonly Manager[], usesSystemd: boolean): string | false {
   const theirs = { pacemakerd: "pacemaker", "/usr/sbin/fence_ipmilan": "fence-agents", ipmitool: "ipmitool" };
   return (
-    requires(...COROSYNC, {
+    requires(...(usesSystemd ? SYSTEMD : COROSYNC), {
       nginx: "nginx-light",
       arping: "iputils-arping",
       curl: "curl",
@@ -114,8 +118,10 @@ function footprintMissing(managers: readonly Manager[]): string | false {
 }
 
 export async function benchFootprint(options: readonly string[]): Promise<void> {
-  const managers: readonly Manager[] = options.includes("--alone") ? ["systole"] : ["systole", "pacemaker"];
-  const lacking = footprintMissing(managers);
+  const usesSystemd = options.includes("--systemd");
+  const managers: readonly Manager[] =
+    usesSystemd || options.includes("--alone") ? ["systole"] : ["systole", "pacemaker"];
+  const lacking = footprintMissing(managers, usesSystemd);
   if (lacking) throw new Error(`This benchmark cannot run: ${lacking}.`);
   const [detectionMs] = numbersOption(options, "detection", []);
   const settleMs = numberOption(options, "settle", SETTLE_SECONDS) * 1_000;
@@ -128,14 +134,16 @@ export async function benchFootprint(options: readonly string[]): Promise<void> 
   process.stdout.write(`Node.js ${version}, ${detection}, ${seconds} s measured\n${LEGEND}\n`);
 
   for (let run = 0; run < numberOption(options, "runs", 1); run += 1)
-    await measure(managers, { detectionMs, settleMs, seconds });
+    await measure(managers, { usesSystemd, detectionMs, settleMs, seconds });
 }
 
 /** Starts new clusters, and prints each node by process and thread, and then both managers' totals side by side. */
-async function measure(managers: readonly Manager[], { detectionMs, settleMs, seconds }: Times): Promise<void> {
+async function measure(managers: readonly Manager[], settings: Settings): Promise<void> {
+  const { usesSystemd, detectionMs, settleMs, seconds } = settings;
   const totals = await withScope(async (scope) => {
-    const sites: Site[] = [];
-    for (const manager of managers) sites.push(await Site.start(scope, manager, detectionMs));
+    const sites: (Site | SystemdSite)[] = [];
+    for (const manager of managers)
+      sites.push(await (usesSystemd ? SystemdSite.start(scope, detectionMs) : Site.start(scope, manager, detectionMs)));
     for (const site of sites) await site.served();
     await wait(settleMs);
     const measured = await measureNodes(
@@ -154,7 +162,11 @@ async function measure(managers: readonly Manager[], { detectionMs, settleMs, se
   });
   for (const [index, role] of ROLES.entries()) {
     const [ours, theirs] = totals.map((nodes) => nodes[index]);
-    if (ours === undefined || theirs === undefined) continue;
+    if (ours === undefined) continue;
+    reportPaired(`Memory, ${role}`, ours.residentMiB ?? 0);
+    reportPaired(`Idle CPU time, ${role}`, ours.cpuMsPerSecond ?? 0);
+
+    if (theirs === undefined) continue;
     printComparison(role, ours, theirs);
     if (index < 2) reportTotals(role, ours, theirs);
   }

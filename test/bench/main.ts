@@ -63,7 +63,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   footprint: {
     summary:
-      "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--runs N] [--alone]",
+      "memory, CPU time and wake-ups of idle nodes with a small web site; Pacemaker beside it [--node DIRECTORY] [--detection MS] [--settle SECONDS] [--minutes N] [--runs N] [--alone] [--systemd]",
     run: async (options) => (await import("./footprint.ts")).benchFootprint(options),
   },
   live: {
