@@ -66,6 +66,15 @@ async function callOn<Name extends CallName>(
   return await lanes.run(mount, () => callHelper(name, args));
 }
 
+/** Makes a call on `path` in this process. Undefined unless that is a node, and the path is on its own file systems. */
+export function callIfOwn<Name extends CallName>(
+  path: string,
+  name: Name,
+  args: Arguments[Name],
+): Promise<Results[Name]> | undefined {
+  return isolation === undefined || isForeign(path) ? undefined : callOn(undefined, name, args);
+}
+
 /** Rejects with the system's error. Never settles while the file system hangs. */
 export async function fileCall<Name extends Exclude<CallName, "open" | "close" | ServiceCallName>>(
   name: Name,

@@ -9,7 +9,7 @@ import { findAccount } from "../programs/user.ts";
 import { type Arguments, callHere, type Results } from "./calls.ts";
 import { ENDED, HelperProcess, systemError } from "./helper-process.ts";
 import { FOR_SERVICES } from "./helper-protocol.ts";
-import { ownFacts } from "./resource-files.ts";
+import { callIfOwn, ownFacts } from "./resource-files.ts";
 import type { ServiceCallName } from "./service-calls.ts";
 
 /** Beyond this many helpers that cannot die, calls hang in the threads of the current ones. */
@@ -17,6 +17,8 @@ const MAX_RETIRED = 16;
 /** The late result of a probe is for the next monitor. */
 const LATE_RESULT_MS = 120_000;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+/** These only look a path up. Each preflight on a standby makes them, and the start of a helper costs far more. */
+const LOOKUPS: ReadonlySet<ServiceCallName> = new Set(["resolveLinks", "inodeStatus"]);
 
 export interface Caller {
   readonly user?: string | undefined;
@@ -153,6 +155,12 @@ export async function serviceCall<Name extends Exclude<ServiceCallName, "probeWr
   name: Name,
   ...args: Arguments[Name]
 ): Promise<Results[Name]> {
+  const [path] = args;
+  // A link in /proc can lead to a detached mount, which the mount table does not list.
+  const isLookup = LOOKUPS.has(name) && caller.user === undefined && !path.startsWith("/proc/");
+  const ownCall = isLookup ? callIfOwn(path, name, args) : undefined;
+  if (ownCall !== undefined) return await within(ownCall, caller);
+
   const key = JSON.stringify([caller.user, name, args]);
   const earlier = blocked.get(key);
   if (earlier !== undefined) await within(earlier, caller);

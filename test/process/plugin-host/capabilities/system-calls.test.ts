@@ -7,6 +7,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { isolateForeignFiles } from "../../../../runtime/os/files/resource-files.ts";
 import { grantedSystemCalls } from "../../../../runtime/plugin-host/capabilities/files/system-calls.ts";
 import { createGrants } from "../../../../runtime/plugin-host/capabilities/grants.ts";
 import type { Permissions } from "../../../../sdk/mod.ts";
@@ -132,4 +133,24 @@ test("calls on a hung share time out, pile nothing up, and delay no other", { sk
   server.kill();
   const late = await eventually(() => calls.probeWrites([share]).catch(() => undefined), "the probe has ended");
   assert.match(late[0]?.systemCode ?? "", /ECONNABORTED|ENOTCONN/);
+});
+
+// Last, because this process stays a node.
+test("a node looks a path up itself only on its own file systems, and for no user", { skip: NOT_ROOT }, async (t) => {
+  const at = prepare(t);
+  for (const name of ["own", "foreign"]) fs.symlinkSync("/proc/self", at(name));
+  const isMadeHere = async (path: string, options = {}) =>
+    (await calls.realPath(path, options)) === `/proc/${process.pid}`;
+  const statusByHelper = await calls.status(at("link"));
+  assert.equal(await isMadeHere(at("own")), false);
+
+  const mounts = { foreignMountOf: (path: string) => (path === at("foreign") ? 1 : undefined) };
+  isolateForeignFiles({ mounts, callHelper: () => assert.fail() });
+
+  assert.equal(await isMadeHere(at("own")), true);
+  assert.equal(await isMadeHere(at("own"), { user: "nobody" }), false);
+  assert.equal(await isMadeHere(at("foreign")), false);
+  assert.equal(await isMadeHere("/proc/self"), false);
+  assert.deepEqual(await calls.status(at("link")), statusByHelper);
+  assert.equal(await calls.status(at("missing")), undefined);
 });
