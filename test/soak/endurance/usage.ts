@@ -5,6 +5,7 @@ import { join, relative } from "node:path";
 import { connectApi } from "../../../runtime/client/connection.ts";
 import { systemCode } from "../../../runtime/os/errors.ts";
 import { childrenOf, descriptorsOf, procText, threadsOf } from "../../../runtime/os/processes/proc.ts";
+import { unlessEnded } from "../../bench/processes.ts";
 import type { ClusterNode } from "../../lab/cluster.ts";
 import { WAIT_MS } from "../../lab/command.ts";
 import { diskOf } from "../chaos/rig.ts";
@@ -75,7 +76,9 @@ export function commandOf(pid: number): string {
 /** Only those of the machine's current boot: the lab's reboots do not empty the shared directory, as real ones do. */
 function registryFiles(node: ClusterNode): string[] {
   const bootId = readFileSync(join(node.directory, "boot-id"), "utf8").trim();
-  return readdirSync(RUN_DIRECTORY).filter((name) => readFileSync(join(RUN_DIRECTORY, name), "utf8").includes(bootId));
+  // The file of an operation vanishes at its end.
+  const textOf = (name: string) => unlessEnded(() => readFileSync(join(RUN_DIRECTORY, name), "utf8"));
+  return readdirSync(RUN_DIRECTORY).filter((name) => textOf(name)?.includes(bootId));
 }
 
 function partOf(path: string): keyof Usage {
