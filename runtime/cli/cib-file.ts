@@ -1,7 +1,7 @@
 // Reads and validates CIBs from files and standard input.
 
 import { foreignFile } from "../formats/foreign.ts";
-import { readText, TextError } from "../formats/text.ts";
+import { MAX_CIB_FILE_BYTES, readText, TextError } from "../formats/text.ts";
 import { parseXml, XmlError } from "../formats/xml.ts";
 import { type Element, element } from "../kernel/cib/element.ts";
 import { type Diagnostic, problemText, validateCib } from "../model/validate.ts";
@@ -11,9 +11,6 @@ import { withStoredDeviceType } from "../pacemaker-tools/agents/device-names.ts"
 import type { CliIo } from "./io.ts";
 
 const TAR_MAGIC_OFFSET = 257;
-
-/** Twice the limit of a CIB, which leaves room for indentation and comments. */
-export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
 
 function displayName(file: string): string {
   return file === "-" ? "Standard input" : file;

@@ -1,4 +1,4 @@
-// What the command line offers to a cluster of two nodes.
+// The ways in which a cluster of two nodes can fail over, as the setup and a migration offer them.
 
 import { UNFENCED_COMMAND } from "../model/two-nodes.ts";
 

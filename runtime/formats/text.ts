@@ -5,6 +5,9 @@ import { TextDecoder } from "node:util";
 import { gunzipSync } from "node:zlib";
 import bunzip from "seek-bzip";
 
+/** Twice the limit of a CIB, which leaves room for indentation and comments. */
+export const MAX_CIB_FILE_BYTES = 64 * 1024 * 1024;
+
 export type TextErrorCode = "packed-unreadable" | "unknown-encoding" | "not-utf8" | "too-large";
 
 /** The message is a clause with a remedy, to follow the file's name. */

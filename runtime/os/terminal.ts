@@ -62,6 +62,11 @@ export function escaped(text: string): string {
   return result;
 }
 
+/** The text as it appears in a cell: on one line, and with its escapes, which take up columns. */
+export function printable(text: string): string {
+  return escapeControls(text.replace(/[\t\r\n]+/g, " "));
+}
+
 export interface TerminalSize {
   readonly columns: number;
   readonly rows: number;

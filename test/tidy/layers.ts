@@ -4,10 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { byPath, layer, SCHEDULER, sources, target } from "./sources.ts";
 
-/**
- * The layers of the program, lowest first. Each may import those before it; the drawing is in
- * docs/internals/architecture.md.
- */
+/** The layers of the program, lowest first. Each may import those before it; the drawing is in runtime/README.md. */
 const LAYERS = [
   "kernel",
   "model",
@@ -25,6 +22,8 @@ const LAYERS = [
   "remote",
   "main",
   "web",
+  "migration",
+  "authoring",
   "cli",
 ];
 
@@ -39,6 +38,8 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   os: ["sdk", "kernel", "model", "os"],
   standalone: [...layersUpTo("node"), "standalone"],
   web: [...layersUpTo("client"), "web"],
+  migration: [...layersUpTo("client"), "standalone", "migration"],
+  authoring: [...layersUpTo("client"), "standalone", "authoring"],
   console: ["console"],
   sdk: ["sdk"],
   plugins: ["sdk", "plugins"],

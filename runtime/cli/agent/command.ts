@@ -47,7 +47,7 @@ export const agentCommand = commandGroup("agent", "run a resource agent or fence
       "\nThe exit code is that of OCF: 0 done or running, 1 failed, 2 to 6 refused, 7 stopped, 8 promoted, 9 failed while promoted.\nFor preflight: 0 ready, 1 not ready, 3 unknown.\nFor paths: 0 complete, 1 incomplete, 3 not declared.\nFor a fence device: 0 done or on, 1 failed or unknown, 2 off (power only), 3 it has no such function.",
     )
     .action(async (io, options: RunFlags, operation, agent) => {
-      const { runAgent } = await import("./run.ts");
-      throw new CommandExit(await runAgent(io, options, operation, agent));
+      const { runAgentCommand } = await import("./handlers.ts");
+      throw new CommandExit(await runAgentCommand(io, options, operation, agent));
     }),
 ]);

@@ -9,9 +9,7 @@ import type { StandaloneAgent } from "../../plugin-host/sandboxing.ts";
 import type { DeviceCall, DeviceOutcome } from "../../services/calls.ts";
 import { POLL_MAX_MS } from "../../services/fencer/switching.ts";
 import { type PowerSwitch, type PowerTimings, powerOff, powerOn } from "../../standalone/fence-agent/power.ts";
-import { askForName } from "../confirm.ts";
-import type { CliIo } from "../io.ts";
-import type { TracePrinter } from "./trace.ts";
+import type { RunIo, Trace } from "./run-io.ts";
 
 export interface DeviceRun {
   readonly verb: string;
@@ -30,12 +28,12 @@ const FAILED = 1;
 /** Calls one device, and traces each call. */
 class TracedDevice implements PowerSwitch {
   readonly #agent: StandaloneAgent;
-  readonly #report: TracePrinter;
+  readonly #report: Trace;
   readonly #run: DeviceRun;
   /** Resolves when the last call is in the trace. */
   idle: Promise<unknown> = Promise.resolve();
 
-  constructor(agent: StandaloneAgent, report: TracePrinter, run: DeviceRun) {
+  constructor(agent: StandaloneAgent, report: Trace, run: DeviceRun) {
     this.#agent = agent;
     this.#report = report;
     this.#run = run;
@@ -108,12 +106,12 @@ async function switchPower(
   }
 }
 
-async function announce(io: CliIo, { verb, yes }: DeviceRun, name: string, target: string): Promise<void> {
-  if (verb === "on") io.err(`This switches the real power of ${target} on, through ${name}.\n`);
+async function announce(io: RunIo, { verb, yes }: DeviceRun, name: string, target: string): Promise<void> {
+  if (verb === "on") io.warn(`This switches the real power of ${target} on, through ${name}.\n`);
   if (verb !== "off") return;
 
-  io.err(`This cuts the real power of ${target} through ${name}, without a shutdown. No cluster is notified.\n`);
-  if (!yes) await askForName(io, "the target", target, "Unsaved data is lost.", "nothing was switched");
+  io.warn(`This cuts the real power of ${target} through ${name}, without a shutdown. No cluster is notified.\n`);
+  if (!yes) await io.confirmPowerOff(target);
 }
 
 function targetOf({ verb, target }: DeviceRun): string {
@@ -122,12 +120,8 @@ function targetOf({ verb, target }: DeviceRun): string {
 }
 
 /** Returns the exit code. */
-export async function runDevice(
-  io: CliIo,
-  agent: StandaloneAgent,
-  report: TracePrinter,
-  run: DeviceRun,
-): Promise<number> {
+export async function runDevice(io: RunIo, agent: StandaloneAgent, run: DeviceRun): Promise<number> {
+  const report = io.trace;
   const { verb } = run;
   const { name, functions } = agent.manifest;
   const target = verb === "check" || verb === "list" ? "" : targetOf(run);

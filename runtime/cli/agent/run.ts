@@ -1,5 +1,5 @@
-// Implements `systole agent run`: performs one operation with the executor's own steps (start, then monitor until
-// running), and traces each agent call and capability call. device.ts has the verbs of a fence device.
+// Performs the operation of `systole agent run` with the executor's own steps (start, then monitor until running), and
+// traces each agent call and capability call. device.ts has the verbs of a fence device.
 
 import { randomUUID } from "node:crypto";
 import { homedir } from "node:os";
@@ -23,13 +23,11 @@ import { type ExitStatus, exitStatusOf } from "../../services/executor/ocf.ts";
 import { agentCall, DEFAULT_OPERATION_TIMEOUT_MS } from "../../services/executor/run.ts";
 import type { Operation } from "../../services/operation.ts";
 import { sourceForDebugger, sourceOfPlugin } from "../commands/plugin/file.ts";
-import type { CliIo } from "../io.ts";
-import { parseParameters } from "../pairs.ts";
-import { printDebuggerAddress, withoutTimeouts } from "./debugger.ts";
+import { withoutTimeouts } from "./debugger.ts";
 import { runDevice } from "./device.ts";
 import { notificationMeta } from "./notification.ts";
+import type { RunIo, Trace } from "./run-io.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
-import { TracePrinter } from "./trace.ts";
 import { AGENT_VERBS, DEVICE_VERBS } from "./verbs.ts";
 
 export interface RunFlags {
@@ -52,15 +50,23 @@ export interface RunFlags {
 const RECURRING_INTERVAL_MS = 10_000;
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
+export interface RunRequest {
+  readonly verb: string;
+  /** A path, or the name of a bundled plugin. */
+  readonly spec: string;
+  /** The parsed pairs of `flags.params`. */
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly flags: RunFlags;
+}
+
 /** Returns the exit code. */
-export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: string): Promise<number> {
-  const parameters = parseParameters(flags.params ?? [], "request-invalid");
+export async function runAgent(io: RunIo, { verb, spec, parameters, flags }: RunRequest): Promise<number> {
   if (!NAME.test(flags.node)) throw new SystoleError("request-invalid", `${flags.node} is not a valid node name.`);
 
   const { source, name } = await (flags.inspect
     ? sourceForDebugger(spec, flags)
     : sourceOfPlugin(bundledKindOf(verb, spec), spec, flags));
-  const report = new TracePrinter(io, flags.json === true);
+  const report = io.trace;
   if (verb === "validate") return report.end(verb, await validate(source, parameters, flags.resource, report));
 
   const directory = resolve(
@@ -71,7 +77,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
   const lock = lockDirectory(stateDirectory);
 
   try {
-    const debugging = flags.inspect && { onListening: (address: string) => printDebuggerAddress(io, address) };
+    const debugging = flags.inspect && { onListening: (address: string) => io.onDebuggerListening(address) };
     const agent = await start(source, verb, {
       nodeName: flags.node,
       stateDirectory,
@@ -89,7 +95,7 @@ export async function runAgent(io: CliIo, flags: RunFlags, verb: string, spec: s
 
       const timeoutMs = (name: string): number => (flags.inspect ? Infinity : timeoutOf(agent, name, flags));
       const { target, yes } = flags;
-      return await runDevice(io, agent, report, { verb, id: resource, parameters, target, yes, timeoutMs });
+      return await runDevice(io, agent, { verb, id: resource, parameters, target, yes, timeoutMs });
     } finally {
       await agent.close();
     }
@@ -161,7 +167,7 @@ interface AgentDeps {
   readonly nodeName: string;
   readonly stateDirectory: string;
   readonly cluster: SimulatedCluster;
-  readonly report: TracePrinter;
+  readonly report: Trace;
   readonly debugging?: Debugging;
 }
 
@@ -205,7 +211,7 @@ async function validate(
   source: PluginSource,
   parameters: Readonly<Record<string, string>>,
   resource: string | undefined,
-  report: TracePrinter,
+  report: Trace,
 ): Promise<ExitStatus> {
   const { manifest } = await orPluginFailure(describeInSandbox(source));
   for (const text of manifest.warnings ?? []) report.log({ level: "warn", text });

@@ -6,26 +6,15 @@ import { ocfResultText } from "../../model/cib/ocf-codes.ts";
 import type { Report as MonitorReport } from "../../model/records/resource-report.ts";
 import { plural } from "../../model/values/wording.ts";
 import type { PathsFinding, PluginEvent, PluginLogLine } from "../../plugin-host/contracts.ts";
-import { type CapabilityCall, formatValue, type StandaloneAgent } from "../../plugin-host/sandboxing.ts";
-import type { AgentOutcome, DeviceOutcome } from "../../services/calls.ts";
+import { type CapabilityCall, formatValue } from "../../plugin-host/sandboxing.ts";
 import type { ExitStatus } from "../../services/executor/ocf.ts";
 import { type CliIo, renderOptions } from "../io.ts";
 import { line, type RenderOptions, type Span, span } from "../render/text.ts";
-
-export interface Heading {
-  readonly verb: string;
-  readonly resource: string;
-  readonly agent: string;
-  readonly node: string;
-  /** The state directory. */
-  readonly state: string;
-}
+import type { Heading, Outcome, Trace } from "./run-io.ts";
 
 /** Width of the duration column. */
 const TIME_COLUMNS = 8;
 const LEVEL_TONES = { debug: "dim", info: "dim", warn: "warn", error: "bad" } as const;
-
-type Outcome = AgentOutcome | DeviceOutcome | Awaited<ReturnType<StandaloneAgent["device"]["list"]>>;
 
 /** The lines that follow a call in the trace. */
 function linesOf(outcome: Outcome): Span[] {
@@ -61,7 +50,7 @@ interface Call {
  * Prints as the operation proceeds, or one JSON document at the end. The executor polls until the expected state is
  * reached, so consecutive calls with the same result are only counted.
  */
-export class TracePrinter {
+export class TracePrinter implements Trace {
   readonly #io: CliIo;
   readonly #options: RenderOptions;
   readonly #asJson: boolean;

@@ -4,24 +4,14 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { plural } from "../../model/values/wording.ts";
 import { errorText, refused, SystoleError } from "../../os/errors.ts";
-import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import { describeFile } from "../commands/plugin/file.ts";
 import type { CliIo } from "../io.ts";
-import { manPage, manPageName } from "./man-page.ts";
-import { markdownPage } from "./markdown-page.ts";
+import { pagesOf } from "./pages.ts";
 
 export interface DocsFlags {
   readonly out?: string;
   readonly check?: true;
   readonly json?: true;
-}
-
-/** The pages by file name. */
-export function pagesOf(plugin: PluginDescription): ReadonlyMap<string, string> {
-  return new Map([
-    [`${plugin.name}.md`, markdownPage(plugin)],
-    [`${manPageName(plugin)}.7`, manPage(plugin)],
-  ]);
 }
 
 export async function writeDocs(io: CliIo, { out, check, json }: DocsFlags, spec: string): Promise<void> {

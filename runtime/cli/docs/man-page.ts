@@ -1,9 +1,9 @@
 // Renders a plugin's man page, with portable macros only.
 // Source: man(7), groff_man(7).
 
+import { PERMISSION_MEANINGS } from "../../client/plugins/permission-meanings.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import { isFlag } from "../../plugin-host/manifests.ts";
-import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
 import { exampleXml } from "./example-xml.ts";
 import { entry, section, text } from "./roff.ts";
 

@@ -1,9 +1,9 @@
 // Renders a plugin's documentation as Markdown.
 
+import { PERMISSION_MEANINGS } from "../../client/plugins/permission-meanings.ts";
+import { printable } from "../../os/terminal.ts";
 import type { PluginDescription } from "../../plugin-host/contracts.ts";
 import { isFlag } from "../../plugin-host/manifests.ts";
-import { PERMISSION_MEANINGS } from "../commands/plugin/format-review.ts";
-import { printable } from "../render/text.ts";
 import { exampleXml } from "./example-xml.ts";
 
 function cell(text: string): string {

@@ -1,7 +1,7 @@
 // Helpers for roff, the source format of man pages.
 // Source: man(7), groff_man(7).
 
-import { printable } from "../render/text.ts";
+import { printable } from "../../os/terminal.ts";
 
 /** Escapes text. A hyphen becomes a minus sign, so that options can be copied. */
 export function text(content: string): string {

@@ -1,8 +1,7 @@
 // Terminal text layout: colour, aligned columns, wrapping and truncation.
 
-import { escapeControls } from "../../model/one-line.ts";
 import type { Tone as StatusTone } from "../../model/status/format.ts";
-import { control } from "../../os/terminal.ts";
+import { control, printable } from "../../os/terminal.ts";
 
 export interface RenderOptions {
   /** No returned line is wider. */
@@ -24,11 +23,6 @@ export interface Span {
 
 export function span(text: string, tone: Tone = "plain"): Span {
   return { text: printable(text), tone };
-}
-
-/** The text as it appears in a cell: on one line, and with its escapes, which take up columns. */
-export function printable(text: string): string {
-  return escapeControls(text.replace(/[\t\r\n]+/g, " "));
 }
 
 /** The width in terminal columns: 0 for combining marks, 2 for East Asian wide characters and emoji. */

@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assignmentText } from "../../formats/simulate/assignment-text.ts";
 import { simulate, textOf } from "../../formats/simulate/report.ts";
+import { MAX_CIB_FILE_BYTES } from "../../formats/text.ts";
 import { parseXml } from "../../formats/xml.ts";
 import { given, isRecord } from "../../kernel/objects.ts";
 import { didYouMean } from "../../model/nearest.ts";
@@ -12,7 +13,6 @@ import { EXIT, type ExitCode, errorText, invalidData, refused, SystoleError } fr
 import { md5Hex } from "../../os/md5.ts";
 import { localZone } from "../../os/time-zone.ts";
 import type { AssignmentLine } from "../../services/scheduler/mod.ts";
-import { MAX_CIB_FILE_BYTES } from "../cib-file.ts";
 import type { CliIo } from "../io.ts";
 
 /** An entry of index.json. In `args`, `-t DATE` sets the date. */

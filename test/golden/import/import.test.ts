@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { importText } from "../../../runtime/cli/import/convert.ts";
 import { findingText } from "../../../runtime/cli/import/findings.ts";
-import { importText } from "../../../runtime/cli/import/handlers.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";

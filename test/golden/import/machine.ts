@@ -1,7 +1,7 @@
 // The fake machine of the import tests: n1, with two networks and host names for some addresses.
 
 import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
-import type { ImportFlags } from "../../../runtime/cli/import/handlers.ts";
+import type { ImportOptions } from "../../../runtime/cli/import/convert.ts";
 import type { KeepalivedMachine } from "../../../runtime/cli/import/keepalived/machine.ts";
 import type { LocalHost } from "../../../runtime/cli/import/local-host.ts";
 
@@ -34,7 +34,7 @@ export const TEST_MACHINE: LocalHost & KeepalivedMachine = {
 };
 
 /** `$ --node n2 --address n3=192.0.2.3` */
-export function optionsOf(words: string): Pick<ImportFlags, "node" | "address" | "transport"> {
+export function optionsOf(words: string): ImportOptions {
   const address = [...words.matchAll(/--address (\S+?)=(\S+)/g)].map(
     ([, name = "", list = ""]) => [name, list.split(",")] as const,
   );

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { MAX_CIB_FILE_BYTES } from "../../../runtime/cli/cib-file.ts";
+import { MAX_CIB_FILE_BYTES } from "../../../runtime/formats/text.ts";
 import { MAX_CIB_BYTES } from "../../../runtime/kernel/cib/size.ts";
 import { CIB_LIMITS } from "../../../runtime/kernel/limits.ts";
 import { readFileBounded, TooLargeError } from "../../../runtime/os/bounded-read.ts";

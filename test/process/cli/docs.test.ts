@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { exampleXml } from "../../../runtime/cli/docs/example-xml.ts";
-import { pagesOf } from "../../../runtime/cli/docs/handlers.ts";
+import { pagesOf } from "../../../runtime/cli/docs/pages.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { SANDBOXED_KINDS } from "../../../runtime/model/plugin-kinds.ts";
 import type { PluginDescription } from "../../../runtime/model/plugins/schema.ts";

@@ -1,24 +1,11 @@
-// Exports a resource agent plugin as a single-file OCF agent.
+// Implements the export of a resource agent for `systole export`.
 
-import { releaseVersion } from "../../../os/version.ts";
-import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
-import { loadAgent } from "../../../standalone/ocf-agent/agent.ts";
-import type { runAgent } from "../../../standalone/ocf-agent/main.ts";
 import type { CliIo } from "../../io.ts";
-import { bundleOf, type ExportFlags, throwAsInvalid, writeProgram } from "./file.ts";
+import type { ExportFlags } from "./file.ts";
+import { writeOcfAgent } from "./ocf-agent.ts";
 
 export async function exportOcf(io: CliIo, options: ExportFlags, agent: string, directory: string): Promise<void> {
   const { file, name } = await writeOcfAgent(options, agent, directory);
   if (options.json) io.out(`${JSON.stringify({ ok: true, file, agent: name })}\n`);
   else io.out(`${file} is an OCF agent. Pacemaker finds it in /usr/lib/ocf/resource.d/PROVIDER/.\n`);
-}
-
-export async function writeOcfAgent(options: ExportFlags, agent: string, directory: string) {
-  const bytes = await bundleOf("resource-agent", agent);
-  const bundle = Buffer.from(bytes).toString("base64");
-  const { name } = (await loadAgent(agent, bundle).catch(throwAsInvalid)).manifest;
-  const about = `// ${name}: the agent ${name} of Systole ${releaseVersion()}, ${digestOf(bytes)}. To change it, export it again.`;
-  const exported: Parameters<typeof runAgent>[0] = { name, agent: bundle };
-  const script = await standaloneScript("ocf-agent", exported);
-  return { file: writeProgram(directory, name, [about, script], options), name };
 }

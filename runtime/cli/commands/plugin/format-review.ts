@@ -4,6 +4,7 @@ import { canRunAnything } from "../../../../sdk/grants/interpreters.ts";
 import type { PluginBundle } from "../../../client/plugins/bundle.ts";
 import { respelled, withheldOf } from "../../../client/plugins/grants.ts";
 import type { Offer } from "../../../client/plugins/offer.ts";
+import { PERMISSION_MEANINGS } from "../../../client/plugins/permission-meanings.ts";
 import type { Review } from "../../../client/plugins/review.ts";
 import type { Trial } from "../../../client/plugins/trial.ts";
 import {
@@ -19,30 +20,6 @@ import type { ApiResult } from "../../../protocol/control/schema.ts";
 import { columns, line, type RenderOptions, type Span, span, wrap } from "../../render/text.ts";
 import { traitLines } from "./format.ts";
 import { parameterChangeLines } from "./format-parameters.ts";
-
-/** Explains each kind of permission to operators. */
-export const PERMISSION_MEANINGS: Readonly<Record<string, string>> = {
-  run: "run programs",
-  daemon: "start services",
-  env: "set variables that decide which code programs run",
-  user: "run programs as this user",
-  group: "start services with this group",
-  limits: "set or raise this resource limit of a service",
-  net: "connect over the network to",
-  listen: "accept network connections at",
-  unix: "connect to this Unix socket",
-  read: "read files",
-  write: "write and remove files",
-  attributes: "read and set node attributes",
-  processes: "see and kill processes with",
-  shell: "run shell scripts: it can run anything",
-  legacyTls: "use obsolete TLS, which an eavesdropper may break",
-  promotionScore: "set this node's promotion score",
-  cluster: "see the nodes, and where the service runs",
-  record: "keep a record in the cluster's configuration",
-  schedule: "request an earlier monitor",
-  corosync: "use the corosync daemon of this machine",
-};
 
 /** --json has the whole digest. */
 const DIGEST_CHARACTERS = "sha512-".length + 16;

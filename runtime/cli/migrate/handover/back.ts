@@ -17,7 +17,7 @@ import { refused } from "../../../os/errors.ts";
 import { AGENT_DIRECTORIES } from "../../../os/paths.ts";
 import { bootDirectory } from "../../../plugin-host/agent-operations.ts";
 import { bundledFiles } from "../../../plugin-host/describing.ts";
-import { writeOcfAgent } from "../../commands/export/ocf.ts";
+import { writeOcfAgent } from "../../commands/export/ocf-agent.ts";
 import { convertBack } from "../convert/back.ts";
 import { remoteNodeBackFindings } from "../convert/remote-nodes.ts";
 import { membershipFindings } from "../convert/state.ts";

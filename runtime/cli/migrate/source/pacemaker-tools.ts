@@ -3,8 +3,8 @@
 import { execFile } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { MAX_CIB_FILE_BYTES } from "../../../formats/text.ts";
 import { errorText, SystoleError } from "../../../os/errors.ts";
-import { MAX_CIB_FILE_BYTES } from "../../cib-file.ts";
 
 /** See runtime/packaging/pacemaker-tools/links. */
 const PACKAGE_DIRECTORY = "/usr/lib/systole-pacemaker-tools";

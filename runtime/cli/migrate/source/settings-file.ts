@@ -2,7 +2,7 @@
 
 import { readFileBounded } from "../../../os/bounded-read.ts";
 import { errorText, refused } from "../../../os/errors.ts";
-import { decodeFile } from "../../import/handlers.ts";
+import { decodeFile } from "../../import/decode.ts";
 
 const MAX_BYTES = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { columns, displayWidth, line, printable, span, wrap } from "../../../../runtime/cli/render/text.ts";
-import { escaped } from "../../../../runtime/os/terminal.ts";
+import { columns, displayWidth, line, span, wrap } from "../../../../runtime/cli/render/text.ts";
+import { escaped, printable } from "../../../../runtime/os/terminal.ts";
 
 const options = { width: 20, colour: false, unicode: true };
 
