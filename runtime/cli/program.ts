@@ -71,15 +71,15 @@ const GROUPS: Readonly<Record<string, readonly Entry[]>> = {
   ],
   Migration: [
     ["migrate", async () => (await import("./commands/migrate/command.ts")).migrateCommand],
-    ["import", async () => (await import("./import/command.ts")).importCommand],
+    ["import", async () => (await import("./commands/import/command.ts")).importCommand],
     ["export", async () => (await import("./commands/export/command.ts")).exportCommand],
   ],
   "Plugin development": [
     ["new", async () => (await import("./commands/project.ts")).newCommand],
-    ["agent", async () => (await import("./agent/command.ts")).agentCommand],
+    ["agent", async () => (await import("./commands/agent/command.ts")).agentCommand],
     ["conform", async () => (await import("./commands/conform/command.ts")).conformCommand],
     ["dev", async () => (await import("./commands/dev/command.ts")).devCommand],
-    ["docs", async () => (await import("./docs/command.ts")).docsCommand],
+    ["docs", async () => (await import("./commands/docs/command.ts")).docsCommand],
     ["vendor", async () => (await import("./commands/project.ts")).vendorCommand],
   ],
   Help: [["completion", async () => (await import("./completion/command.ts")).completionCommand(outline)]],

@@ -80,7 +80,7 @@ export function canRun(architecture: Architecture): boolean {
 
 async function putManual(tree: string): Promise<void> {
   const directory = join(tree, "manual");
-  await $`${process.execPath} --import tsx runtime/cli/docs/manual.ts ${directory}`;
+  await $`${process.execPath} --import tsx runtime/cli/man-pages/manual.ts ${directory}`;
   for (const name of readdirSync(directory)) {
     const text = gzipSync(readFileSync(join(directory, name)), { level: 9 });
     put(tree, `usr/share/man/man${name.at(-1)}/${name}.gz`, { text });

@@ -7,9 +7,9 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { createFork } from "../../runtime/cli/fork/create.ts";
-import { ORIGINALS } from "../../runtime/cli/fork/originals.ts";
-import { bundledNames } from "../../runtime/cli/project/templates.ts";
+import { createFork } from "../../runtime/authoring/fork/create.ts";
+import { ORIGINALS } from "../../runtime/authoring/fork/originals.ts";
+import { bundledNames } from "../../runtime/authoring/project/templates.ts";
 import { PLUGIN_KINDS } from "../../runtime/model/plugin-kinds.ts";
 import { EXIT } from "../../runtime/os/errors.ts";
 import { bundledManifest } from "../../runtime/plugin-host/catalogue/bundled.ts";

@@ -6,7 +6,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { createFromOcf } from "../../runtime/cli/from-ocf/create.ts";
+import { createFromOcf } from "../../runtime/authoring/from-ocf/create.ts";
 import { systole } from "../unit/cli/fake-node.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "systole-from-ocf-"));

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { createProject } from "../../runtime/cli/new.ts";
-import { MINIMAL_TEMPLATE, PROJECT_KINDS, templatesOf } from "../../runtime/cli/project/templates.ts";
-import { vendorRelease } from "../../runtime/cli/project/vendor.ts";
+import { createProject } from "../../runtime/authoring/new.ts";
+import { MINIMAL_TEMPLATE, PROJECT_KINDS, templatesOf } from "../../runtime/authoring/project/templates.ts";
+import { vendorRelease } from "../../runtime/authoring/project/vendor.ts";
 import { createLoader } from "../../runtime/plugin-host/catalogue/loader.ts";
 import { describeInSandbox } from "../../runtime/plugin-host/sandbox/describe.ts";
 

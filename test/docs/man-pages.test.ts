@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { manPages } from "../../runtime/cli/docs/manual.ts";
+import { manPages } from "../../runtime/cli/man-pages/manual.ts";
 import { skipIfQuick } from "../runs.ts";
 
 const pages = await manPages();

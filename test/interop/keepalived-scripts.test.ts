@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
-import { importKeepalived } from "../../runtime/cli/import/keepalived/keepalived.ts";
-import { keepalivedMachine } from "../../runtime/cli/import/keepalived/machine.ts";
-import { localHost } from "../../runtime/cli/import/local-host.ts";
+import { importKeepalived } from "../../runtime/migration/import/keepalived/keepalived.ts";
+import { keepalivedMachine } from "../../runtime/migration/import/keepalived/machine.ts";
+import { localHost } from "../../runtime/migration/import/local-host.ts";
 import { requires } from "../lab/requires.ts";
 
 const skip = requires("namespaces", { keepalived: "keepalived" });

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkMigration } from "../../runtime/cli/migrate/check/check.ts";
-import { planWithPacemaker } from "../../runtime/cli/migrate/check/plans.ts";
 import { formatXml, parseXml } from "../../runtime/formats/xml.ts";
+import { checkMigration } from "../../runtime/migration/pacemaker/check/check.ts";
+import { planWithPacemaker } from "../../runtime/migration/pacemaker/check/plans.ts";
 import { requires } from "../lab/requires.ts";
-import { convert, primitive, SWITCH, surveyOf } from "../unit/cli/migrate/surveys.ts";
+import { convert, primitive, SWITCH, surveyOf } from "../unit/migration/pacemaker/surveys.ts";
 
 const skip = requires({ crm_simulate: "pacemaker-cli-utils" });
 

@@ -6,8 +6,8 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { linkPackages, writeSettings } from "../../runtime/cli/project/settings.ts";
-import { TEMPLATES } from "../../runtime/cli/project/templates.ts";
+import { linkPackages, writeSettings } from "../../runtime/authoring/project/settings.ts";
+import { TEMPLATES } from "../../runtime/authoring/project/templates.ts";
 import { findDeno } from "../../runtime/plugin-host/sandbox/program.ts";
 
 const DENO = findDeno() ?? "";

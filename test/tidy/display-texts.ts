@@ -7,12 +7,12 @@ import { type Source, sources } from "./sources.ts";
 
 /** These search the output or the files of other programs. */
 const FOREIGN = [
-  "cli/import/heartbeat-file.ts",
-  "cli/import/keepalived/scripts.ts",
-  "cli/import/keepalived/statements.ts",
-  "cli/real-service/verdicts.ts",
+  "authoring/real-service/verdicts.ts",
   "cli/suggestions.ts",
   "formats/foreign.ts",
+  "migration/import/heartbeat-file.ts",
+  "migration/import/keepalived/scripts.ts",
+  "migration/import/keepalived/statements.ts",
   "os/processes/marks.ts",
   "pacemaker-tools/agents/metadata.ts",
   "packaging/build/sandbox-types.ts",

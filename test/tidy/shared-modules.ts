@@ -26,12 +26,12 @@ const READS_PAIRS_AS_WRITTEN: Readonly<Record<string, string>> = {
   "runtime/pacemaker-tools/cib/summary.ts": "describes the pairs that a change touches",
   "runtime/advice/checks/configuration/unused.ts": "an option without effect is reported in every set",
   "runtime/client/cib/carried-state.ts": "transient attributes, which the cluster writes",
-  "runtime/cli/migrate/source/secrets.ts": "a secret is one in every set",
-  "runtime/cli/migrate/convert/secrets.ts": "rewrites every reference, in effect or not",
-  "runtime/cli/migrate/convert/watchdog.ts": "replaces all parameter sets of a device",
-  "runtime/cli/migrate/convert/back.ts": "removes every pair that only Systole reads",
-  "runtime/cli/migrate/handover/configuration.ts": "notices the change of any pair, in effect or not",
-  "runtime/cli/migrate/handover/forward.ts": "renames the pair that the conversion has set",
+  "runtime/migration/pacemaker/source/secrets.ts": "a secret is one in every set",
+  "runtime/migration/pacemaker/convert/secrets.ts": "rewrites every reference, in effect or not",
+  "runtime/migration/pacemaker/convert/watchdog.ts": "replaces all parameter sets of a device",
+  "runtime/migration/pacemaker/convert/back.ts": "removes every pair that only Systole reads",
+  "runtime/migration/pacemaker/handover/configuration.ts": "notices the change of any pair, in effect or not",
+  "runtime/migration/pacemaker/handover/forward.ts": "renames the pair that the conversion has set",
 };
 
 const PAIR_ELEMENTS: readonly unknown[] = ["nvpair", "instance_attributes", "meta_attributes", "cluster_property_set"];

@@ -2,10 +2,10 @@
 
 import { resolve } from "node:path";
 import { Option } from "commander";
+import { bundledNames, PROJECT_KINDS, templatesOf } from "../../authoring/project/templates.ts";
 import { PLUGIN_KINDS } from "../../model/plugin-kinds.ts";
 import type { CliIo } from "../io.ts";
 import { verb } from "../options.ts";
-import { bundledNames, PROJECT_KINDS, templatesOf } from "../project/templates.ts";
 import { wrap } from "../render/text.ts";
 
 interface NewOptions {
@@ -21,7 +21,7 @@ interface Project {
 }
 
 async function warnOfMissingTypes(io: CliIo): Promise<void> {
-  const { typesWarning } = await import("../project/release.ts");
+  const { typesWarning } = await import("../../authoring/project/release.ts");
   const warning = typesWarning();
   if (warning !== undefined) io.err(`${warning}\n`);
 }
@@ -39,11 +39,13 @@ function templatesText(): string {
 
 async function create(kind: string, name: string, { directory, template, from }: NewOptions): Promise<Project> {
   if (from === undefined)
-    return { path: await (await import("../new.ts")).createProject(kind, name, directory, template) };
+    return { path: await (await import("../../authoring/new.ts")).createProject(kind, name, directory, template) };
 
-  const { createFork, isBundledReference } = await import("../fork/create.ts");
+  const { createFork, isBundledReference } = await import("../../authoring/fork/create.ts");
   if (isBundledReference(from)) return await createFork(kind, name, directory, from);
-  return { path: await (await import("../from-ocf/create.ts")).createFromOcf(kind, name, directory, from) };
+  return {
+    path: await (await import("../../authoring/from-ocf/create.ts")).createFromOcf(kind, name, directory, from),
+  };
 }
 
 export const newCommand = verb("new", "create a plugin or cluster project from a template or a bundled plugin", [
@@ -82,7 +84,7 @@ export const vendorCommand = verb("vendor", "copy this release into a project, f
 ])
   .argument("[project]", "the directory with its package.json", ".")
   .action(async (io, { json }: { readonly json?: true }, project) => {
-    const { vendorRelease } = await import("../project/vendor.ts");
+    const { vendorRelease } = await import("../../authoring/project/vendor.ts");
     const path = resolve(project, await vendorRelease(resolve(project)));
     await warnOfMissingTypes(io);
     if (json) io.out(`${JSON.stringify({ ok: true, path })}\n`);

@@ -37,7 +37,9 @@ export async function namesFor(
   if (what === "value" && at.command === "property set")
     return (await knownOptions()).CLUSTER_PROPERTIES[at.args[0] ?? ""]?.words ?? [];
   if (what === "origin" && at.command === "new")
-    return (await import("../project/templates.ts")).bundledNames(at.args[0] ?? "").map((name) => `systole:${name}`);
+    return (await import("../../authoring/project/templates.ts"))
+      .bundledNames(at.args[0] ?? "")
+      .map((name) => `systole:${name}`);
   if (what === "operation...") return OPERATION_NAMES;
   if (what === "on|off") return ["on", "off"];
   if (what === "words" && at.args.length === (at.args[0] === "promoted" ? 2 : 1))

@@ -204,7 +204,7 @@ else {
     observers: join(ROOT, "runtime/api/observers/worker.ts"),
     spawner: join(ROOT, "runtime/os/programs/spawner/main.ts"),
     "file-helper": join(ROOT, "runtime/os/files/helper-main.ts"),
-    "real-service": join(ROOT, "runtime/cli/real-service/main.ts"),
+    "real-service": join(ROOT, "runtime/authoring/real-service/main.ts"),
     "demo-web": join(ROOT, "runtime/cli/demo/web-server.ts"),
     "demo-relay": join(ROOT, "runtime/cli/demo/relay-worker.ts"),
     "dev-cluster": join(ROOT, "runtime/cli/commands/dev/throwaway-main.ts"),

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { importText } from "../../../runtime/cli/import/convert.ts";
-import { findingText } from "../../../runtime/cli/import/findings.ts";
 import { parseXml } from "../../../runtime/formats/xml.ts";
 import { element } from "../../../runtime/kernel/cib/element.ts";
+import { importText } from "../../../runtime/migration/import/convert.ts";
+import { findingText } from "../../../runtime/migration/import/findings.ts";
 import { validateCib } from "../../../runtime/model/validate.ts";
 import { SystoleError } from "../../../runtime/os/errors.ts";
 import { goldenTests } from "../text.ts";

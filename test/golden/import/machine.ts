@@ -1,9 +1,9 @@
 // The fake machine of the import tests: n1, with two networks and host names for some addresses.
 
-import { BACKENDS } from "../../../runtime/cli/import/backends.ts";
-import type { ImportOptions } from "../../../runtime/cli/import/convert.ts";
-import type { KeepalivedMachine } from "../../../runtime/cli/import/keepalived/machine.ts";
-import type { LocalHost } from "../../../runtime/cli/import/local-host.ts";
+import { BACKENDS } from "../../../runtime/migration/import/backends.ts";
+import type { ImportOptions } from "../../../runtime/migration/import/convert.ts";
+import type { KeepalivedMachine } from "../../../runtime/migration/import/keepalived/machine.ts";
+import type { LocalHost } from "../../../runtime/migration/import/local-host.ts";
 
 const HOSTS: Readonly<Record<string, string>> = {
   left: "2001:db8::1 192.0.2.1",

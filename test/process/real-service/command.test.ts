@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { describe, test } from "node:test";
 import { conformRealService } from "systole/testing";
-import { REAL_RULES } from "../../../runtime/cli/real-service/rules.ts";
-import { CHECKS } from "../../../runtime/cli/real-service/verdicts.ts";
+import { REAL_RULES } from "../../../runtime/authoring/real-service/rules.ts";
+import { CHECKS } from "../../../runtime/authoring/real-service/verdicts.ts";
 import { readPage } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
 import { PROGRAM } from "../../lab/cluster.ts";

@@ -9,7 +9,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileS
 import { createServer, type ListenOptions } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { type TestContext, test } from "node:test";
-import { isolationProblems, ownNamespaces } from "../../../runtime/cli/real-service/isolation/verify.ts";
+import { isolationProblems, ownNamespaces } from "../../../runtime/authoring/real-service/isolation/verify.ts";
 import { shellWords } from "../../../runtime/model/command-line.ts";
 import { eventually } from "../../eventually.ts";
 import { allowed, attempt, type Command, runSync } from "../../lab/command.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { conformRealService, type RealServiceReport, type RealServiceSetup } from "systole/testing";
-import { CHECKS } from "../../../runtime/cli/real-service/verdicts.ts";
+import { CHECKS } from "../../../runtime/authoring/real-service/verdicts.ts";
 import { requires } from "../../lab/requires.ts";
 
 const SHOP = new URL("shop.ts", import.meta.url);

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { sourceOfPlugin } from "../../../runtime/cli/commands/plugin/file.ts";
+import { sourceOfPlugin } from "../../../runtime/authoring/plugin-file.ts";
 import { ROOT, readPage } from "../../docs/pages.ts";
 import { eventually } from "../../eventually.ts";
 import { PASSING as FILE_SCENARIOS } from "./commands/files-plugin.ts";

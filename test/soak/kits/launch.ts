@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
-import { startIsolated } from "../../../runtime/cli/real-service/isolation/launch.ts";
+import { startIsolated } from "../../../runtime/authoring/real-service/isolation/launch.ts";
 import { LATEST_EDITION } from "../../../sdk/testing/conformance/report.ts";
 import { ROOT } from "../../runner/suites.ts";
 import { confirmedOutcome, type Kit, type Outcome, outcomeOf } from "./outcome.ts";

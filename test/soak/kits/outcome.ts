@@ -2,7 +2,7 @@
 
 import Type, { type Static } from "typebox";
 import { Value } from "typebox/value";
-import { Verdict } from "../../../runtime/cli/commands/conform/verdict.ts";
+import { Verdict } from "../../../runtime/authoring/verdict.ts";
 import { tryOrUndefined } from "../../../runtime/os/best-effort.ts";
 
 export type Kit = "quick" | "real";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { isolationProblems } from "../../../runtime/cli/real-service/isolation/verify.ts";
+import { isolationProblems } from "../../../runtime/authoring/real-service/isolation/verify.ts";
 
 const [{ outside, file }] = await once(process, "message");
 assert.deepEqual(isolationProblems(outside), []);

@@ -1,8 +1,8 @@
 // The choice of `systole cluster init`: how two nodes fail over.
 
+import { FAILOVER_CHOICES } from "../../../client/cluster/failover-choices.ts";
 import type { Setting } from "../../../client/cluster/settings.ts";
 import { usage } from "../../../client/errors.ts";
-import { FAILOVER_CHOICES } from "../../failover-choices.ts";
 import type { CliIo } from "../../io.ts";
 import type { ClusterFlags } from "./setup-flags.ts";
 

@@ -1,5 +1,6 @@
 // Arguments and output of `systole cluster init`, `join` and `invite`.
 
+import { failoverChoiceLines } from "../../../client/cluster/failover-choices.ts";
 import {
   awaitQuorum,
   type Command,
@@ -25,7 +26,6 @@ import { MAX_CREDENTIAL_BYTES, readFileBounded } from "../../../os/bounded-read.
 import { errorText, SystoleError } from "../../../os/errors.ts";
 import { readDevices, serves } from "../../../services/fencer/devices.ts";
 import { callerOf } from "../../caller.ts";
-import { failoverChoiceLines } from "../../failover-choices.ts";
 import type { CliIo } from "../../io.ts";
 import { printResult, printUnchanged, type SessionOptions, withClient } from "../../session.ts";
 import { formatToken, readAddress, readValidity } from "../member/handlers.ts";

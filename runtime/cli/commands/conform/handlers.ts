@@ -9,14 +9,14 @@ import type { Static } from "typebox";
 import * as Type from "typebox";
 import { Value } from "typebox/value";
 import { formatReport } from "../../../../sdk/testing/conformance/summary.ts";
+import type { TrustFlags } from "../../../authoring/plugin-file.ts";
+import { Verdict } from "../../../authoring/verdict.ts";
 import { orPluginFailure } from "../../../client/plugins/bundle.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { openPackage } from "../../../plugin-host/bundling.ts";
 import { releaseFile } from "../../../plugin-host/release.ts";
 import { CommandExit } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
-import type { TrustFlags } from "../plugin/file.ts";
-import { Verdict } from "./verdict.ts";
 
 const Report = Type.Object({
   plugin: Type.String(),

@@ -3,16 +3,16 @@
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import { formatReport } from "../../../../sdk/testing/conformance/summary.ts";
+import { sourceOfPlugin, type TrustFlags } from "../../../authoring/plugin-file.ts";
+import type { RealReport } from "../../../authoring/real-service/messages.ts";
+import { checkRealService } from "../../../authoring/real-service/run.ts";
+import { CHECKS } from "../../../authoring/real-service/verdicts.ts";
 import { given } from "../../../kernel/objects.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { EXIT, SystoleError } from "../../../os/errors.ts";
 import { CommandExit } from "../../failure.ts";
 import type { CliIo } from "../../io.ts";
 import { parseParameters } from "../../pairs.ts";
-import type { RealReport } from "../../real-service/messages.ts";
-import { checkRealService } from "../../real-service/run.ts";
-import { CHECKS } from "../../real-service/verdicts.ts";
-import { sourceOfPlugin, type TrustFlags } from "../plugin/file.ts";
 
 export interface RealFlags extends TrustFlags {
   readonly json?: true;

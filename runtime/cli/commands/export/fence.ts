@@ -1,5 +1,6 @@
 // Exports a fence device plugin as a single-file fence agent.
 
+import { bundleOf, type ExportFlags, throwAsInvalid, writeProgram } from "../../../migration/export/file.ts";
 import { SystoleError } from "../../../os/errors.ts";
 import { releaseVersion } from "../../../os/version.ts";
 import { digestOf, standaloneScript } from "../../../plugin-host/bundling.ts";
@@ -9,7 +10,6 @@ import { ADAPTERS } from "../../../standalone/fence-agent/adapters/all.ts";
 import { loadDevice } from "../../../standalone/fence-agent/device.ts";
 import type { runAgent } from "../../../standalone/fence-agent/main.ts";
 import type { CliIo } from "../../io.ts";
-import { bundleOf, type ExportFlags, throwAsInvalid, writeProgram } from "./file.ts";
 
 export interface ExportFenceFlags extends ExportFlags {
   readonly as?: string;

@@ -1,8 +1,8 @@
 // Implements the export of a resource agent for `systole export`.
 
+import type { ExportFlags } from "../../../migration/export/file.ts";
+import { writeOcfAgent } from "../../../migration/export/ocf-agent.ts";
 import type { CliIo } from "../../io.ts";
-import type { ExportFlags } from "./file.ts";
-import { writeOcfAgent } from "./ocf-agent.ts";
 
 export async function exportOcf(io: CliIo, options: ExportFlags, agent: string, directory: string): Promise<void> {
   const { file, name } = await writeOcfAgent(options, agent, directory);

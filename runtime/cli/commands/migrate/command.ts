@@ -2,8 +2,8 @@
 
 import { type Command, Option } from "commander";
 import { SystoleError } from "../../../os/errors.ts";
-import { choiceOptions } from "../../migrate/choice-options.ts";
 import { verb } from "../../options.ts";
+import { choiceOptions } from "./choice-options.ts";
 
 const handlers = () => import("./handlers.ts");
 
@@ -43,7 +43,7 @@ export const migrateCommand = verb("migrate", "take over a running Pacemaker clu
     ])
       .harmless()
       .configure(choiceOptions)
-      .runs(() => import("../../migrate/check/handlers.ts"), "runCheck"),
+      .runs(() => import("./check.ts"), "runCheck"),
     verb("back", "return to Pacemaker while the services run, also from an unfinished migration", [
       "systole migrate back",
     ])

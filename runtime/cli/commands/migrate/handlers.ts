@@ -3,6 +3,20 @@
 
 import { once } from "node:events";
 import { createServer } from "node:net";
+import {
+  checkBack,
+  pacemakerTarget,
+  reviveSystole,
+  systoleSource,
+} from "../../../migration/pacemaker/handover/back.ts";
+import { checkForward, pacemakerSource, systoleTarget } from "../../../migration/pacemaker/handover/forward.ts";
+import { type Journal, readJournal, writeJournal } from "../../../migration/pacemaker/handover/journal.ts";
+import { onlineNodes, recoveryAdvice, requireDispensable } from "../../../migration/pacemaker/handover/lost-nodes.ts";
+import type { Host } from "../../../migration/pacemaker/handover/managers.ts";
+import { requirePacemaker } from "../../../migration/pacemaker/handover/pacemaker.ts";
+import { Peers, shellText } from "../../../migration/pacemaker/handover/peers.ts";
+import { conclude, handOver, type Outcome, survivors } from "../../../migration/pacemaker/handover/sequence.ts";
+import { LocalNode } from "../../../migration/pacemaker/handover/systole.ts";
 import { containerBootId } from "../../../os/boot-id.ts";
 import { nowMs } from "../../../os/clock.ts";
 import { EXIT, errorText, refused, SystoleError, systemCode } from "../../../os/errors.ts";
@@ -10,20 +24,11 @@ import { poll } from "../../../os/poll.ts";
 import { callerOf } from "../../caller.ts";
 import { askYes } from "../../confirm.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
-import { formatCheck } from "../../migrate/check/format.ts";
-import type { ChoiceFlags } from "../../migrate/choice-options.ts";
-import { choicesOf } from "../../migrate/choices.ts";
-import { checkBack, pacemakerTarget, reviveSystole, systoleSource } from "../../migrate/handover/back.ts";
-import { checkForward, pacemakerSource, systoleTarget } from "../../migrate/handover/forward.ts";
-import { type Journal, readJournal, writeJournal } from "../../migrate/handover/journal.ts";
-import { onlineNodes, recoveryAdvice, requireDispensable } from "../../migrate/handover/lost-nodes.ts";
-import type { Host } from "../../migrate/handover/managers.ts";
-import { requirePacemaker } from "../../migrate/handover/pacemaker.ts";
-import { Peers, shellText } from "../../migrate/handover/peers.ts";
-import { conclude, handOver, type Outcome, survivors } from "../../migrate/handover/sequence.ts";
-import { LocalNode } from "../../migrate/handover/systole.ts";
 import { printResult } from "../../session.ts";
 import { ownCommand } from "../cluster/setup.ts";
+import type { ChoiceFlags } from "./choice-options.ts";
+import { choicesOf } from "./choices.ts";
+import { formatCheck } from "./format-check.ts";
 import { flagsOf, wordsOf } from "./words.ts";
 
 export interface MigrateFlags extends ChoiceFlags {

@@ -1,7 +1,7 @@
 // Turns the choices of a migration into words and back, for the journal and for the other nodes.
 
 import { Command } from "commander";
-import { type ChoiceFlags, choiceOptions } from "../../migrate/choice-options.ts";
+import { type ChoiceFlags, choiceOptions } from "./choice-options.ts";
 
 /** Without `--node`, which differs between the nodes. The survey has it. */
 export function wordsOf(flags: ChoiceFlags): string[] {

@@ -26,7 +26,7 @@ export interface PackFlags {
 }
 
 export async function runPack(io: CliIo, options: PackFlags, project: string): Promise<void> {
-  const pack = await import("../../project/pack.ts");
+  const pack = await import("../../../authoring/project/pack.ts");
   const key = options.key === undefined ? undefined : readPrivateKey(options.key);
   const packed = await pack.packPlugin(project, key?.privateKey);
   const { manifest, packageName, version, sha512, libraries } = packed;

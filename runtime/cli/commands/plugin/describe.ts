@@ -1,13 +1,13 @@
 // `systole plugin describe`: describes a file, a plugin of the node or, without a node, what is on this machine.
 
 import { existsSync } from "node:fs";
+import { describeFile, isPluginPath, type TrustFlags } from "../../../authoring/plugin-file.ts";
 import { findPlugin, type Plugin, selectPlugin } from "../../../client/plugins/catalogue.ts";
 import { didYouMean } from "../../../model/nearest.ts";
 import { hasCode, refused, SystoleError } from "../../../os/errors.ts";
 import { describeLocalPlugins } from "../../../plugin-host/describing.ts";
 import { type CliIo, renderOptions } from "../../io.ts";
 import { type SessionOptions, withClient } from "../../session.ts";
-import { describeFile, isPluginPath, type TrustFlags } from "./file.ts";
 import { descriptionLines } from "./format.ts";
 
 export interface DescribeFlags extends SessionOptions, TrustFlags {

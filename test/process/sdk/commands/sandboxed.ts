@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { sourceOfPlugin } from "../../../../runtime/cli/commands/plugin/file.ts";
+import { sourceOfPlugin } from "../../../../runtime/authoring/plugin-file.ts";
 import type { CapabilityCall } from "../../../../runtime/plugin-host/capabilities/call-trace.ts";
 import { openStandaloneAgent } from "../../../../runtime/plugin-host/standalone-agent.ts";
 
