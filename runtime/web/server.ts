@@ -1,4 +1,4 @@
-// The web server of the console. docs/operate/web-access.md describes its guards.
+// The web server of the console. docs/reference/web-security.md describes its guards.
 
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";

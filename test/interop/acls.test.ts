@@ -141,7 +141,7 @@ function factsOf({ name, attributes, children }: Element, above = ""): string[] 
 }
 
 /**
- * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/operate/acls.md lists
+ * Where we follow Pacemaker's manual, or close a hole, although cibadmin allows the write. docs/reference/acl-rules.md lists
  * these.
  */
 function causeOfStrictness(before: Element, after: Element, rules: readonly Rule[], kind: string): string {

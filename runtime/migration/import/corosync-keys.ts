@@ -150,7 +150,7 @@ const OTHERS: Readonly<Record<string, Rule>> = {
   "resources.watchdog_device": ({ value }) =>
     value === "" || value === "off"
       ? unneeded("No watchdog is used until the CIB says so.")
-      : taken(`"watchdog.device" is ${value}. It is used when the CIB says so: docs/operate/fencing.md.`),
+      : taken(`"watchdog.device" is ${value}. It is used when the CIB says so: docs/operate/watchdog.md.`),
 };
 
 const RULES: Readonly<Record<string, Rule>> = { ...TOTEM, ...QUORUM, ...OTHERS };

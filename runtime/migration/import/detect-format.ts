@@ -31,7 +31,7 @@ const OTHERS: readonly { readonly sign: RegExp; readonly is: string }[] = [
     is: 'a cluster key of Systole. Name it as "keyFile" in the configuration of each node',
   },
   { sign: /^\s*(global|common|resource\s+\S+)\s*\{/m, is: "a configuration of DRBD. It stays as it is" },
-  { sign: /^\s*SBD_[A-Z_]+=/m, is: "the configuration of sbd. Systole uses watchdogs itself: docs/operate/fencing.md" },
+  { sign: /^\s*SBD_[A-Z_]+=/m, is: "the configuration of sbd. Systole uses watchdogs itself: docs/operate/watchdog.md" },
   { sign: /^\s*PCMK_\w+=/m, is: "the environment of Pacemaker. Systole needs none of it" },
 ];
 

@@ -84,7 +84,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   stonith: FENCING,
   stonith_host: FENCING,
   watchdog: ([device = ""]) =>
-    taken(`"watchdog.device" is ${device}. It is used when the CIB says so: docs/operate/fencing.md.`),
+    taken(`"watchdog.device" is ${device}. It is used when the CIB says so: docs/operate/watchdog.md.`),
   debug: ([level = "0"]) => (level === "0" ? unneeded("This is off, as in Systole.") : taken('"log.level" is debug.')),
   logfile: JOURNAL,
   debugfile: JOURNAL,

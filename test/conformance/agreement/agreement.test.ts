@@ -14,7 +14,7 @@ import { LANGUAGE } from "../../../runtime/plugin-host/sandbox/guest/lockdown.ts
 import { loadOnce } from "../../../runtime/plugin-host/sandbox/load-once.ts";
 import { IS_QUICK } from "../../runs.ts";
 
-/** What docs/plugins/conformance.md says that the kit lacks on Node.js 20. */
+/** What docs/reference/conformance-kit.md says that the kit lacks on Node.js 20. */
 const LACKING = "Float16Array" in globalThis ? /^$/ : /Float16|^JSON\.(isR|r)awJSON$/;
 
 /** Their keys take long to generate. */

@@ -1,4 +1,4 @@
-// The deliberate differences (docs/topics/pacemaker.md). Most rewrite Pacemaker's calls into exactly what Systole does
+// The deliberate differences (docs/reference/pacemaker-differences.md). Most rewrite Pacemaker's calls into exactly what Systole does
 // instead, and so excuse nothing else.
 
 import { isDeepStrictEqual } from "node:util";

@@ -1,5 +1,5 @@
 // Lists where Systole behaves unlike Pacemaker, for the differences that apply to this cluster.
-// docs/topics/pacemaker.md has them all.
+// docs/reference/pacemaker-differences.md has them all.
 
 import { settingsWithoutEffect } from "../../../advice/checks/configuration/unused.ts";
 import { someNames } from "../../../advice/forecast/wording.ts";
