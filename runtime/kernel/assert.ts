@@ -5,7 +5,7 @@ export class BugError extends Error {
   override readonly name = "BugError";
 }
 
-/** Enabled in production too: a node with inconsistent state must not act. */
+/** Throws a `BugError` unless the condition holds. Enabled in production too: a node with bad state must not act. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new BugError(`Bug in Systole: ${message}`);
 }

@@ -23,25 +23,26 @@ export interface KernelConfig {
   readonly quorum: (cib: Element) => QuorumConfig;
   /** A collision-resistant hexadecimal hash (SHA-256 in production). */
   readonly hash: (text: string) => string;
-  /** Returns all problems of a new CIB. `previous` shares its unchanged subtrees. */
+  /** Returns all problems of a new CIB. The CIB before the change, `previous`, shares its unchanged subtrees. */
   readonly validateConfiguration: ReplicationDeps["validate"];
   readonly guard?: ReplicationDeps["guard"];
   readonly eras: EraRecords;
   /**
-   * Merges a member's own node state into the recorded one, for members from the coordinator's previous view. Default:
-   * keep the recorded one.
+   * Merges the <node_state> that a member reports into the one in the status section. Used only for members that were
+   * in the coordinator's previous view. Default: keep the recorded state.
    */
   readonly mergeNodeState?: (recorded: Element, own: Element) => Element;
   /**
-   * Merges what the members' own node states say of the whole cluster into the status of a new view. `recorded` is that
-   * status before their states were merged. Default: nothing.
+   * Adds cluster-wide facts from the members' <node_state> elements to the status section of a new view. `recorded` is
+   * the status section before the node states were merged into it. Default: adds nothing.
    */
   readonly mergeStatus?: (status: Element, nodeStates: readonly Element[], nowMs: number, recorded: Element) => Element;
   /**
-   * How long a view with half of the votes waits before it asks the arbiter, by the CIB before that view. Default: 0.
+   * How long a view with half of the votes waits before it asks the arbiter. `cib` is the CIB from before that view.
+   * Default: 0.
    */
   readonly voteDelayMs?: (cib: Element, view: View) => number;
-  /** A slower disk counts as failed, and the node exits. Default 2,000. */
+  /** The longest time for one write. A slower disk counts as failed, and the node exits. Default 2,000. */
   readonly persistTimeoutMs?: number;
   /** A member whose main thread hangs stops its heartbeats after this time. */
   readonly mainSilenceMs?: number;
@@ -62,9 +63,12 @@ export interface KernelInitial {
 export interface Kernel extends Machine<KernelInput, KernelEffect> {
   /** The committed CIB. */
   readonly cib: Element;
-  /** Undefined before the first view. */
+  /** The node's standing: its view, and what that view may do. Undefined before the first view. */
   readonly standing: QuorumState | undefined;
-  /** Initial value for the membership worker; updates come as the effect `chain`. */
+  /**
+   * The node's position in the chain of primary views. The membership worker reads it once; updates come as the effect
+   * `chain`.
+   */
   readonly chain: ChainPosition;
   /** A snapshot of the persisted log. */
   readonly stored: LogSnapshot;

@@ -19,7 +19,7 @@ const LATE_MS = 20;
 /** Inputs that arrived before a missed deadline are backdated to this long before it. */
 const BEFORE_MS = 1;
 
-/** The maximum of setTimeout; the loop re-arms. */
+/** The longest delay that setTimeout accepts. For a later deadline, the timer is set again when it fires. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 const TICK: Tick = { type: "tick" };
@@ -34,7 +34,7 @@ export interface Timers {
 
 /** Detects that the process was stopped or its thread blocked. */
 export interface GapGuard<Input> {
-  /** The driver is woken more often than this, so a longer interval is a pause. */
+  /** The threshold for a pause. The driver must be woken more often than this. */
   readonly longerThanMs: number;
   /** Called before the first step after a pause. The driver is held until `release`. */
   readonly onGap: (gapMs: number) => void;
@@ -52,7 +52,10 @@ export interface DriverOptions<Input, Effect> {
   readonly onBug: (error: unknown) => void;
   readonly timers: Timers;
   readonly gapGuard?: GapGuard<Input>;
-  /** If a deadline is missed by more than this, the tick goes first and inputs are not backdated. */
+  /**
+   * The longest delay for which a missed deadline waits for earlier inputs. After a longer one, the tick goes first and
+   * no input is backdated.
+   */
   readonly longestExcuseMs?: number;
   /** Yields to sockets and timers after this much work, however few inputs that was. */
   readonly sliceMs?: number;
@@ -64,18 +67,22 @@ export class Driver<Input, Effect> {
   #next = 0;
   #running = false;
   #stopped = false;
+  /** Set from a detected pause until `release`. Inputs are only queued meanwhile. */
   #held = false;
+  /** The driver has yielded, and continues in a `soon` callback. */
   #continuing = false;
   /** The number of queued inputs that arrived before a missed deadline. */
   #earlier: number | undefined;
   #ticksInARow = 0;
+  /** The time given to the last step. The machine's time never goes back, although inputs may be backdated. */
   #steppedMs = Number.NEGATIVE_INFINITY;
+  /** When the driver last finished running, for detecting pauses. */
   #turnedMs: number | undefined;
   /**
    * Time spent on steps since the last yield. Inputs often arrive one by one within the same turn of the event loop.
    */
   #workedMs = 0;
-  /** Kept after it fires, to measure how late it was. */
+  /** The timer for the machine's deadline. It is kept after it fires, to measure how late it was. */
   #timer: { readonly atMs: number; fired: boolean; cancel: () => void } | undefined;
 
   constructor(options: DriverOptions<Input, Effect>) {
@@ -114,7 +121,7 @@ export class Driver<Input, Effect> {
     return this.#held;
   }
 
-  /** Idempotent. */
+  /** Stops for good, and drops the queued inputs. Idempotent. */
   stop(): void {
     this.#stopped = true;
     this.#queue = [];
@@ -141,6 +148,7 @@ export class Driver<Input, Effect> {
     return gapGuard?.realMs?.() ?? timers.nowMs();
   }
 
+  /** Holds the driver and returns true if the thread has been paused since the last run. */
   #detectGap(): boolean {
     const { gapGuard } = this.#options;
     if (gapGuard === undefined || this.#turnedMs === undefined) return false;
@@ -151,6 +159,7 @@ export class Driver<Input, Effect> {
     return true;
   }
 
+  /** Steps the machine with due ticks and queued inputs, until none is left or it is time to yield. */
   #work(): void {
     const { machine, timers, sliceMs = Number.POSITIVE_INFINITY } = this.#options;
     const beganMs = timers.nowMs();
@@ -165,6 +174,8 @@ export class Driver<Input, Effect> {
       const due = deadlineMs !== undefined && deadlineMs <= nowMs;
       if (!due) this.#earlier = undefined;
       else if (this.#earlier === undefined && this.#firedLate(deadlineMs, nowMs)) {
+        // The thread was blocked, so the response that this deadline waits for may lie unread in a socket. Let the I/O
+        // run, and handle those inputs before the tick.
         this.#continueSoon(() => {
           this.#earlier = this.#queue.length - this.#next;
         });
@@ -228,7 +239,7 @@ export class Driver<Input, Effect> {
     });
   }
 
-  /** Keeps an earlier timer, which re-arms when it fires. */
+  /** Sets the timer for the deadline. An earlier timer is kept instead; the next one is set when it fires. */
   #arm(deadlineMs: number | undefined): void {
     const { timers } = this.#options;
     const before = this.#timer;

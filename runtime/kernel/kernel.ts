@@ -1,22 +1,22 @@
 // The replication kernel: quorum and the replicated CIB on top of agreed membership views. Routes inputs to view
 // formation (cib/formation.ts), log replication (cib/replication.ts) and the pending requests (cib/pending-changes.ts).
 //
-// A view can change at any moment. Each case is safe:
+// A view can change at any moment. Each case is safe (README.md defines the terms):
 // - Messages of older views are dropped, and those of newer views are buffered, so no node acts in two views.
 // - The state exchange waits for a pending write. Queued writes are dropped; they were never acknowledged.
 // - An entry stored by only some members was never acknowledged. The next primary view has it on all members or on
-//   none; in the latter case its number exceeds that of every log with the entry.
-// - The coordinator dies after a commit: the entry is on every disk, so the retry under the same id is answered "done".
-// - It dies before the commit: the retry is executed only if the request is in no log.
-// - It dies during formation: promises stand, and the next attempt takes a higher number. An adopted log contains all
-//   acknowledged entries.
-// - Membership changes during formation: formation restarts from what is on disk.
-// - Split brain: at most one partition is primary, and the others refuse configuration changes. A stale coordinator
-//   cannot commit, because members that left its view no longer acknowledge.
+//   none. If on none, that view's higher primary number makes its log win against every log with the entry.
+// - If the coordinator dies after a commit, the entry is on every disk, so a retry of the same id is answered "done".
+// - If it dies before the commit, the retry is executed only if the new view's log lacks the request.
+// - If it dies during formation, the promises stand, and the next attempt takes a higher number. An adopted log
+//   contains all acknowledged entries.
+// - If the membership changes during formation, formation restarts from what is on disk.
+// - In a network split, at most one partition is primary, and the others refuse configuration changes. A stale
+//   coordinator cannot commit, because members that left its view do not acknowledge its entries.
 // - A quick restart is a new incarnation, and so a new view.
-// - A failed or slow disk: the node answers its clients and exits.
-// - A fence is confirmed after formation: promise and adoption run in the same view, while status changes continue.
-// - A damaged store: the node has no vote, and receives a snapshot when a primary view adopts.
+// - A node with a failed or slow disk answers its clients and exits.
+// - If a fence is confirmed after formation, promise and adoption run in the same view, while status changes continue.
+// - A node with a damaged store has no vote, and receives a snapshot when a primary view adopts its log.
 
 import { assert, unreachable } from "./assert.ts";
 import { type CarriedState, OVERRIDE_LIFETIME_MS, recordFenced, recordOverride } from "./cib/carried.ts";
@@ -60,7 +60,7 @@ const FALL_BEHIND_AGAIN_MS = 60_000;
 /** Loop guard for the messages that a node sends itself in one step. */
 const MAX_LOOPBACK_MESSAGES = 100_000;
 
-/** The kernel is idle until its first view. */
+/** Creates the kernel of one node from its stored state. It is idle until its first view. */
 export function createKernel(config: KernelConfig, initial: KernelInitial): Kernel {
   return new NodeKernel(config, initial);
 }
@@ -80,13 +80,14 @@ class NodeKernel implements Kernel {
   readonly #log: DurableLog;
   readonly #pendingChanges = new PendingChanges(REQUEST_TIMEOUT_MS);
   readonly #carried: CarriedState;
+  /** The deduplication table of status-only requests, which are not in the log. */
   readonly #recentStatus = new Map<string, CibVersion>();
   readonly #early = new EarlyMessages();
   readonly #eraListener = new EraListener();
   readonly #outlet: Outlet;
   /** The view that membership has agreed on. */
   #agreedView: View | undefined;
-  /** The same, but without the members of a rival era. */
+  /** The view in which the kernel works: the agreed one, without the members of a rival era. */
   #view: View | undefined;
   #coordinator: NodeId = 0;
   #formation: Formation | undefined;
@@ -248,11 +249,13 @@ class NodeKernel implements Kernel {
 
   // --- views and messages ---
 
+  /** Starts to form a view that membership has agreed on. */
   #install(view: View): void {
     const isNewer = this.#view === undefined || compareViewIds(view.id, this.#view.id) > 0;
     if (!isNewer || !view.members.some((member) => member.id === this.#config.self)) return;
 
-    // The operator has accepted a loss in view of the nodes that were present. Only the node that was asked remembers it.
+    // An override covers only the nodes that were present when the operator gave it, so other members end it. Only the
+    // node on which it was given keeps it, and tells the others again in the state exchange.
     const hasSameMembers = membersKey(view) === membersKey(this.#agreedView ?? view);
     if (!hasSameMembers || this.#carried.override?.isLocal !== true) this.#carried.override = undefined;
     this.#agreedView = view;
@@ -261,7 +264,7 @@ class NodeKernel implements Kernel {
     for (const { from, message } of this.#early.take(view.id)) this.#receive(from, message);
   }
 
-  /** Goes on with the members of this node's era, as if the others were cut off. */
+  /** Divides a view with conflicting eras: forms it again with this node's part, as if the others were cut off. */
   #divide(view: View, conflict: EraConflict, early: MemberStates): void {
     const { self, quorum } = this.#config;
     const part = conflict.parts.find((ids) => ids.includes(self));
@@ -273,6 +276,7 @@ class NodeKernel implements Kernel {
     for (const [from, state] of early) this.#receive(from, state);
   }
 
+  /** Ends the work of the previous view, and begins the state exchange of this one. */
   #form(view: View, rivalry: Rivalry | undefined): void {
     if (this.#replication !== undefined) this.#carried.sequence = this.#replication.committedSequence;
     this.#view = view;
@@ -354,6 +358,7 @@ class NodeKernel implements Kernel {
 
   // --- formation results ---
 
+  /** Advances this node's chain position. It keeps its seniority only if it was in the previous primary view. */
   #adopted(view: View, primaryNumber: number): void {
     const newest = Math.max(...view.members.map((member) => member.primaryNumber));
     const me = view.members.find((member) => member.id === this.#config.self);
@@ -362,6 +367,10 @@ class NodeKernel implements Kernel {
     this.#emit({ type: "chain", chain: { primaryNumber, seniority } });
   }
 
+  /**
+   * Starts replication and publishes the standing. Called a second time, without `tree`, if the view becomes primary
+   * later.
+   */
   #established(view: View, { primaryNumber, verdict, tree, index }: FormationResult, rivalry?: Rivalry): void {
     const coordinator = this.#coordinator;
     const proposer = this.#agreedView?.members.find((member) => member.id === view.id.proposer);
@@ -378,6 +387,7 @@ class NodeKernel implements Kernel {
     const next =
       tree ?? composeCib(durableDocument(head), statusOf(head), numUpdates, { quorate: verdict.quorate, coordinator });
     replication.establish(primaryNumber, verdict, next);
+
     if (primaryNumber > 0) {
       this.#carried.fenced = [];
       this.#carried.awaitsChoice = false;
@@ -410,6 +420,7 @@ class NodeKernel implements Kernel {
     );
   }
 
+  /** Counts the votes again after a new fact: a confirmed fence, an override, or the arbiter's response. */
   #reconsider(): void {
     if (this.#replication === undefined) return;
     this.#formation?.reconsider(this.#replication.head);
@@ -447,6 +458,7 @@ class NodeKernel implements Kernel {
     this.#replication?.persisted();
   }
 
+  /** Takes a local change request. It is sent to the coordinator at once, or else when a view is established. */
   #submit(submitted: ChangeRequest, thisViewOnly: boolean): void {
     const request = sanitizeRequest(submitted);
     if ("type" in request) {
@@ -475,12 +487,14 @@ class NodeKernel implements Kernel {
     this.#reconsider();
   }
 
+  /** Handles the operator's acceptance of data loss on this node. A primary view without a rival needs none. */
   #override(): void {
     const { standing } = this;
     if (standing?.primary && standing.rivalry === undefined) return;
 
     const override = { untilMs: this.#nowMs + OVERRIDE_LIFETIME_MS, isLocal: true };
-    // Until the view is established, it may turn out to have quorum, and no store may be preferred to that.
+    // The override also prefers this node's store (`chosenMs`), but only once the view is established. Before that, the
+    // view may turn out to have quorum without the override, and then the best log must win.
     if (standing?.established) {
       this.#carried.override = { ...override, chosenMs: this.#nowMs };
       // The choice may change the best log, which takes a new view.

@@ -1,10 +1,10 @@
 // The size limits of the CIB and of the messages between nodes.
 //
-// A receiver drops a message that exceeds a limit, and the missing response can get a healthy node fenced. So each
-// table here admits everything that the one before it admits, together with what the cluster derives from it.
-// test/property/limits.test.ts checks that.
+// A receiver drops a message that exceeds a limit, and the missing response can get a healthy node fenced. So the three
+// tables widen in order: each admits everything that the one above it admits, together with what the cluster derives
+// from that. test/property/limits.test.ts checks this.
 
-/** What a new or changed configuration may have. */
+/** Limits for a new or changed configuration. */
 export const CIB_LIMITS = {
   /** Elements below <configuration>. */
   elements: 400_000,
@@ -32,22 +32,20 @@ export const CIB_LIMITS = {
   cloneInstances: 10_000,
 } as const;
 
-/**
- * What any CIB may have, including its status and what earlier releases have stored. Characters are UTF-16 code units.
- */
+/** Limits for any CIB, including its status and what earlier releases have stored. Characters are UTF-16 code units. */
 export const DOCUMENT_LIMITS = {
-  /** A snapshot also carries the history and the deduplication table. */
+  /** The encoded CIB. Half of a message's limit, because a snapshot also carries the history and request ids. */
   bytes: 64 * 1024 * 1024,
-  /** Including the root. */
+  /** Levels of elements, including the root. */
   depth: 64,
-  /** Of an element or an attribute. */
+  /** The name of an element or an attribute. */
   nameCharacters: 256,
   valueCharacters: 1_048_576,
-  /** Of one element. */
+  /** Attributes of one element. */
   attributes: 4096,
 } as const;
 
-/** What a message may have. Names and parameters that come from the CIB have no limit but that of the whole message. */
+/** Limits for a message. Names and parameters from the CIB are limited only by the size of the whole message. */
 export const MESSAGE_LIMITS = {
   bytes: 2 * DOCUMENT_LIMITS.bytes,
   nodes: 255,
@@ -65,6 +63,6 @@ export const MESSAGE_LIMITS = {
   entriesOfCatchUp: 100_000,
   recentRequests: 100_000,
   pastChanges: 10_000,
-  /** Also the length of the fence history that a node keeps. */
+  /** Fence records in one message. Also the length of the fence history that a node keeps. */
   fenceRecords: 100,
 } as const;

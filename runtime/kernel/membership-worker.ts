@@ -2,8 +2,9 @@
 // keeps heartbeats on time when the main thread is busy. It stops sending them when the main thread hangs, so a hung
 // node is not reported alive.
 //
-// While the node is in doubt after a pause, nothing is delivered or confirmed. Pauses are hidden from the channel's
-// clock.
+// After a pause, the node is "in doubt": the others may have evicted it (membership/resume.ts). Until it knows, it
+// delivers no received message and answers no `confirm`. The channel's clock skips pauses, so that they do not count
+// against the peers.
 
 import { assert } from "./assert.ts";
 import { Channel, type ChannelInput } from "./channel/channel.ts";
@@ -31,7 +32,7 @@ export type WorkerInput =
   | { readonly type: "backend-view"; readonly view: BackendView }
   /** The main thread's event loop is running. */
   | { readonly type: "alive" }
-  /** The main thread is silent, and has waited this much longer for a core. */
+  /** The main thread is silent, but has spent `waitedMs` more waiting for a CPU core. That time is not a hang. */
   | { readonly type: "starved"; readonly waitedMs: number }
   /** A message to a member of the current view, which may be this node. Dropped for non-members. */
   | { readonly type: "submit"; readonly to: NodeId; readonly bytes: Uint8Array }
@@ -56,7 +57,7 @@ export type WorkerEffect =
   | { readonly type: "send"; readonly to: NodeId; readonly link: number; readonly datagram: Datagram }
   /** Messages delivered after this come from members of this view. */
   | { readonly type: "view"; readonly view: View; readonly lastHeardMs: Readonly<Record<string, number>> }
-  /** Exactly once and in FIFO order, while both nodes share a chain of views. */
+  /** A received message. Delivered exactly once and in FIFO order, as long as both nodes stay in common views. */
   | { readonly type: "deliver"; readonly from: NodeId; readonly incarnation: Incarnation; readonly bytes: Uint8Array }
   | { readonly type: "note"; readonly code: EventCode; readonly text: string; readonly node?: NodeId }
   | ({ readonly type: "watched" } & Liveness)
@@ -71,11 +72,11 @@ export type WorkerEffect =
   | { readonly type: "gone" };
 
 export interface WorkerMachine extends Machine<WorkerInput, WorkerEffect> {
-  /** Explains a broken link of this peer that keeps a running node out of the view. */
+  /** If a broken link of this peer keeps a running node out of the view, returns the explanation. */
   brokenLinkOf(peer: NodeId): string | undefined;
 }
 
-/** The first step installs a singleton view. */
+/** Creates the machine. Its first step installs a view of this node alone. */
 export function createMembershipWorker(config: WorkerConfig): WorkerMachine {
   assert(config.links >= 1, "membership needs at least one link");
   assert(config.fragmentBytes >= 1, "a fragment must hold at least one byte");
@@ -91,7 +92,7 @@ class MembershipWorker implements WorkerMachine {
   readonly #membership: Membership;
   readonly #channel: Channel;
   readonly #lease: WatchdogLease;
-  /** True while the main thread hangs, and after leaving. */
+  /** True while the main thread hangs, and after leaving. The channel rests meanwhile. */
   #silent = false;
   #gone = false;
   #pendingConfirm: number | undefined;
@@ -118,19 +119,21 @@ class MembershipWorker implements WorkerMachine {
 
   step(input: WorkerInput, nowMs: number): WorkerEffect[] {
     const out: WorkerEffect[] = [];
-    // Membership sees the time first, so that a paused node knows that it is in doubt before it sends. After a hang, an
-    // input from the main thread may overtake `alive`, so it counts as one: if it were dropped, the others would wait
-    // forever.
+    // Every input steps membership first, if only as a tick, so that a paused node knows that it is in doubt before it
+    // sends. After a hang, an input from the main thread may overtake `alive`, so it counts as `alive` too. If it were
+    // dropped instead, the other nodes would wait for it forever.
     const fromMain = input.type === "submit" || input.type === "confirm" || input.type === "leave";
     const isForLease =
       input.type === "watchdog" ||
       input.type === "slot" ||
       (input.type === "datagram" && isLeaseDatagram(input.datagram));
     const seen = isForLease ? TICK : !fromMain ? input : this.#silent ? ALIVE : TICK;
+
     if (seen.type === "alive") this.#silent = this.#gone;
     if (input.type === "leave") this.#leaveByMs ??= nowMs + this.#longestPauseMs;
     if (input.type === "confirm") this.#pendingConfirm = input.id;
     if (!this.#silent) this.#skipPause(nowMs);
+
     this.#stepMembership(seen, out, nowMs);
     this.#stepLease(input, out, nowMs);
     if (!this.#silent) this.#deliver(input, out, nowMs);
@@ -138,6 +141,7 @@ class MembershipWorker implements WorkerMachine {
     return out;
   }
 
+  /** Passes the input to the channel, runs the channel's timers, and answers a pending `confirm`. */
   #deliver(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
     if (input.type === "submit") this.#stepChannel(input, out, nowMs);
     else if (input.type === "datagram" && !this.#membership.inDoubt) {
@@ -155,8 +159,8 @@ class MembershipWorker implements WorkerMachine {
   }
 
   /**
-   * A coordinator's last entries record that its resources have stopped. If the leave overtook them, the others would
-   * fence it.
+   * Announces the leave once the channel is drained, or at the deadline for that. A coordinator's last entries record
+   * that its resources have stopped. If the leave overtook them, the other nodes would fence it.
    */
   #leaveWhenDrained(out: WorkerEffect[], nowMs: number): void {
     if (this.#leaveByMs === undefined || (nowMs < this.#leaveByMs && this.#channel.deadlineMs() !== undefined)) return;
@@ -176,7 +180,7 @@ class MembershipWorker implements WorkerMachine {
     );
   }
 
-  /** Also runs while the main thread hangs, so that the lease expires. */
+  /** Steps the watchdog lease. This also runs while the main thread hangs, so that the lease expires. */
   #stepLease(input: WorkerInput, out: WorkerEffect[], nowMs: number): void {
     if (this.#gone) return;
     const context = { view: this.#membership.view, mute: this.#silent || this.#membership.inDoubt };

@@ -27,7 +27,7 @@ export interface PathStep {
   readonly id?: string;
 }
 
-/** Excludes the root: `[{name:"configuration"},{name:"resources"}]`. */
+/** The path to an element, without the root: `[{name:"configuration"},{name:"resources"}]`. */
 export type CibPath = readonly PathStep[];
 
 /** One change of a patchset, as in Pacemaker's <diff format="2">. */
@@ -57,15 +57,18 @@ export type CibEdit =
   | { readonly edit: "delete"; readonly path: CibPath }
   | { readonly edit: "replace-configuration"; readonly element: Element };
 
-/** Idempotent by id: a retry is never applied twice. A no-op has no log entry, so its retry is evaluated again. */
+/**
+ * A request to change the CIB. It is idempotent by id: a retry is never applied twice. A request without effect leaves
+ * no log entry, so its retry is evaluated again.
+ */
 export interface ChangeRequest {
   readonly id: string;
   readonly edits: readonly CibEdit[];
-  /** Optimistic concurrency: refused as stale if adminEpoch or epoch has changed. */
+  /** The version that the edits were computed from. If adminEpoch or epoch has changed, the request is stale. */
   readonly base?: CibVersion;
   /**
-   * Changes since `base` that do not make the request stale, unless they touch an element that it writes: those of
-   * agents, or those of all writers.
+   * Whose changes since `base` the request tolerates: those of agents, or of all writers. A tolerated change makes the
+   * request stale only if both write the same element (cib/concurrent-writes.md).
    */
   readonly tolerates?: "agents" | "all";
   /** A lone node of the unfenced mode may make the change, although it may be discarded later (cib/tentative.ts). */
@@ -96,8 +99,8 @@ export interface LogPosition {
   /** The last primary view whose log this node adopted. The log has everything committed before it. */
   readonly adoptedPrimary: number;
   /**
-   * Like `adoptedPrimary`, but only if the adoption completed. An interrupted catch-up can leave `adoptedPrimary`
-   * higher. Absent: unknown.
+   * The last primary view whose adoption completed. An interrupted catch-up can leave `adoptedPrimary` higher, because
+   * each stored entry raises it. Absent: unknown.
    */
   readonly wholePrimary?: number;
   /** The last durably promised primary view. The node joins none with the same or a lower number. */
@@ -112,13 +115,13 @@ export interface LogPosition {
 
 export interface LogEntry {
   readonly primaryNumber: number;
-  /** For a non-durable entry, the index of the last durable one. */
+  /** Counts the durable entries. A status entry repeats the index of the last durable one. */
   readonly index: number;
   readonly requestId: string;
   readonly who: string;
   readonly why: string;
   readonly epochMs: number;
-  /** On disk and in a catch-up it has no status changes, and numUpdates 0. */
+  /** The change. On disk and in a catch-up, it has no status changes, and its numUpdates is 0. */
   readonly patchset: Patchset;
   /** Configuration changes are durable; status changes are ordered only. */
   readonly durable: boolean;
@@ -168,18 +171,18 @@ export interface PastView extends ViewId {
 
 /** What a member tells the others, so that they can choose between eras and backups (quorum/era-choice.ts). */
 export interface EraReport {
-  /** The eras that its log succeeds, and last its own. Empty in the cluster's first era. */
+  /** The ids of the eras that the member's log descends from, ending with its own. Empty in the first era. */
   readonly eras: readonly string[];
-  /** By its own log: the votes of each member of the view, and of all nodes. */
+  /** The votes of each member of the view, and of all nodes together, as this member's log records them. */
   readonly votes: readonly number[];
   readonly allVotes: number;
   /** Identifies the backup in a restored store, by its last request. */
   readonly backup?: string;
-  /** How long all its established views have been primary. */
+  /** How long the member has been in primary views without a break. Absent if its last view was not primary. */
   readonly primaryForMs?: number;
-  /** The time since the operator has accepted a loss on this very node. */
+  /** The time since the operator accepted a loss on this member, and so chose its store. */
   readonly chosenAgoMs?: number;
-  /** It has waited in a conflict of eras, and has not been primary since. */
+  /** The member has waited in a conflict of eras, and has not been primary since. */
   readonly awaitsChoice?: boolean;
 }
 
@@ -189,7 +192,7 @@ export type KernelMessage =
       readonly type: "state";
       readonly view: ViewId;
       readonly position: LogPosition;
-      /** Of the sender's published CIB. */
+      /** The version of the sender's published CIB. */
       readonly version: CibVersion;
       /** The sender's last established view, and how many of its entries the sender's status reflects. */
       readonly lastView?: PastView;
@@ -205,15 +208,16 @@ export type KernelMessage =
       readonly brief?: true;
       readonly era: EraReport;
     }
-  /** Requests the full state, because the coordinator selected another status. */
+  /** Asks a member for its full state, because the selected status may lack what its brief state omits. */
   | { readonly type: "state-wanted"; readonly view: ViewId }
   /** Requests the log after `after`, the status section, or both. */
   | { readonly type: "fetch"; readonly view: ViewId; readonly after?: LogPosition; readonly status: boolean }
   | { readonly type: "fetched"; readonly view: ViewId; readonly log?: LogDifference; readonly status?: Element }
   | {
+      /** The offer: the log, status and primary number that the coordinator proposes for the view. */
       readonly type: "catch-up";
       readonly view: ViewId;
-      /** To be promised durably before responding; 0 if the view is not primary. */
+      /** The number that the member must promise on disk before it responds; 0 if the view is not primary. */
       readonly primaryNumber: number;
       /** The remaining inputs of the quorum verdict, so that each member can verify it. */
       readonly fenced: readonly NodeIncarnation[];
@@ -236,8 +240,8 @@ export type KernelMessage =
   | { readonly type: "adopted"; readonly view: ViewId; readonly primaryNumber: number }
   | { readonly type: "established"; readonly view: ViewId; readonly primaryNumber: number }
   /**
-   * `sequence` counts the entries of the view, and `committed` is the commit index. `digest` is a periodic consistency
-   * check.
+   * One log entry. `sequence` counts the entries of the view, and `committed` is the last committed sequence. `digest`
+   * is a periodic consistency check.
    */
   | {
       readonly type: "append";
@@ -263,8 +267,8 @@ export type KernelMessage =
   | { readonly type: "start-override"; readonly view: ViewId };
 
 /**
- * The quorum state: equal on all members once established. Until then `quorate` and `primary` are false because they
- * are unknown, not because quorum is lost.
+ * A node's standing: its view, the coordinator, and what the view may do. It is equal on all members once the view is
+ * established. Until then `quorate` and `primary` are false because they are unknown, not because quorum is lost.
  */
 export interface QuorumState {
   readonly view: View;
@@ -275,7 +279,7 @@ export interface QuorumState {
    * resources.
    */
   readonly primary: boolean;
-  /** Not primary, but it starts resources, by the unfenced mode. It counts as quorate. */
+  /** The view is not primary, but the unfenced mode lets it start resources. It counts as quorate. */
   readonly unfenced?: true;
   /** The state exchange is complete, and all members have the same CIB. */
   readonly established: boolean;
@@ -289,7 +293,7 @@ export interface QuorumState {
    * 5.
    */
   readonly advisesRecovery?: boolean;
-  /** For operators, if reachable nodes are left out of `view` because their era cannot be ordered with this one. */
+  /** An explanation for operators, if reachable nodes are left out of `view` because they are in a rival era. */
   readonly rivalry?: string;
   /** Absent members of the previous primary view, sorted by id. */
   readonly missing: readonly MissingMember[];
@@ -302,8 +306,8 @@ export type ArbiterCall =
   | { readonly verb: "replace"; readonly expectedTag?: string; readonly text: string };
 
 /**
- * Delivered exactly once per call. After "error" or "timeout" a replacement may still take effect; only a read can
- * show. "conflict" changes nothing.
+ * The result of an `ArbiterCall`, delivered exactly once. After "error" or "timeout" a replacement may still take
+ * effect, which only a read can show. "conflict" changes nothing.
  */
 export type ArbiterOutcome =
   | { readonly outcome: "read"; readonly text: string; readonly tag: string }
@@ -333,8 +337,8 @@ export type KernelInput =
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
 /**
- * Records of one write share an fsync. `adopt` assigns the log so far to a primary view; `whole` is a snapshot that
- * replaces it.
+ * What the kernel writes to the store. `promise` reserves a primary number, `adopt` assigns the log so far to that
+ * primary view, and `whole` is a snapshot that replaces the log. Records of one write share an fsync.
  */
 export type StoreRecord =
   | { readonly record: "entry"; readonly entry: LogEntry }

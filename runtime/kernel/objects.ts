@@ -1,8 +1,8 @@
 // Helpers for plain objects. An absent member differs from an undefined one, in types (exactOptionalPropertyTypes) and
 // on the wire.
 //
-// On hot paths, write `{ added, ...old }`: V8 gives each result of `{ ...old, added }` a shape of its own, which slows
-// all code that reads it.
+// On hot paths, write `{ added, ...old }`: V8 gives each result of `{ ...old, added }` its own hidden class, which
+// slows all code that reads it.
 
 /** Makes members that may be undefined optional instead. */
 type Given<T> = { [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
@@ -21,7 +21,7 @@ export function given(members: object): object {
   return defined;
 }
 
-/** `{ ...old, ...changes }` for objects that hot paths read: all copies have one shape, also the copies of copies. */
+/** Returns `{ ...old, ...changes }`, but all copies share one hidden class. For objects that hot paths read. */
 export function amended<T extends object, Changes extends Partial<T>>(old: T, changes: Changes): T & Changes {
   return Object.assign({}, old, changes);
 }
@@ -46,7 +46,7 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
   return groups;
 }
 
-/** For hot paths: the arrays' own `flatMap` and `flat` are about ten times slower. */
+/** `Array.flatMap` for hot paths: the built-in `flatMap` and `flat` are about ten times slower. */
 export function flatMap<Item, Part>(items: readonly Item[], partsOf: (item: Item) => readonly Part[]): Part[] {
   // Most lists have one item, and the first `push` would allocate room for seventeen.
   const only = items.length === 1 ? items[0] : undefined;
@@ -63,7 +63,7 @@ export function flat<Item>(lists: readonly (readonly Item[])[]): Item[] {
 
 const MAX_INSERTION_SORT = 12;
 
-/** A stable sort for hot paths: on a short list, the arrays' own spends most of its time on allocating its work space. */
+/** A stable sort for hot paths. On a short list, `Array.sort` spends most of its time allocating work space. */
 export function sortInPlace<Item extends object | string>(
   items: Item[],
   compare: (left: Item, right: Item) => number,
@@ -82,7 +82,7 @@ export function sortInPlace<Item extends object | string>(
   return items;
 }
 
-/** For immutable keys, such as elements. A result lives as long as its key. */
+/** Caches `derive` by the identity of its key, which must be immutable. A result lives as long as its key. */
 export function memoize<Key extends object, Value>(derive: (key: Key) => Value): (key: Key) => Value {
   const results = new WeakMap<Key, Value>();
   return (key) => {

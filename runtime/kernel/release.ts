@@ -1,8 +1,8 @@
 // The feature level of this release, and the levels with which it works.
 
 /**
- * A view operates at the lowest feature level of its members. Nodes drop messages with unknown members, so new ones
- * need a new level.
+ * The feature level of this release. A view operates at the lowest level of its members. Nodes drop messages with
+ * unknown fields, so a new field needs a new level.
  */
 export const FEATURE_LEVEL = 8;
 
@@ -13,8 +13,8 @@ export const MIN_MEMBER_LEVEL = 7;
 export const PREVIOUS_RELEASE = "0.3.0";
 
 /**
- * The first feature level that has each. Those up to `MIN_MEMBER_LEVEL` concern only the control API, where a client
- * and a node of any two releases can meet.
+ * The feature level that introduced each feature. Levels up to `MIN_MEMBER_LEVEL` matter only for the control API,
+ * where a client and a node of any two releases can meet: every member of a view has them.
  */
 export const FEATURES = {
   /** Clients state their level, and ignore unknown members. */

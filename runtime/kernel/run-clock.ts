@@ -1,7 +1,7 @@
-// A clock that stops while its thread is stopped, starved or blocked, so that local pauses never expire a deadline that
-// is set for others.
+// A clock that stops while its thread is stopped, starved or blocked, so that a local pause never makes another node or
+// process miss a deadline. The thread announces when it will run next (`turn`), and the clock stops if it is overdue.
 
-/** Tolerated delay of an announced turn. */
+/** How overdue the thread may be before the clock stops. */
 const LATE_MS = 50;
 
 export class RunClock {

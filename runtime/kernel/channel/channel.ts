@@ -1,5 +1,5 @@
-// Reliable FIFO channel between the members of a view: exactly-once, in-order delivery while both incarnations share a
-// chain of views.
+// Reliable FIFO channel between the members of a view: exactly-once, in-order delivery, as long as both incarnations
+// stay in common views.
 //
 // A stream starts when two nodes enter a common view and takes that view's number. A node that leaves the view loses
 // its stream and the queued messages; on rejoining it gets a higher number, so stale fragments are never accepted.
@@ -39,7 +39,7 @@ export type ChannelEffect =
   /** Delivery to this member cannot be guaranteed: its queue is full or stalled. It should leave the view. */
   | { readonly type: "broken"; readonly peer: NodeId; readonly text: string };
 
-/** Both directions of the channel to one peer. */
+/** Both directions of the channel to one peer, over any of the network links. */
 interface Link {
   readonly peer: NodeId;
   /** The peer's incarnation while it is a member. */
@@ -48,7 +48,7 @@ interface Link {
   absentNumber: number;
   sender: Sender | undefined;
   receiver: Receiver | undefined;
-  /** Until then, everything is sent over all links. */
+  /** Until this time, datagrams for the peer are sent over all network links. */
   broadcastUntilMs: number;
 }
 
@@ -167,7 +167,9 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     } else this.#flush(link, nowMs, !this.#onFragment(link, datagram, nowMs));
   }
 
-  /** Returns false for a duplicate. */
+  /**
+   * Passes a fragment to the receiver of its stream, and drops one of a closed stream. Returns false for a duplicate.
+   */
   #onFragment(link: Link, fragment: Fragment, nowMs: number): boolean {
     if (fragment.stream <= link.absentNumber) return true;
     if (link.member !== undefined && link.member !== fragment.incarnation) return true;

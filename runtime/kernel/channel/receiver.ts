@@ -3,7 +3,7 @@
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
-/** Out-of-order fragments buffered; at least what a sender has in flight. */
+/** The limit of buffered out-of-order fragments. It covers all that a sender can have unacknowledged. */
 const MAX_OUT_OF_ORDER = 128;
 
 /** Selective acknowledgements per datagram. */
@@ -12,7 +12,7 @@ const MAX_SELECTIVE_ACKS = 64;
 /** Larger messages are dropped: no sender could have queued them. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
-/** Messages buffered until the view that admits their sender. */
+/** Limits for the messages that are buffered until a view admits their sender. */
 const MAX_EARLY_MESSAGES = 1024;
 const MAX_EARLY_BYTES = 16 * 1024 * 1024;
 
@@ -38,7 +38,9 @@ export class Receiver {
     this.stream = stream;
   }
 
-  /** Returns false for a duplicate. `early`: the sender is not a member yet, so buffering is bounded. */
+  /**
+   * Takes a fragment, and returns false for a duplicate. `early`: the sender is no member yet, so buffering is bounded.
+   */
   receive(fragment: Fragment, early: boolean, nowMs: number): boolean {
     const { sequence } = fragment;
     if (early && (this.ready.length >= MAX_EARLY_MESSAGES || this.#readyBytes + this.#fragmentBytes > MAX_EARLY_BYTES))
@@ -106,6 +108,7 @@ export class Receiver {
     return this.#acknowledgeAtMs ?? Number.POSITIVE_INFINITY;
   }
 
+  /** The acknowledgement to send, if one is due. */
   acknowledgement(self: Incarnation, nowMs: number): Acknowledge | undefined {
     if (this.#acknowledgeAtMs === undefined || nowMs < this.#acknowledgeAtMs) return undefined;
     this.#acknowledgeAtMs = undefined;

@@ -8,14 +8,14 @@ import { backoff } from "../backoff.ts";
 import type { Acknowledge, Fragment } from "../membership/datagram.ts";
 import type { Incarnation } from "../membership/view.ts";
 
-/** The number of full datagrams that fit the default UDP receive buffer. */
+/** The largest congestion window: the number of full datagrams that fit the default UDP receive buffer. */
 export const MAX_WINDOW_FRAGMENTS = 64;
 const MIN_WINDOW_FRAGMENTS = 8;
 
-/** Per peer and step. */
+/** The most fragments sent to one peer in one step. */
 export const MAX_BURST_FRAGMENTS = 32;
 
-/** Per peer. A peer with a longer backlog is too slow to be a member. */
+/** The limit of the queue for one peer. A peer with a longer backlog is too slow to be a member. */
 export const MAX_QUEUED_BYTES = 128 * 1024 * 1024;
 
 /** The channel is broken if a reachable peer acknowledges nothing for this long. */
@@ -23,16 +23,16 @@ export const STALL_LIMIT_MS = 5_000;
 /** A stall also needs this many retransmissions, because a pause of this node says nothing about the peer. */
 const STALL_RETRANSMITS = 5;
 /**
- * A datagram after the stall limit may mark the end of an outage, such as a Corosync ring reforming. Acknowledgements
- * then follow within this time.
+ * How long a stalled peer must have been reachable before the channel breaks. Its first datagram after the stall limit
+ * may mark the end of an outage, such as a Corosync ring reforming, and acknowledgements then follow within this time.
  */
 const STALL_GRACE_MS = 1_000;
 
 /** Retransmission timeout until a round trip has been measured. Too short a value only duplicates a datagram. */
 const FIRST_TIMEOUT_MS = 50;
-/** Well above the receiver's acknowledgement delay. */
+/** The shortest retransmission timeout, well above the receiver's acknowledgement delay. */
 const MIN_TIMEOUT_MS = 20;
-/** Leaves ten attempts before the channel counts as stalled. */
+/** The longest retransmission timeout. It leaves ten attempts before the channel counts as stalled. */
 const MAX_TIMEOUT_MS = 500;
 /** A fragment is lost when one this far ahead has arrived and `LATE_ROUND_TRIPS` have passed since it was sent. */
 const REORDER_FRAGMENTS = 3;
@@ -80,7 +80,7 @@ export class Sender {
   /** The highest fragment acknowledged beyond a gap. */
   #highestArrived = 0;
   #gapAtMs: number | undefined;
-  /** The window shrinks only once for the losses of one window. */
+  /** Losses below this sequence do not shrink the window again, so it shrinks once for the losses of one window. */
   #recoverAfter = 0;
 
   constructor(ends: StreamEnds) {
@@ -138,7 +138,7 @@ export class Sender {
     return this.#queueHead < this.#queue.length;
   }
 
-  /** The second bound limits what the receiver would have to buffer beyond a gap. */
+  /** True if the window has room. The second bound limits what the receiver would have to buffer beyond a gap. */
   #roomInWindow(): boolean {
     return this.#inFlight < this.#window && this.#unacked.length < 2 * MAX_WINDOW_FRAGMENTS;
   }
@@ -166,7 +166,7 @@ export class Sender {
     this.#queuedBytes -= bytes.length;
     this.#cutBytes = last ? 0 : end;
     if (last) {
-      // It may be a whole CIB, and the queue is shortened only now and then.
+      // Release the message at once: it may be a whole CIB, and the queue is shortened only now and then.
       this.#queue[this.#queueHead] = SENT;
       this.#queueHead += 1;
     }
@@ -181,11 +181,13 @@ export class Sender {
 
   acknowledge(ack: Acknowledge, nowMs: number): void {
     if (ack.upTo >= this.#nextSequence) return;
+
     const first = this.#unacked[0]?.fragment.sequence ?? this.#nextSequence;
     const done = Math.max(0, ack.upTo - first + 1);
     let newlyAcked = 0;
     for (let i = 0; i < done; i++) newlyAcked += this.#mark(this.#unacked[i]!, nowMs);
     this.#unacked.splice(0, done);
+
     const base = this.#unacked[0]?.fragment.sequence ?? this.#nextSequence;
     for (const sequence of ack.also) {
       const outgoing = this.#unacked[sequence - base];
@@ -193,15 +195,18 @@ export class Sender {
       newlyAcked += this.#mark(outgoing, nowMs);
       this.#highestArrived = Math.max(this.#highestArrived, sequence);
     }
+
     if (this.#highestArrived > ack.upTo) this.#findGaps(nowMs);
     else this.#gapAtMs = undefined;
     if (newlyAcked === 0) return;
+
     this.#noteProgress(nowMs);
     if (this.#unacked.length < this.#window) this.#window = Math.min(MAX_WINDOW_FRAGMENTS, this.#window + newlyAcked);
     this.#timeoutMs = this.#estimateTimeoutMs();
     this.#timeoutAtMs = this.#unacked.length > 0 ? nowMs + this.#timeoutMs : undefined;
   }
 
+  /** Marks a fragment as acknowledged. Returns 1 if that is new, otherwise 0. */
   #mark(outgoing: Outgoing, nowMs: number): number {
     if (outgoing.acked) return 0;
     outgoing.acked = true;
@@ -212,6 +217,7 @@ export class Sender {
     return 1;
   }
 
+  /** Updates the smoothed round-trip time and its variation, as TCP does. */
   #measure(roundTripMs: number): void {
     if (this.#smoothedMs === undefined) {
       this.#smoothedMs = roundTripMs;

@@ -24,7 +24,7 @@ export interface VoteRequest {
   readonly intact: readonly NodeId[];
   readonly adopted: number;
   readonly startOverride: boolean;
-  /** The head start of the other half. Default 0. */
+  /** The wait before the first call, which gives the other half a head start. Default 0. */
   readonly delayMs?: number;
 }
 
@@ -61,7 +61,7 @@ export class Arbitration {
     this.#claim = new ArbiterClaim(parts, startOverride, nowMs());
   }
 
-  /** For the offer; undefined if no vote was requested. */
+  /** The arbiter's response so far, to be sent with the offer. Undefined if no vote was requested. */
   get vote(): ArbiterVote | undefined {
     const state = this.#claim?.state;
     if (state === undefined) return undefined;

@@ -3,7 +3,10 @@
 /** The author of a history entry that stands for several changes of agents. */
 export const AGENTS = "agents";
 
-/** Every release has recorded agents in these forms: for a shared record, and for a call of Pacemaker's tools. */
+/**
+ * Matches an agent as the author, in the two forms that all releases record: for a shared record, and for a call of
+ * Pacemaker's tools.
+ */
 const AGENT = /^agent on \S+$| \(for the agent of .+ on \S+\)$/;
 
 export function agentAuthor(resource: string, node: string): string {

@@ -5,7 +5,10 @@ import type { KernelMessage } from "../messages.ts";
 
 export type Append = Extract<KernelMessage, { type: "append" }>;
 
-/** Longest wait for the previous batch. A member that missed an entry only notices when the next one arrives. */
+/**
+ * The longest wait for the previous batch to commit. It is bounded because a member that has missed an entry notices
+ * that only when the next one arrives.
+ */
 export const BATCH_WAIT_MS = 100;
 
 export class AppendBatcher {

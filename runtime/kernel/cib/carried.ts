@@ -1,31 +1,36 @@
-// Node state that survives view changes, apart from the log.
+// The state that a node carries in memory from one view to the next, apart from the log.
 
 import type { NodeIncarnation, PastView } from "../messages.ts";
 import type { Element } from "./element.ts";
 
-/** Time for the operator to confirm the absent nodes. A forgotten acceptance must not decide a later failure. */
+/**
+ * How long an override lasts: enough to confirm the absent nodes off. A forgotten one must not decide a later failure.
+ */
 export const OVERRIDE_LIFETIME_MS = 600_000;
 
-/** The operator's acceptance of a loss. */
+/** The operator's acceptance of data loss, by `systole cib recover --accept-loss`. */
 interface Override {
   readonly untilMs: number;
   /** It was given on this node. */
   readonly isLocal: boolean;
-  /** Its time, if it also prefers the store of this node. */
+  /** When it was given, if it also chooses this node's store over the others. */
   readonly chosenMs?: number;
 }
 
 export interface CarriedState {
   /** The published CIB. */
   shown: Element;
+  /** The last established view, and how many of its entries `shown` includes. */
   lastView: PastView | undefined;
   sequence: number;
+  /** The fences confirmed since the last primary view. */
   fenced: NodeIncarnation[];
   override?: Override | undefined;
   /** Since when all established views have been primary. */
   primarySinceMs?: number | undefined;
   /** A view has waited in a conflict of eras, and none has been primary since. */
   awaitsChoice?: boolean;
+  /** This node's own <node_state>, for the next state exchange. */
   nodeState: Element | undefined;
 }
 

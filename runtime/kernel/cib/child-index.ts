@@ -18,7 +18,7 @@ interface Table {
   readonly repeated: Set<Id>;
 }
 
-/** Shorter lists are faster to scan. */
+/** The length from which a list gets an index. Shorter lists are faster to scan. */
 export const MANY_CHILDREN = 64;
 
 const tables = new WeakMap<readonly Child[], Table>();

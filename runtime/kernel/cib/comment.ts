@@ -5,7 +5,7 @@ import { type Element, withChildren } from "./element.ts";
 
 const NAME = "xml-comment";
 
-/** Undefined if the element is not a comment. */
+/** The text of a comment. Undefined if the element is not a comment. */
 export function commentText({ name, attributes }: Element): string | undefined {
   return name === NAME ? (attributes["text"] ?? "") : undefined;
 }
@@ -23,7 +23,7 @@ export function commentElement(text: string, siblings: readonly Element[]): Elem
 const cache = new WeakMap<Element, Element>();
 const CACHED_LEVELS = 3;
 
-/** Returns the same object if there are no comments. */
+/** Strips all comments. Returns the same object if there are none. */
 export function withoutComments(configuration: Element): Element {
   return stripped(configuration, 0);
 }

@@ -50,7 +50,7 @@ export function sanitizeMessage(text: string): string {
     : `${sanitizeValue(text.slice(0, MESSAGE_LIMITS.textCharacters - 1))}…`;
 }
 
-/** Returns the same object if it is valid already. */
+/** Sanitizes all attribute values of a tree. Returns the same object if it is valid already. */
 export function sanitizeElement(element: Element): Element {
   const attributes = sanitizeAttributes(element.attributes);
   const children = element.children.map(sanitizeElement);
@@ -71,7 +71,7 @@ export function sanitizeAttributes<Value extends string | null>(
   return clean ?? attributes;
 }
 
-/** `level` is the element's depth; the root is 1. */
+/** Returns an error message if the tree is invalid. `level` is the element's depth; the root is 1. */
 export function validateElement(element: Element, level: number): string | undefined {
   const { name, attributes } = element;
   const problem = validateDepth(name, level) ?? validateName(name) ?? validateAttributes(name, attributes);
@@ -89,7 +89,7 @@ export function validateDepth(name: string, level: number): string | undefined {
     : undefined;
 }
 
-/** A null value removes the attribute. */
+/** Returns an error message if a name or value is invalid. A null value stands for a removal, and is valid. */
 export function validateAttributes(
   element: string,
   attributes: Readonly<Record<string, string | null>>,

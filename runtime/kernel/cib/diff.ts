@@ -8,7 +8,7 @@ import { indexOfChild } from "./child-index.ts";
 import { type Element, sameAttributes, sameElements, sameKey } from "./element.ts";
 import { stepOf } from "./version.ts";
 
-/** The roots must have the same name. */
+/** The changes that turn `before` into `after`. The roots must have the same name. */
 export function diffElements(before: Element, after: Element): CibChange[] {
   const changes: CibChange[] = [];
   if (!diffInto(changes, [], before, after)) {
@@ -35,6 +35,7 @@ function diffInto(changes: CibChange[], path: CibPath, before: Element, after: E
     for (const [position, fresh] of places) diffOne(changes, path, before.children[position], fresh, position);
     return true;
   }
+
   const { start, endBefore, endAfter } = changedRange(before.children, after.children);
   const old = before.children.slice(start, endBefore);
   const fresh = after.children.slice(start, endAfter);
@@ -74,6 +75,7 @@ function diffOne(
   changes.push({ operation: "create", path, position, element: fresh });
 }
 
+/** Diffs a range of children, beginning at position `start`, in which some may be created, deleted or moved. */
 function diffChildren(
   changes: CibChange[],
   path: CibPath,
@@ -149,7 +151,7 @@ function keyOf(child: Element): string {
   return `${child.name} ${child.attributes["id"] ?? ""}${child.attributes["id"] === undefined ? "" : "#"}`;
 }
 
-/** Undefined if the attributes are equal. */
+/** The change of an element's own attributes. Undefined if they are equal. */
 export function diffAttributes(path: CibPath, before: Element, after: Element): CibChange | undefined {
   if (sameAttributes(before, after)) return undefined;
   const set: Record<string, string> = {};

@@ -1,5 +1,5 @@
-// Changes that were acknowledged and are lost all the same, because an operator has accepted that: tentative ones, and
-// those that a recovery or a restore has left out.
+// Finds and reports changes that were acknowledged and are lost all the same, because an operator has accepted that:
+// tentative changes, and those that a recovery or a restore has left out.
 
 import type { LogSnapshot, PastChange } from "../messages.ts";
 import { eraOf, isRestored } from "../quorum/era.ts";
@@ -8,7 +8,7 @@ import { endsTentatively } from "./tentative.ts";
 
 export interface Discarded {
   readonly cause: "tentative" | "recovery";
-  /** Oldest first, as far as the history goes back. */
+  /** The lost changes, oldest first, as far as the history goes back. */
   readonly changes: readonly PastChange[];
   /** The file in which the store keeps the whole document. */
   readonly file: string;
@@ -17,8 +17,9 @@ export interface Discarded {
 export const DISCARDED_PREFIX = "discarded-";
 
 /**
- * What is lost if `replacement`, with the promise of the view that adopts it, replaces the log. Without a cause, a lost
- * tail was never acknowledged.
+ * The acknowledged changes that are lost if the snapshot `replacement` replaces `log`. The snapshot must carry the
+ * promise of the view that adopts it. Undefined unless the log ends tentatively or has missed a recovery: any other
+ * lost entries were never acknowledged.
  */
 export function discardedBy(replacement: LogSnapshot, log: LogState, isUnfenced: boolean): Discarded | undefined {
   const isTentative = isUnfenced && endsTentatively(log.position);

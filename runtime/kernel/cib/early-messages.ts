@@ -3,7 +3,7 @@
 import { compareViewIds, type NodeId, type ViewId } from "../membership/view.ts";
 import type { KernelMessage } from "../messages.ts";
 
-/** Per sender; more are dropped. */
+/** The limit for each sender. Further messages are dropped. */
 const MAX_EARLY_MESSAGES = 4096;
 
 export class EarlyMessages {
@@ -18,7 +18,7 @@ export class EarlyMessages {
     else if (order === 0 && kept.length < MAX_EARLY_MESSAGES) kept.push(message);
   }
 
-  /** Removes the messages of this or an older view, in FIFO order per sender. */
+  /** Removes and returns the messages of this or an older view, in FIFO order per sender. */
   take(view: ViewId): { readonly from: NodeId; readonly message: KernelMessage }[] {
     const taken: { readonly from: NodeId; readonly message: KernelMessage }[] = [];
     for (const from of [...this.#bySender.keys()].sort((a, b) => a - b)) {

@@ -16,7 +16,7 @@ import {
 import { childWith, type Element, element, withAttributes } from "./element.ts";
 import { elementAt, formatPath, isDurablePath } from "./version.ts";
 
-/** `cib` is the same object if nothing changed. */
+/** The edited CIB, which is the same object if nothing changed, or a refusal. */
 export type EditResult = { readonly ok: true; readonly cib: Element } | RefusedEdit;
 
 interface RefusedEdit {
@@ -27,7 +27,7 @@ interface RefusedEdit {
 
 /** Root attributes derived from the log and the view. */
 const RESERVED = ["epoch", "num_updates", "have-quorum", "dc-uuid"];
-/** Always present, exactly once. */
+/** The children of <cib>. Each is always present, exactly once. */
 const SECTIONS = ["configuration", "status"];
 
 /** Edits that are already validated; several layers check each one. */
@@ -87,7 +87,9 @@ function sanitizePath(path: CibPath): CibPath {
   return path.map((step) => (step.id === undefined ? step : { ...step, id: sanitizeValue(step.id) }));
 }
 
-/** Deletions are not validated: they must name their target as it is. */
+/**
+ * Returns an error message for invalid names or values. Deletions pass, because they must name their target as it is.
+ */
 function validateContent(edit: CibEdit): string | undefined {
   if (edit.edit === "delete") return undefined;
   if (edit.edit === "replace-configuration") return validateElement(edit.element, 2);
@@ -154,7 +156,7 @@ function validateSet(
   return rises ? undefined : "admin_epoch can only be raised, to a whole number.";
 }
 
-/** The limit also applies to attributes added by separate edits. */
+/** Checks the number of attributes that the element would have, so that separate edits cannot exceed the limit. */
 function validateAttributeCount(
   cib: Element,
   path: CibPath,
@@ -175,7 +177,7 @@ function validatePath(path: CibPath): string | undefined {
     : `${formatPath(path)} is not a valid path: <cib> has only <configuration> and <status>.`;
 }
 
-/** Missing sections on the path are created, but an element with an id must exist. */
+/** Returns an error message if an element with an id is missing on the path. Those without an id are created. */
 function missingParent(cib: Element, parent: CibPath): string | undefined {
   let found: Element | undefined = cib;
   for (const [depth, step] of parent.entries()) {
@@ -212,7 +214,7 @@ function putChild(parent: Element, child: Element): Element {
   return withChildAt(parent, indexOfChild(parent.children, child.name, child.attributes["id"]), child);
 }
 
-/** An index of -1 appends. */
+/** Replaces the child at this index. An index of -1 appends. */
 function withChildAt({ name, attributes, children }: Element, at: number, child: Element): Element {
   return {
     name,

@@ -12,7 +12,7 @@ export interface Element {
 
 const NO_CHILDREN: readonly Element[] = [];
 
-/** Attributes whose value is undefined are omitted. */
+/** Creates an element. Attributes whose value is undefined are omitted. */
 export function element(
   name: string,
   attributes: Readonly<Record<string, string | undefined>> = {},
@@ -49,7 +49,7 @@ export function childrenNamed(parent: Element | undefined, name: string): readon
   return parent === undefined ? NO_CHILDREN : parent.children.filter((child) => child.name === name);
 }
 
-/** Returns `parent` itself if the children are identical. */
+/** A copy with these children, or `parent` itself if they are identical. */
 export function withChildren(parent: Element, children: readonly Element[]): Element {
   const same = children.length === parent.children.length && children.every((child, i) => child === parent.children[i]);
   return same ? parent : { name: parent.name, attributes: parent.attributes, children };
@@ -76,7 +76,7 @@ export function sameAttributes(a: Element, b: Element): boolean {
   return true;
 }
 
-/** An undefined value removes the attribute. */
+/** A copy with these attributes changed. An undefined value removes the attribute. */
 export function withAttributes(parent: Element, changes: Readonly<Record<string, string | undefined>>): Element {
   const attributes: Record<string, string> = {};
   for (const key in parent.attributes) {

@@ -1,11 +1,13 @@
 // View formation (state exchange and log recovery) as every member runs it. The coordinator's side is in offering.ts.
 //
-// Members exchange their states, and the coordinator catches all up to the best log and the newest status. A primary
-// view then takes two durable rounds, as in Paxos. The promise makes its number unique: two views that could both be
-// primary share a member, which promises each number once. Only then is the log adopted under that number. Later views
-// choose the log with the highest adopted number, so an uncommitted tail on an old disk can never override what was
-// acknowledged or refused since. The arbiter's vote is obtained before the first promise, so its register is never
-// behind a disk.
+// Members exchange their states. The coordinator then sends each an offer, which catches it up to the best log and the
+// newest status. A primary view also takes two durable rounds, as in Paxos:
+// - The promise makes the view's primary number unique. Two views that could both be primary share a member, and that
+//   member promises each number once.
+// - The adoption then stores the log under that number. Later views choose the log with the highest adopted number, so
+//   uncommitted entries on an old disk can never override what was acknowledged or refused since.
+//
+// The arbiter's vote is obtained before the first promise, so its register is never behind a disk.
 
 import { assert } from "../assert.ts";
 import type { NodeId, View } from "../membership/view.ts";
@@ -51,7 +53,10 @@ export interface FormationDeps extends OfferingDeps {
   readonly adopted: (primaryNumber: number) => void;
   /** Called once all members agree. The result has no tree the second time in a view. */
   readonly established: (result: FormationResult) => void;
-  /** Ends this formation: each part forms its own view. `early` has the states that were already sent for that. */
+  /**
+   * Called if the members' eras conflict. It ends this formation, and each part forms its own view. `early` has the
+   * states that members have already sent for their part.
+   */
   readonly divided: (conflict: EraConflict, early: MemberStates) => void;
 }
 
@@ -59,10 +64,11 @@ export interface FormationResult {
   readonly primaryNumber: number;
   readonly verdict: QuorumVerdict;
   readonly tree: Element | undefined;
-  /** Of the last durable entry. */
+  /** The index of the last durable entry. */
   readonly index: number;
 }
 
+/** An offer that this member has verified. `log` is its result, and `work` the writes that the adoption will make. */
 interface AcceptedOffer {
   offer: Offer;
   verdict: QuorumVerdict;
@@ -74,20 +80,21 @@ interface AcceptedOffer {
 export class Formation {
   readonly #deps: FormationDeps;
   readonly #states = new Map<NodeId, CountedState>();
-  /** The second states of members that have found a conflict of eras before this node. */
+  /** States for the formation of a divided view, from members that have found the conflict of eras before this node. */
   readonly #earlyStates = new Map<NodeId, MemberState>();
-  /** Made once all states have arrived. */
+  /** Which stores count. Chosen once all states have arrived. */
   #choice: EraChoice | undefined;
   /** The node list of each member's configuration file. */
   readonly #lists = new Map<NodeId, readonly Pick<QuorumNode, "id" | "name">[]>();
   #listsCompared = false;
   /** This node's full state, once sent. */
   #own: MemberState | undefined;
-  /** Only on the coordinator. */
+  /** The coordinator's side of the formation; undefined on other members. */
   readonly #offering: Offering | undefined;
   #accepted: AcceptedOffer | undefined;
   /** An offer that waits for a missing state or a snapshot. */
   #heldOffer: Offer | undefined;
+  /** The offered entries did not fit, so a snapshot has been requested. */
   #refetching = false;
   #syncedSent = -1;
   #adoptRequested = 0;
@@ -118,12 +125,14 @@ export class Formation {
       ...(own === undefined ? {} : { nodeState: withNodeList(own, quorum(log.document).nodes) }),
     };
     this.#own = state;
-    // Operation histories dominate the size. Only the coordinator reads them, and it usually has them already.
+    // Operation histories dominate the size of a state, so they are left out where possible. Only the coordinator reads
+    // them, and it usually has them already.
     const short = { ...state, ...given({ nodeState: state.nodeState && withChildren(state.nodeState, []) }) };
     const forCoordinator: MemberState = this.#mayBeBrief() ? { ...short, brief: true } : state;
     for (const { id } of view.members) this.#sendState(id, id === coordinator ? forCoordinator : short);
   }
 
+  /** True if this node's own state adds nothing to the status section that it has published. */
   #mayBeBrief(): boolean {
     const { carried, self, mergeNodeState } = this.#deps;
     const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
@@ -170,7 +179,7 @@ export class Formation {
     this.#offering?.begin();
   }
 
-  /** Returns false if the view is divided instead. */
+  /** Decides, once, which stores count. Returns false if the view is divided instead. */
   #chooseEra(): boolean {
     if (this.#choice !== undefined) return true;
 
@@ -186,7 +195,7 @@ export class Formation {
     return true;
   }
 
-  /** If this node's node list contradicts the others', it leaves before taking part. */
+  /** Compares the members' node lists, once. If this node's list loses a conflict, it leaves, and true is returned. */
   #hasNodeListConflict(): boolean {
     const { view, self, outlet, quorum, log } = this.#deps;
     if (this.#listsCompared) return false;
@@ -264,6 +273,9 @@ export class Formation {
     return primary ? undefined : { reason, advisesRecovery };
   }
 
+  /**
+   * Verifies the coordinator's offer against its digest, and accepts it. If the entries do not fit, fetches a snapshot.
+   */
   #catchUp(offer: Offer): void {
     const { log, carried, outlet, view } = this.#deps;
     if (this.#states.size < view.members.length) {
@@ -312,7 +324,10 @@ export class Formation {
     return evaluateStates(quorum(document), view, this.#states, offer, rivalry);
   }
 
-  /** Where settings differ, the coordinator's count: a view that hangs could neither fail over nor stop. */
+  /**
+   * This member's verdict on the view. If it differs from the coordinator's, the coordinator's counts: a view that
+   * never formed could neither fail over nor stop.
+   */
   #verdictFor({ log, offer }: AcceptedOffer): QuorumVerdict {
     const { outlet, quorum, coordinator } = this.#deps;
     const verdict = this.#evaluateQuorum(log.document, offer);
@@ -327,6 +342,7 @@ export class Formation {
     return { ...count, primary, quorate: primary, reason, advisesRecovery: false };
   }
 
+  /** Accepts a verified offer, and promises its primary number on disk. */
   #accept(accepted: AcceptedOffer): void {
     const { log, view } = this.#deps;
     const { offer } = accepted;
@@ -342,6 +358,7 @@ export class Formation {
     }
   }
 
+  /** Writes the offered log to disk under the promised number, now that all members have promised it. */
   #adopt(primaryNumber: number): void {
     const { log, view } = this.#deps;
     const accepted = this.#accepted;
@@ -363,6 +380,7 @@ export class Formation {
     log.enqueue({ record: { record: "adopt", primaryNumber } });
   }
 
+  /** Notes that a new era begins, and that a restore on this node is dropped, where that is so. */
   #reportEra({ founding }: Offer): void {
     const { log, self, outlet } = this.#deps;
     if (founding !== undefined) {
@@ -425,7 +443,10 @@ export class Formation {
   }
 }
 
-/** One snapshot holds the log and the first entry of its era, so that no crash leaves one without the other. */
+/**
+ * Adds the first entry of a new era to the offered log, if there is one. Both are written as one snapshot, so that no
+ * crash leaves one without the other.
+ */
 function withFounding(accepted: AcceptedOffer): AcceptedOffer {
   const { founding, primaryNumber } = accepted.offer;
   if (founding === undefined) return accepted;
@@ -460,7 +481,7 @@ function withNodeList(own: Element, nodes: readonly QuorumNode[]): Element {
   return listed.length === 0 ? own : withAttributes(own, { [NODES]: formatNodeList(listed) });
 }
 
-/** The inverse. Without a list, only the sender's own id and name are known. */
+/** Takes the node list out of a received <node_state>. Without a list, only the sender's own id and name are known. */
 function withoutNodeList(received: Element | undefined): {
   readonly nodeState: Element | undefined;
   readonly nodes: readonly Pick<QuorumNode, "id" | "name">[];

@@ -18,7 +18,7 @@ import { evaluateStates, type MemberStates, type Rivalry, startsFromBackup } fro
 import { versionOf, withVersion } from "./version.ts";
 
 export interface Founding {
-  /** The eras that the new one succeeds, and last its own id. */
+  /** The ids of the eras that the new one descends from, ending with its own. */
   readonly eras: readonly string[];
   readonly members: readonly NodeId[];
   /** If present, only these nodes keep their votes. */
@@ -57,7 +57,7 @@ export function eraReport(records: EraRecords, { view, log, carried, quorum, now
       primaryForMs: elapsedMs(carried.primarySinceMs),
       chosenAgoMs: elapsedMs(carried.override?.chosenMs),
     }),
-    // A part of a divided view is not divided again for this.
+    // The members of a divided view omit `awaitsChoice`, which would divide their part again.
     ...(carried.awaitsChoice && rivalry === undefined && { awaitsChoice: true }),
   };
 }
@@ -90,6 +90,7 @@ export function foundingEntry(
   return { ...origin, index: position.index + 1, why: "a new era begins", patchset, durable: true };
 }
 
+/** Explains a conflict of eras to the operator, and says whether this node's part must wait. */
 export function rivalryOf({ parts, firstContinues }: EraConflict, self: NodeId, config: QuorumConfig): Rivalry {
   const names = parts.map((part) => part.map((id) => nameOf(config, id)).join(", "));
   const sides = names.length > 1 ? names : [...names, "nodes that have been here before"];

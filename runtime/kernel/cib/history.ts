@@ -16,14 +16,16 @@ export const HISTORY_CHARACTERS = 6_000_000;
 export const HISTORY_CHANGE_CHARACTERS = 2_000_000;
 /** The fewest entries that are evicted together. All releases must agree on it. */
 const EVICTION_BATCH = 50;
-/** The newest entries are not folded, because requests and files may be based on them. */
+/** This many of the newest entries are not folded, because requests and files may be based on them. */
 const UNFOLDED_ENTRIES = 1000;
 /** Folding begins when it could save this many entries. */
 const MAX_FOLDABLE = 1500;
-/** Each other change may stand between two entries of agents. */
+/**
+ * The most entries that a history can have: the counted changes, an entry of agents around each, and the foldable ones.
+ */
 export const HISTORY_ENTRIES = 2 * HISTORY_CHANGES + 1 + MAX_FOLDABLE;
 
-/** Shared between the kernel's history and the store's. */
+/** The history entry of each log entry. The kernel's history and the store's share it. */
 const cache = new WeakMap<LogEntry, PastChange>();
 
 export class History {
@@ -31,19 +33,19 @@ export class History {
   #characters = 0;
   /** The changes that are not by agents. */
   #counted = 0;
-  /** The changes of agents that follow another one. */
+  /** The number of agents' changes that directly follow another agent's change. */
   #foldable = 0;
 
   constructor(changes: readonly PastChange[]) {
     this.#replace(changes);
   }
 
-  /** Oldest first. */
+  /** A copy of the entries, oldest first. */
   get changes(): readonly PastChange[] {
     return [...this.#changes];
   }
 
-  /** `before` and `after` are the durable documents around the entry. */
+  /** Records a log entry. `before` and `after` are the durable documents around it. */
   add(entry: LogEntry, before: Element, after: Element): void {
     const change = cache.get(entry) ?? pastChange(entry, before, after);
     cache.set(entry, change);
@@ -89,8 +91,8 @@ function isFoldable(previous: PastChange | undefined, change: PastChange): boole
 }
 
 /**
- * Replaces each run of agents' changes by one entry with the number of its last one, except among the `kept` newest.
- * `document` follows all changes.
+ * Replaces each run of agents' changes by one entry with the number of the run's last change. The `kept` newest entries
+ * stay as they are. `document` is the result of all changes.
  */
 function folded(changes: readonly PastChange[], document: Element, kept: number): PastChange[] {
   const runs: PastChange[][] = [];
@@ -112,7 +114,9 @@ function folded(changes: readonly PastChange[], document: Element, kept: number)
   return runs.flat();
 }
 
-/** Undefined before a change without a patch. */
+/**
+ * The document before a change, given the one after it. Undefined if the change has no patch, or that does not apply.
+ */
 export function reverted(after: Element | undefined, { patch }: PastChange): Element | undefined {
   const patched = after && patch && applyPatchset(after, patch.back);
   return patched?.ok ? patched.cib : undefined;
@@ -170,8 +174,8 @@ function elementLength(element: Element): number {
 }
 
 /**
- * Reconstructs the durable document after change `number` by applying reverse patches. Within a folded entry, it is the
- * one before that entry.
+ * Reconstructs the durable document after change `number` by applying reverse patches. For a number inside a folded
+ * entry, the result is the document before that entry.
  */
 export function documentAfter(
   document: Element,

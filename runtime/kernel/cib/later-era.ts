@@ -9,11 +9,12 @@ import type { MemberStates } from "./selection.ts";
 
 /** The nodes of every era but the first announce it to the absent ones this often. */
 export const ERA_ANNOUNCEMENT_MS = 400;
-/** From a node's first view. One announcement may be lost. */
+/** How long a node listens, from its first view. That covers two announcements, so one may be lost. */
 const LISTEN_MS = 2.5 * ERA_ANNOUNCEMENT_MS;
 /** An era counts as gone after this silence. Its nodes do not announce it while they form a view. */
 const SILENCE_MS = 10_000;
 
+/** True if the view would start the cluster without one of its nodes. */
 export function isPartialStart({ nodes }: QuorumConfig, view: View): boolean {
   const lacksNode = nodes.some(({ id, isRemoved }) => !isRemoved && !view.members.some((member) => member.id === id));
   return lacksNode && !hasRunningMember(view);
@@ -21,7 +22,7 @@ export function isPartialStart({ nodes }: QuorumConfig, view: View): boolean {
 
 export class EraListener {
   #listensUntilMs: number | undefined;
-  /** By era. */
+  /** When each era was last announced. */
   readonly #lastHeardMs = new Map<number, number>();
 
   start(nowMs: number): void {
@@ -36,7 +37,10 @@ export class EraListener {
     return this.#listensUntilMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Until when an era counts as running that is later than those of all members, or that none of them succeeds. */
+  /**
+   * The time until which the view is superseded by an era that it has heard. That is an era later than those of all
+   * members, or one that none of them descends from. -Infinity if there is none.
+   */
   supersededUntilMs(states: MemberStates): number {
     const numbers = [...states.values()].map(({ position, displaced }) => (displaced ?? position).adoptedPrimary);
     const recorded = [...states.values()].flatMap(({ era }) => era.eras);

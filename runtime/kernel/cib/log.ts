@@ -1,7 +1,7 @@
 // The write-ahead log as the kernel sees it, with group commit.
 //
-// `document`, `position`, `entries` and `recent` advance only when the disk has confirmed. Records queued during a
-// write go into the next one.
+// The state of a `DurableLog` advances only when the disk has confirmed a write. Records queued during a write go into
+// the next one.
 
 import { assert } from "../assert.ts";
 import type {
@@ -32,13 +32,14 @@ const MAX_BATCH_RECORDS = 1024;
 
 /** A log on disk, or the coordinator's candidate in memory. */
 export interface LogState {
-  /** Without the status section; see version.ts. */
+  /** The durable document: the CIB without its status section (version.ts). */
   readonly document: Element;
   readonly position: LogPosition;
   /** The retained entries, ending at `position`. */
   readonly entries: readonly LogEntry[];
+  /** The deduplication table: the resulting version of each recent request, by id. */
   readonly recent: ReadonlyMap<string, CibVersion>;
-  /** Oldest first. */
+  /** The change history, oldest first. */
   readonly history: readonly PastChange[];
 }
 
@@ -71,7 +72,10 @@ export function catchUpFor(log: LogState, position: LogPosition): LogDifference 
   return whole;
 }
 
-/** Entries that no primary view has made can differ at the same index. */
+/**
+ * True if two logs end with the same entry. Tentative entries (primary number 0) never match, because two of them can
+ * differ at the same index.
+ */
 function sameEnd(a: { primaryNumber: number; index: number }, b: { primaryNumber: number; index: number }): boolean {
   return a.primaryNumber === b.primaryNumber && a.index === b.index && (a.primaryNumber > 0 || a.index === 0);
 }
@@ -146,7 +150,7 @@ export class DurableLog implements LogState {
     return this.#history.changes;
   }
 
-  /** While a write is pending, the end of the log is uncertain. */
+  /** True while a write is pending. The end of the log is uncertain meanwhile. */
   get busy(): boolean {
     return this.#pendingWrite !== undefined;
   }
@@ -173,7 +177,7 @@ export class DurableLog implements LogState {
     return { type: "persist", id: this.#lastId, records: work.map((item) => item.record) };
   }
 
-  /** Returns false if `id` is not the pending write. */
+  /** Applies the records of a write that the disk has confirmed. Returns false if `id` is not the pending write. */
   persisted(id: number): boolean {
     if (this.#pendingWrite?.id !== id) return false;
     const { work } = this.#pendingWrite;
@@ -230,7 +234,7 @@ export class DurableLog implements LogState {
   }
 }
 
-/** Approximate memory cost. */
+/** The approximate memory cost of an entry, in elements. */
 function weightOf(entry: LogEntry): number {
   let weight = 0;
   for (const change of entry.patchset.changes) weight += change.operation === "create" ? sizeOf(change.element) : 1;

@@ -23,6 +23,7 @@ export function merge(from: Element, to: Element, now: Element, path: CibPath, s
 
 type Attributes = Readonly<Record<string, string>>;
 
+/** The attributes to set on `now`, with null for a removal. Those that both sides changed differently are conflicts. */
 export function mergeAttributes(
   [from, to, now]: readonly [Attributes, Attributes, Attributes],
   path: CibPath,
@@ -57,6 +58,7 @@ function mergeChildren(
     return now;
   }
 
+  // The children that are there now: keep, merge or delete each.
   const kept: Element[] = [];
   for (const child of now) {
     const key = keyOf(child);
@@ -71,6 +73,7 @@ function mergeChildren(
     } else kept.push(merge(was, wanted, child, here, state));
   }
 
+  // The children that the change modifies, but that have been deleted since.
   for (const [key, child] of fromByKey) {
     const wanted = toByKey.get(key);
     if (wanted !== undefined && !nowByKey.has(key) && !sameElement(child, wanted)) {
@@ -84,7 +87,7 @@ function mergeChildren(
   return merged.length === now.length && merged.every((child, at) => child === now[at]) ? now : merged;
 }
 
-/** Restores the order of moved children, unless they have been moved again since. */
+/** Puts the kept children into the order of `to`. It is a conflict if `now` has reordered them differently. */
 function reordered(
   kept: Children,
   { from, to, now }: { readonly from: Children; readonly to: Children; readonly now: Children },
@@ -125,7 +128,7 @@ function keysOf(children: Children): string[] {
   return children.map(keyOf);
 }
 
-/** Undefined if a key is duplicated. */
+/** The children by name and id. Undefined if a key is duplicated. */
 function byKey(children: Children): ReadonlyMap<string, Element> | undefined {
   const found = new Map(children.map((child) => [keyOf(child), child]));
   return found.size === children.length ? found : undefined;

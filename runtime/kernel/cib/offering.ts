@@ -56,6 +56,7 @@ export interface OfferingDeps {
   readonly rivalry: Rivalry | undefined;
 }
 
+/** The log and the status section that the coordinator will offer. */
 interface Candidate {
   log: LogState;
   status: Element;
@@ -66,15 +67,19 @@ export class Offering {
   readonly #states: MemberStates;
   readonly #arbitration: Arbitration;
   #candidate: Candidate | undefined;
+  /** What still has to arrive from other members. Undefined until the selection is made. */
   #fetching: { log: boolean; status: boolean } | undefined;
   #offered: { readonly primaryNumber: number; readonly synced: Set<NodeId>; readonly adopted: Set<NodeId> } | undefined;
   /** The offer is complete, but briefly held for the arbiter's response. */
   #waiting = false;
-  /** A partial start holds its offer while it listens. Once superseded, only a new view can have quorum. */
+  /**
+   * The phase of a partial start (later-era.ts). `listening`: the offer is held. `superseded`: a later era was heard,
+   * so this view has no quorum. `renewing`: that era has fallen silent, and a new view is requested.
+   */
   #start: "listening" | "superseded" | "renewing" | undefined;
   #statesRequested = false;
 
-  /** `states` fills as the members' states arrive. */
+  /** `states` is shared with the formation, which fills it as the members' states arrive. */
   constructor(deps: OfferingDeps, states: MemberStates) {
     this.#deps = deps;
     this.#states = states;
@@ -87,18 +92,21 @@ export class Offering {
     return this.#candidate?.log;
   }
 
-  /** Makes the selection, once, after all states have arrived. */
+  /** Selects the best log and the newest status, and fetches them. Acts once, after all states have arrived. */
   begin(): void {
     const { view, self, log, carried, outlet } = this.#deps;
     if (this.#fetching !== undefined) return;
+
     const lacking = membersNeedingFullState(self, this.#states);
     if (!this.#statesRequested) for (const id of lacking) outlet.send(id, { type: "state-wanted", view: view.id });
     this.#statesRequested = true;
     if (lacking.length > 0) return;
+
     const best = holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
     this.#candidate = { log, status: statusOf(carried.shown) };
     this.#fetching = { log: best !== self, status: newest !== self };
+
     if (best !== self) {
       const after = this.#states.get(self)?.position ?? EMPTY_POSITION;
       outlet.send(best, { type: "fetch", view: view.id, after, status: newest === best });
@@ -107,6 +115,7 @@ export class Offering {
     this.#offerWhenComplete();
   }
 
+  /** Takes a fetched log or status into the candidate. If the entries do not fit, fetches a snapshot instead. */
   fetched(from: NodeId, message: MessageOf<"fetched">): void {
     const candidate = this.#candidate;
     const fetching = this.#fetching;
@@ -154,6 +163,7 @@ export class Offering {
     } else this.#offerAfterVote(candidate);
   }
 
+  /** True if this is a partial start that could have quorum, and so must first listen for a later era. */
   #mustListen(candidate: Candidate): boolean {
     const { rivalry, quorum, view } = this.#deps;
     if (rivalry !== undefined) return false;
@@ -215,6 +225,9 @@ export class Offering {
     return foundsEra(this.#deps.quorum(log.document), this.#deps, this.#states);
   }
 
+  /**
+   * The primary number to propose: above all that a member has promised or adopted, and in a new range for a new era.
+   */
   #nextNumber(candidate: Candidate): number {
     const { quorum, self } = this.#deps;
     let next = 1;
@@ -244,6 +257,9 @@ export class Offering {
     return foundingEntry(candidate.log, founded, { primaryNumber, requestId: `era-${id}`, who, epochMs: epochMs() });
   }
 
+  /**
+   * Begins an offer, and returns its primary number: 0 if the view is not primary, or the one that the arbiter granted.
+   */
   #assignNumber(verdict: QuorumVerdict, candidate: Candidate): number {
     const voted = verdict.arbiter === "granted" ? this.#arbitration.vote?.number : undefined;
     const primaryNumber = verdict.primary ? (voted ?? this.#nextNumber(candidate)) : 0;
@@ -341,7 +357,7 @@ export class Offering {
   }
 }
 
-/** Includes this node. */
+/** Sends a message to all members, including this node. */
 function broadcast({ view, outlet }: Pick<OfferingDeps, "view" | "outlet">, message: KernelMessage): void {
   for (const member of view.members) outlet.send(member.id, message);
 }

@@ -29,7 +29,7 @@ export type PatchResult =
   | { readonly ok: true; readonly cib: Element }
   | { readonly ok: false; readonly code: "version" | "path"; readonly reason: string };
 
-/** Fails if the source version differs from that of `cib`, or a path does not exist. */
+/** Applies a patchset. Fails if its source version differs from that of `cib`, or a path does not exist. */
 export function applyPatchset(cib: Element, patchset: Patchset): PatchResult {
   const version = versionOf(cib);
   if (compareVersions(version, patchset.source) !== 0) {
@@ -149,7 +149,7 @@ function formatLinkedPath(linked: LinkedPath | undefined): string {
   return formatPath(path);
 }
 
-/** Returns an error message if a change does not apply. */
+/** Applies the changes to one element and its descendants. Returns an error message if one does not apply. */
 function applyNode(target: Element, node: PatchNode, path: LinkedPath | undefined): Element | string {
   let attributes = target.attributes;
   if (node.modify) {
@@ -199,6 +199,7 @@ function applyBelow({ children }: Element, node: PatchNode, path: LinkedPath | u
   return place(gone.size === 0 ? changed : changed.filter((_, at) => !gone.has(at)), placed, path);
 }
 
+/** Inserts created and moved children among the staying ones, at their final positions. May return an error message. */
 function place(
   staying: readonly Element[],
   placed: Placed[],

@@ -20,7 +20,7 @@ interface OpenRequest {
   sentInPrimary: boolean;
 }
 
-/** Sanitizes or refuses a request. The coordinator validates too, but could fail to decode it. */
+/** Sanitizes a request, or returns its refusal. The coordinator validates too, but might be unable to decode it. */
 export function sanitizeRequest(request: ChangeRequest): ChangeRequest | KernelEffect {
   const { id, who, why } = request;
   if (id.length === 0 || id.length > MESSAGE_LIMITS.idCharacters || validateValue("The id", id) !== undefined) {
@@ -50,7 +50,7 @@ export class PendingChanges {
       );
     }
     const deadlineMs = nowMs + this.#timeoutMs;
-    // A tentative change may be in this node's log, so a later view must not refuse it.
+    // A tentative change may be in this node's log, so a later view must not refuse it. It is bound to this view.
     const isBound = thisViewOnly || request.acceptLoss === true;
     this.#open.set(request.id, { request, deadlineMs, thisViewOnly: isBound, sent: false, sentInPrimary: false });
     return undefined;
@@ -116,6 +116,7 @@ export class PendingChanges {
     return undefined;
   }
 
+  /** The answer for a request that ends without a response: "refused" if it was never sent, otherwise "unknown". */
   #abort(id: string, open: OpenRequest, cause: string): KernelEffect {
     if (!open.sent) {
       return refuse(id, "unavailable", `${cause} Nothing was changed. Try again when the cluster has formed.`);

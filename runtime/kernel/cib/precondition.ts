@@ -1,4 +1,5 @@
-// The coordinator's check of a request against the changes since its base (`ChangeRequest`).
+// The coordinator's check of a request against the changes since its base version. The request is applied to the newest
+// CIB, rebased onto it, or refused as stale (concurrent-writes.md).
 
 import type { ChangeRequest, CibVersion, LogEntry } from "../messages.ts";
 import { isByAgent } from "./authors.ts";
@@ -15,7 +16,7 @@ interface Stale {
   readonly reason: string;
 }
 
-/** The log up to the head. */
+/** The stored log, and the entries that are ordered but not yet committed. */
 export interface HeadLog {
   readonly log: Pick<LogState, "document" | "history">;
   readonly uncommitted: readonly { readonly entry: LogEntry }[];

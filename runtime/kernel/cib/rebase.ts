@@ -18,6 +18,7 @@ export interface RebaseTrees {
 
 export type RebaseResult = { readonly configuration: Element } | { readonly conflict: string };
 
+/** Applies the change from `base` to `wanted` onto `head`. Returns the merged configuration, or the first conflict. */
 export function rebase(trees: RebaseTrees, edits: readonly CibEdit[]): RebaseResult {
   const base = configurationOf(trees.base);
   const wanted = configurationOf(trees.wanted);
@@ -25,7 +26,7 @@ export function rebase(trees: RebaseTrees, edits: readonly CibEdit[]): RebaseRes
 
   const changedSince = new Set(changesBetween(base, head).flatMap((change) => keysOfChange(change, base, true)));
   const written = changesBetween(base, wanted).flatMap((change) => keysOfChange(change, base, false));
-  // An edit that changes nothing still asserts the value that it has seen.
+  // An edit that changes nothing still relies on the value that its author has seen, so its target counts too.
   const addressed = edits.flatMap((edit) => ("path" in edit && edit.path.length > 0 ? formatPath(edit.path) : []));
   const overlap = [...written, ...addressed].find((key) => changedSince.has(key));
   if (overlap !== undefined) return { conflict: overlap };
@@ -53,8 +54,8 @@ function changesBetween(before: Element, after: Element): CibChange[] {
 }
 
 /**
- * The elements that a change touches. The merge judges moves, and what is changed below an element that the rebased
- * change deletes.
+ * The conflict keys of the elements that a change touches. Two cases are left to the merge: moves, and changes below an
+ * element that the rebased change deletes.
  */
 function keysOfChange(change: CibChange, base: Element, withDeletedChildren: boolean): string[] {
   if (change.operation === "move") return [];
@@ -63,6 +64,9 @@ function keysOfChange(change: CibChange, base: Element, withDeletedChildren: boo
   return target === undefined ? [] : keysOf(target, change.path, change.operation === "delete" && withDeletedChildren);
 }
 
+/**
+ * The conflict keys of an element: its path, and if it has a `name`, as an nvpair does, also that name in its owner.
+ */
 function keysOf(target: Element, path: CibPath, withChildKeys: boolean): string[] {
   const keys = [formatPath(path)];
   // Writers may choose different ids and sets for one name.
@@ -73,8 +77,8 @@ function keysOf(target: Element, path: CibPath, withChildKeys: boolean): string[
 }
 
 /**
- * The later values of a resource go with it. One that has only moved, as into a group, must not get its earlier values
- * back.
+ * True if the change deletes all primitives in `child` from the configuration. Values written to them since are then
+ * deleted too. A resource that has only moved, as into a group, does not count: it would get its earlier values back.
  */
 function isDeletedResource(child: Element, wanted: Element): boolean {
   const ids = primitiveIds(child);

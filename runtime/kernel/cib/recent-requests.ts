@@ -7,7 +7,7 @@ import type { CibVersion } from "../messages.ts";
  */
 const oldest = new WeakMap<Map<string, CibVersion>, Iterator<string>>();
 
-/** Evicts the oldest entry beyond `limit`. */
+/** Records a completed request, and evicts the oldest one if there are more than `limit`. */
 export function recordCompleted(recent: Map<string, CibVersion>, id: string, version: CibVersion, limit: number): void {
   recent.delete(id);
   recent.set(id, version);

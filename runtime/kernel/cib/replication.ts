@@ -38,9 +38,9 @@ import { bytesOf, bytesOfChanges, fitsOneMessage, MAX_CIB_BYTES, MEASURED_EVERY_
 import { mayAppendTentatively } from "./tentative.ts";
 import { durableDocument, formatLastWritten, versionOf, withVersion } from "./version.ts";
 
-/** More are refused with the code "busy". */
+/** The limit of uncommitted entries. Further requests are refused with the code "busy". */
 const MAX_PENDING_ENTRIES = 4096;
-/** Interval at which members compare configuration digests. */
+/** Members compare the digest of their configuration once in this many entries. */
 const DIGEST_EVERY_ENTRIES = 64;
 /** Size of the in-memory deduplication table for status-only requests. */
 const RECENT_STATUS_REQUESTS = 2048;
@@ -79,7 +79,7 @@ export interface ReplicationDeps {
   readonly guard?: ((change: ProposedChange) => Element | ConfigurationProblem) | undefined;
   readonly nameOf: (id: NodeId) => string;
   readonly outlet: Outlet;
-  /** Outlives the view. */
+  /** The deduplication table of status-only requests. It outlives the view. */
   readonly recentStatus: Map<string, CibVersion>;
   /**
    * Time for a member to persist a change. By then a node with a slow disk has exited, and a hung one has stopped its
@@ -106,7 +106,9 @@ export class Replication {
   committedSequence = 0;
   #deps: ReplicationDeps;
   #primaryNumber = 0;
+  /** Why the view is not primary, for refusals. */
   #obstacle: QuorumReason = { reason: "", advisesRecovery: false };
+  /** This node may log tentative changes (tentative.ts). */
   #takesTentative = false;
   #head: Element;
   #index: number;
@@ -126,7 +128,7 @@ export class Replication {
   #unmeasuredBytes = 0;
   #stallReported = 0;
 
-  /** `shown` is the previously published CIB. */
+  /** Starts from the view's agreed CIB, `tree`. `shown` is the previously published one. */
   constructor(
     deps: ReplicationDeps,
     start: { readonly tree: Element; readonly index: number; readonly shown: Element },
@@ -143,7 +145,8 @@ export class Replication {
     const { view, log } = this.#deps;
     this.#primaryNumber = primaryNumber;
     this.#obstacle = verdict;
-    // Several members have one log on their disks only in a primary view.
+    // Only a lone node takes tentative changes: outside a primary view, several members may have different logs on
+    // disk.
     this.#takesTentative = verdict.unfenced === true && view.members.length === 1 && mayAppendTentatively(log.position);
     this.#head = tree;
     this.#publish(tree);
@@ -165,6 +168,7 @@ export class Replication {
 
   // --- coordinator: ordering ---
 
+  /** Handles a request on the coordinator: answers a duplicate, a refusal or a no-op, or appends a log entry. */
   change(from: NodeId, request: ChangeRequest, epochMs: number): void {
     if (this.#deduplicate(from, request)) return;
 
@@ -198,6 +202,7 @@ export class Replication {
     this.#order(from, entry);
   }
 
+  /** True if the request may change the configuration: in a primary view, or tentatively. */
   #mayLog({ acceptLoss }: ChangeRequest): boolean {
     return this.#primaryNumber > 0 || (this.#takesTentative && acceptLoss === true);
   }
@@ -214,7 +219,10 @@ export class Replication {
     return withAttributes(withVersion(next, { ...version, epoch: version.epoch + 1, numUpdates: 0 }), stamps);
   }
 
-  /** Deduplicates: a pending request waits for the same commit, and a completed one is answered. */
+  /**
+   * Handles a repeated request id, and returns true if it is one. A pending request waits for the same commit, and a
+   * completed one is answered.
+   */
   #deduplicate(from: NodeId, request: ChangeRequest): boolean {
     const open = this.#openIds.get(request.id);
     if (open !== undefined) {
@@ -251,14 +259,17 @@ export class Replication {
     if (this.#pending.length >= MAX_PENDING_ENTRIES) {
       return { code: "busy", text: `${MAX_PENDING_ENTRIES} changes are already pending. Try again later.` };
     }
+
     const edited = applyRequest(previous, request, { log: this.#deps.log, uncommitted: this.#pending });
     if (!edited.ok) return { code: edited.code, text: edited.reason };
     const next = this.#deps.guard?.({ request, from, previous, next: edited.cib }) ?? edited.cib;
     if ("code" in next) return next;
+
     const changes = diffElements(previous, next);
     if (changes.length === 0) return { edited: previous, changes, durable: false };
     if (this.#exceedsSizeLimit(previous, next, changes)) return { code: "too-large", text: TOO_LARGE };
     if (!fitsOneMessage(changes)) return { code: "too-large", text: TOO_MANY_CHANGES };
+
     const durable = changes.some(isDurableChange);
     const problems = durable ? this.#deps.validate(next, previous) : [];
     const [first] = problems;
@@ -278,6 +289,7 @@ export class Replication {
     return false;
   }
 
+  /** Appends an entry on the coordinator, and queues it for the other members. */
   #order(from: NodeId, entry: LogEntry): void {
     const { view, digestOf } = this.#deps;
     const pending = this.#accept(this.#sequence + 1, entry);
@@ -294,6 +306,7 @@ export class Replication {
     this.#deps.outlet.send(to, { type: "change-answer", view: this.#deps.view.id, requestId, outcome });
   }
 
+  /** Answers "done" once the entry with this sequence is committed. */
   #respondAt(sequence: number, to: NodeId, requestId: string, version: CibVersion): void {
     assert(sequence <= this.#sequence, "a response waits for an entry that does not exist");
     this.#waiting.push({ sequence, to, requestId, outcome: { outcome: "done", version } });
@@ -329,6 +342,9 @@ export class Replication {
     this.#deps.outlet.fallBehind(text);
   }
 
+  /**
+   * Applies an entry to the head, and prepares its write. Undefined if it does not fit, and the node has fallen behind.
+   */
   #accept(sequence: number, entry: LogEntry): PendingEntry | undefined {
     const patched = applyPatchset(this.#head, entry.patchset);
     if (!patched.ok) {
@@ -419,6 +435,7 @@ export class Replication {
     else if (this.#commitSent < sequence) messages.push({ type: "commit", view: view.id, sequence });
     this.#commitSent = sequence;
     for (const message of messages) for (const { id } of view.members) if (id !== self) outlet.send(id, message);
+
     if (this.#waiting.length === 0) return;
     const ready = this.#waiting.filter((waiting) => waiting.sequence <= this.committedSequence);
     if (ready.length === 0) return;

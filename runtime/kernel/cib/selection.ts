@@ -29,7 +29,7 @@ export interface CountedState extends MemberState {
 
 export type MemberStates = ReadonlyMap<NodeId, CountedState>;
 
-/** The situation of a view that leaves out the nodes of another era. */
+/** Describes a divided view: one that leaves out the nodes of a rival era. */
 export interface Rivalry {
   readonly text: string;
   /** This view must not act. */
@@ -51,7 +51,10 @@ export const EMPTY_POSITION: LogPosition = {
   empty: true,
 };
 
-/** A displaced store counts like a damaged one that remembers its promise. */
+/**
+ * Applies the choice of an era to a member's state. A displaced store counts like a damaged one that remembers its
+ * promise.
+ */
 export function countedState(id: NodeId, state: MemberState, choice: EraChoice): CountedState {
   const isFounder = choice.founders.includes(id);
   if (!choice.displaced.includes(id)) return { ...state, isFounder };
@@ -86,7 +89,7 @@ export function holderOfBestLog(coordinator: NodeId, states: MemberStates): Node
   return best;
 }
 
-/** Among members from the coordinator's previous view, the one that received the most updates. */
+/** The member with the newest status: of those from the coordinator's previous view, the one with the most updates. */
 export function holderOfNewestStatus(coordinator: NodeId, states: MemberStates): NodeId {
   let newest = coordinator;
   for (const [id, state] of byNode(states)) {
@@ -110,8 +113,9 @@ function sharesLastView(coordinator: NodeId, states: MemberStates, state: Member
 }
 
 /**
- * Merges the members' own node states into the coordinator's status: whole for members from another view, only newer
- * parts for the rest (see `mergeNodeState`). No node is removed unless the status is stale.
+ * Merges the members' own node states into the selected status. The state of a member from another view replaces the
+ * recorded one. From the others, only newer parts are taken (`mergeNodeState`). Only `withoutStaleDowns` removes a
+ * node.
  */
 export function mergedStatus(
   status: Element,
@@ -142,8 +146,9 @@ export function mergedStatus(
 }
 
 /**
- * A coordinator that missed a primary view cannot know who ran in it. A node recorded as down may have returned since,
- * so it counts as unseen, unless a recovery rests on its fence.
+ * The recorded node states, without those that say "down" and may be out of date. A coordinator that missed a primary
+ * view cannot know who ran in it, so such a node may have returned. It then counts as unseen, unless it is a member or
+ * a recovery rests on its fence.
  */
 function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberStates): Element[] {
   const known = states.get(coordinator)?.position.adoptedPrimary ?? 0;
@@ -154,7 +159,10 @@ function withoutStaleDowns(status: Element, coordinator: NodeId, states: MemberS
   return status.children.filter((child) => !(isStale && isDown(child)));
 }
 
-/** Exceeds every num_updates that a member has published for this configuration, so that versions never decrease. */
+/**
+ * The num_updates of the new view. It exceeds all that members have published for this configuration, so that versions
+ * never decrease.
+ */
 export function nextNumUpdates(document: Element, states: MemberStates): number {
   const version = versionOf(document);
   let highest = 0;
@@ -188,6 +196,7 @@ export function evaluateStates(
     return { id, incarnation, promisedPrimary, promisedMembers, intact, empty, restored, fenced, startOverride };
   });
 
+  // A view that must yield to another era has no quorum, whatever its votes.
   const rivalText = rivalry?.waits ? rivalry.text : undefined;
   const otherEraText = learned.isSuperseded ? SUPERSEDED_TEXT : rivalText;
   // The cluster may have left the unfenced mode since the backup.
@@ -203,6 +212,7 @@ export function evaluateStates(
     return { ...verdict, quorate: false, primary: false, arbiter: "none", reason, advisesRecovery: false };
   }
 
+  // If restored stores wait for quorum, the reason says what they need.
   const waiting = members.filter(({ restored, intact }) => restored && !intact).map(({ id }) => nameOf(config, id));
   if (verdict.quorate || waiting.length === 0) return verdict;
 

@@ -10,13 +10,13 @@ export const MAX_CIB_BYTES = DOCUMENT_LIMITS.bytes;
 /** The whole CIB is measured only after this much growth, because that is slow. */
 export const MEASURED_EVERY_BYTES = 1024 * 1024;
 
-/** Encoding overhead. */
+/** The overhead of the encoding, for each element and each attribute. */
 const ELEMENT_BYTES = 40;
 const ATTRIBUTE_BYTES = 6;
 
 const cache = new WeakMap<Element, number>();
 
-/** An upper estimate, including descendants. */
+/** An upper estimate of an element's encoded size, including its descendants. */
 export function bytesOf(element: Element): number {
   const cached = cache.get(element);
   if (cached !== undefined) return cached;

@@ -1,8 +1,8 @@
 // Tentative changes: those that a lone node of the unfenced mode logs without a primary view, at the request of an
 // operator who accepts their loss.
 //
-// Their entries have the primary number 0, and the node's adopted number stays. So they are a tail like an uncommitted
-// one, and lose against any log that a primary view has adopted since. See docs/internals/quorum.md.
+// Their entries have the primary number 0, and the node's adopted number stays. So they look like uncommitted entries,
+// and lose against any log that a primary view has adopted since. See ../quorum/README.md.
 
 import type { LogPosition } from "../messages.ts";
 
@@ -11,8 +11,8 @@ export function endsTentatively({ primaryNumber, index }: Pick<LogPosition, "pri
 }
 
 /**
- * After an interrupted catch-up the log lacks changes of its adopted number. A longer tail would let it win against a
- * log that has them.
+ * True if the log may take tentative changes: it is intact, and its last adoption completed. After an interrupted
+ * catch-up it lacks changes of its adopted number, and more entries would let it win against a log that has them.
  */
 export function mayAppendTentatively({ wholePrimary, adoptedPrimary, intact }: LogPosition): boolean {
   return intact && wholePrimary === adoptedPrimary;

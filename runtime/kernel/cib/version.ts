@@ -13,12 +13,12 @@ import { childNamed, childWith, type Element, element, withAttributes } from "./
 export const SCHEMA = "pacemaker-3.9";
 /** The matching feature set (Pacemaker 2.1.5). */
 export const FEATURE_SET = "3.16.2";
-/** That of Debian 12's Pacemaker 2.1.5, whose tools refuse to change a CIB with a higher one. */
+/** The feature set of Debian 12's Pacemaker 2.1.5, whose tools refuse to change a CIB with a higher one. */
 const TOOL_FEATURE_SET = "3.16.1";
 
 const NO_STATUS = element("status");
 
-/** A non-numeric part counts as 0, as in Pacemaker. */
+/** Reads the version from the root. A non-numeric part counts as 0, as in Pacemaker. */
 export function versionOf(cib: Element): CibVersion {
   return {
     adminEpoch: numberOf(cib.attributes["admin_epoch"]),
@@ -62,7 +62,10 @@ export function emptyCib(): Element {
   return element("cib", attributes, [element("configuration", {}, sections), NO_STATUS]);
 }
 
-/** For a CIB that is printed. The stored value stays: new nodes of all releases must begin with the same document. */
+/**
+ * Lowers the feature set of a CIB that is printed for Pacemaker's tools. The stored value stays, because new nodes of
+ * all releases must begin with the same document.
+ */
 export function withToolFeatureSet(cib: Element): Element {
   return withAttributes(cib, { crm_feature_set: TOOL_FEATURE_SET });
 }

@@ -7,6 +7,7 @@ import type { MemberRef } from "./datagram.ts";
 import type { PeerTable } from "./peer-table.ts";
 import { droppedMembers, groupOf, outweighs, planGrowth, type ShrinkPlan, seniorityRank } from "./targets.ts";
 
+/** True if this node should accept the held proposal now. `shrink` is its own plan for the present members. */
 export function isAcceptable(
   held: HeldProposal,
   { own, awaited }: Agreement,
@@ -18,7 +19,8 @@ export function isAcceptable(
   if (!held.members.every(isReachable)) return false;
   if (own !== undefined && compareCliques(held.members, own.members, table) < 0) return false;
 
-  // An accepted view may be installed at any moment, and this one would then evict its voters. Repeats show a duel.
+  // This node has accepted another proposal, which may be installed at any moment. A rival with fewer votes would then
+  // evict voters, so it is not accepted. After many repeats the two proposers are duelling, and the rule is lifted.
   if (shrink.kind === "none" && awaited?.members.every(isReachable) && awaited.repeats < MAX_FAST_RETRIES) {
     const isRival = awaited.id.proposer !== held.id.proposer;
     if (isRival && votesIn(table, held.members) < votesIn(table, awaited.members)) return false;
@@ -27,7 +29,7 @@ export function isAcceptable(
   const dropped = droppedMembers(table.view, held.members);
   if (dropped.length === 0) return true;
 
-  // The proposal drops members, either to join a better view or because they failed.
+  // The proposal drops members. If it also adds nodes, it must be worth more than the view that keeps them all.
   if (!held.members.every(({ id }) => table.memberOf.has(id))) {
     // Two views need not agree on which of their nodes without a vote stay, and that must not keep their voters apart.
     const voting = held.members.flatMap(({ id }) => (table.votesOf(id) > 0 ? groupOf(table, id) : []));
@@ -35,11 +37,13 @@ export function isAcceptable(
     const kept = isMerger && votesIn(table, dropped) === 0 ? table.view.members : bestWithAllMembers(table);
     return shrink.kind === "none" && outweighs(table, held.members, kept);
   }
+
+  // It only drops members: this node must want to shrink too, and have no better plan.
   if (shrink.kind !== "target") return false;
   return compareCliques(held.members, shrink.members, table, seniorityRank(table.view)) >= 0;
 }
 
-/** What the view can become without dropping a member. */
+/** The best view that can be formed without dropping a member. */
 function bestWithAllMembers(table: PeerTable): readonly MemberRef[] {
   const grown = planGrowth(table) ?? [];
   return droppedMembers(table.view, grown).length === 0 ? grown : table.view.members;

@@ -6,10 +6,10 @@
 import type { Accept, MemberRef } from "./datagram.ts";
 import type { NodeId, View, ViewId } from "./view.ts";
 
-/** Forgetting an accepted id only makes the node leave a view and rejoin. */
+/** How many accepted view ids are remembered. Forgetting one only makes the node leave a view and rejoin. */
 const MAX_ACCEPTED = 64;
 
-/** At most one is held per proposer. */
+/** The limit of held proposals. At most one is held per proposer. */
 export const MAX_HELD_PROPOSALS = 128;
 
 /** Retransmissions at the short interval, before falling back to the heartbeat interval. */
@@ -19,7 +19,7 @@ export interface OwnProposal {
   readonly id: ViewId;
   readonly members: readonly MemberRef[];
   readonly accepts: Map<NodeId, Accept>;
-  /** How often it was renumbered because a member had promised a higher number. */
+  /** How often the proposal was renumbered because a member had promised a higher number. */
   readonly raises: number;
   /** A member promised this number to another proposal; the next retry takes a higher one. */
   superseded: boolean;
@@ -49,7 +49,7 @@ export class Agreement {
   promised: number;
   own: OwnProposal | undefined;
   awaited: AcceptedProposal | undefined;
-  /** Newest last, one per proposer. */
+  /** The proposals that are not answered yet: one per proposer, newest last. */
   held: HeldProposal[] = [];
   #accepted: ViewId[] = [];
 
@@ -61,7 +61,7 @@ export class Agreement {
     return Math.max(this.promised, promisedByOthers) + 1;
   }
 
-  /** Also used to accept this node's own proposals. */
+  /** Records that this node has accepted a view id. A proposer accepts its own. */
   promise(id: ViewId): void {
     this.promised = Math.max(this.promised, id.number);
     this.#accepted.push(id);
@@ -72,7 +72,7 @@ export class Agreement {
     return this.#accepted.some((accepted) => accepted.number === id.number && accepted.proposer === id.proposer);
   }
 
-  /** A repeated proposal of the same members keeps its original time. */
+  /** Holds a proposal for a later answer. A repeated proposal of the same members keeps its original time. */
   hold(id: ViewId, members: readonly MemberRef[], nowMs: number): void {
     const before = this.held.find((held) => held.id.proposer === id.proposer);
     const sinceMs = before !== undefined && sameMembers(before.members, members) ? before.sinceMs : nowMs;
@@ -93,14 +93,14 @@ export class Agreement {
     this.#accepted = this.#accepted.filter((id) => id.number > view.id.number);
   }
 
-  /** A restarted proposer may reuse its numbers, so whatever was accepted from it is void. */
+  /** Forgets all proposals of a proposer that has restarted, because it may reuse their numbers. */
   forgetProposer(proposer: NodeId): void {
     this.#accepted = this.#accepted.filter((id) => id.proposer !== proposer);
     this.held = this.held.filter((held) => held.id.proposer !== proposer);
     if (this.awaited?.id.proposer === proposer) this.awaited = undefined;
   }
 
-  /** After a pause of this node, only the promised number still binds it. */
+  /** Forgets all proposals after a pause of this node. Only the promised number still binds it. */
   forgetAll(): void {
     this.own = undefined;
     this.awaited = undefined;

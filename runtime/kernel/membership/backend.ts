@@ -1,7 +1,7 @@
 // Failure detector for transports with their own membership (Corosync, Totem). It replaces heartbeat-detector.ts.
 //
-// A node is alive exactly if the backend's ring lists it. The usual view agreement still runs on top, because the
-// backend knows nothing of incarnations, the chain of primary views or view numbers.
+// A node is alive exactly if the backend's ring (its list of members) has it. The usual view agreement still runs on
+// top, because the backend knows nothing of incarnations, the chain of primary views or view numbers.
 //
 // The ring may keep a node on which Systole has hung or died. Such a node is dropped once it has ignored a view change
 // for the detection timeout; without a view change nobody is suspected. A hung main thread is reported by its own
@@ -53,7 +53,7 @@ export class BackendDetector implements FailureDetector {
     return lost;
   }
 
-  /** Re-evaluated at every heartbeat. */
+  /** There is no deadline: `findLost` runs at every heartbeat anyway. */
   deadlineMs(): number {
     return Number.POSITIVE_INFINITY;
   }

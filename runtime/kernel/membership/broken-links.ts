@@ -5,7 +5,10 @@ import { EXCLUSION_TIMEOUTS } from "./exclusions.ts";
 import type { PeerTable } from "./peer-table.ts";
 import type { NodeId } from "./view.ts";
 
-/** Heartbeats also omit an excluded peer, so only a longer omission shows a broken link. */
+/**
+ * A link counts as broken after this many detection timeouts. Heartbeats also omit a peer during its exclusion, so only
+ * a longer omission proves a failure.
+ */
 const BROKEN_TIMEOUTS = EXCLUSION_TIMEOUTS + 1;
 
 type Link = readonly [sender: NodeId, receiver: NodeId];
@@ -20,7 +23,7 @@ export class BrokenLinks {
     this.#config = config;
   }
 
-  /** Returns the explanations that are new. */
+  /** Updates `texts` from the peer table, and returns the explanations that are new. */
   update(table: PeerTable, nowMs: number): [NodeId, string][] {
     const links = silentLinks(table);
     this.#silentSinceMs = new Map(links.map((link) => [`${link}`, this.#silentSinceMs.get(`${link}`) ?? nowMs]));
@@ -38,7 +41,7 @@ export class BrokenLinks {
   }
 }
 
-/** Among this node, the peers that it hears, and those that these hear. */
+/** The directed links on which nothing arrives, among this node, the peers that it hears, and those that they hear. */
 function silentLinks({ self, peerList, memberOf }: PeerTable): Link[] {
   const alive = peerList.filter((peer) => peer.isAlive);
   if (alive.every(({ id, reaches }) => memberOf.has(id) && reaches.size < memberOf.size)) return [];

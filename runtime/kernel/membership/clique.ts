@@ -1,5 +1,6 @@
-// Selects the members of a view as the clique with the most votes in the connectivity graph. The voters are chosen as
-// if there were no other nodes, so those never decide who stays. Deterministic, so nodes with the same graph agree.
+// Selects the members of a view when not all nodes reach each other. A view must be a clique: a set of nodes that are
+// all linked. The clique with the most votes wins. Its voters are chosen first, so nodes without a vote never decide
+// who stays. Deterministic, so nodes with the same graph agree.
 
 import type { MemberRef } from "./datagram.ts";
 import type { NodeId } from "./view.ts";
@@ -17,9 +18,12 @@ export interface Voting {
 export interface CliqueGraph {
   /** All nodes, by preference. */
   readonly order: readonly NodeId[];
-  /** Must be symmetric. */
+  /** Whether two nodes reach each other. Must be symmetric. */
   readonly linked: (a: NodeId, b: NodeId) => boolean;
-  /** A node without a vote that shares a view with a chosen voter outweighs all those that do not. */
+  /**
+   * Whether two nodes are in one view now. Of the nodes without a vote, one that shares a view with a chosen voter
+   * outweighs all those that do not.
+   */
   readonly sharesView: (a: NodeId, b: NodeId) => boolean;
 }
 
@@ -58,7 +62,7 @@ export function chooseClique({ order, linked, sharesView }: CliqueGraph, voting:
   return [self];
 }
 
-/** Ties go to the lexicographically first clique. */
+/** Finds the clique with the highest weight, by branch and bound. Ties go to the lexicographically first. */
 function heaviestClique(nodes: readonly number[], adjacent: Uint8Array, weights: readonly number[]): readonly number[] {
   const weigh = (indices: readonly number[]) => indices.reduce((sum, index) => sum + weights[index]!, 0);
   let bestWeight = 0;

@@ -7,18 +7,20 @@ import type { BackendView } from "./ring.ts";
 import type { ChainPosition, Incarnation, NodeId, View } from "./view.ts";
 import type { Liveness } from "./watch.ts";
 
-/** A main thread that is silent for this many times `mainSilenceMs` is given up, even if it only lacks a core. */
+/**
+ * A main thread that is silent for this many times `mainSilenceMs` counts as hung, even if it only waits for a core.
+ */
 export const STARVATION_FACTOR = 3;
 
 export interface MembershipConfig {
   readonly self: NodeId;
   readonly incarnation: Incarnation;
   readonly featureLevel: number;
-  /** For notes. */
+  /** The name of a node, for the texts of notes. */
   readonly nameOf?: (id: NodeId) => string | undefined;
   /** The other configured nodes; updated by the input `peers`. */
   readonly peers: readonly NodeId[];
-  /** They only steer the choice of a view; updated by the input `votes`. Default: one for each node. */
+  /** The votes of each node. They only steer the choice of a view; updated by the input `votes`. Default: one each. */
   readonly votes?: ReadonlyMap<NodeId, number> | undefined;
   /** The number of transport links; heartbeats go out on each. */
   readonly links: number;

@@ -10,7 +10,9 @@ export interface MemberRef {
   readonly incarnation: Incarnation;
 }
 
-/** Lists the peers that the sender can reach. Sent on every link at each interval, and at once when `heard` changes. */
+/**
+ * Lists the peers that the sender can reach (`heard`). Sent on every link at each interval, and when the list changes.
+ */
 export interface Heartbeat {
   readonly type: "heartbeat";
   readonly incarnation: Incarnation;
@@ -19,9 +21,10 @@ export interface Heartbeat {
   readonly heard: readonly MemberRef[];
   /** The sender's installed view. */
   readonly view: ViewId;
+  /** The highest view number that the sender has proposed, accepted or installed. */
   readonly promised: number;
   readonly featureLevel: number;
-  /** Absent if the transport has no membership of its own. */
+  /** The report of the sender's backend. Absent if the transport has no membership of its own. */
   readonly word?: RingReport;
 }
 
@@ -101,7 +104,7 @@ export interface LeaseRequest {
   readonly type: "vouch-request";
   readonly incarnation: Incarnation;
   readonly view: ViewId;
-  /** By the sender's clock. */
+  /** The time of the request, by the sender's clock. The grant repeats it. */
   readonly askedMs: number;
 }
 

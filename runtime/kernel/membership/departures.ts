@@ -8,7 +8,7 @@ const WEIGHT: Readonly<Record<DepartureCause, number>> = { left: 3, restarted: 2
 
 export type DepartureMap = Map<NodeId, Departure>;
 
-/** A later incarnation wins; for the same incarnation, the more certain cause. */
+/** Records a departure. A later incarnation replaces an earlier one; for the same one, the more certain cause wins. */
 export function learnDeparture(known: DepartureMap, departure: Departure): void {
   const before = known.get(departure.id);
   const newer =
@@ -18,7 +18,7 @@ export function learnDeparture(known: DepartureMap, departure: Departure): void 
   if (newer) known.set(departure.id, departure);
 }
 
-/** Sorted by id, without current members. */
+/** The known departures of nodes that are not among `members`, sorted by id. */
 export function listDepartures(known: DepartureMap, members: readonly Pick<ViewMember, "id">[]): readonly Departure[] {
   if (known.size === 0) return [];
   const present = new Set(members.map((member) => member.id));

@@ -19,7 +19,10 @@ export interface ExclusionsConfig {
 }
 
 export class Exclusions {
-  /** A held proposal is refused after this time, by which every node has detected what the proposer has. */
+  /**
+   * How long a proposal is held before it is refused. By then, every node has detected the failure that the proposer
+   * has.
+   */
   readonly holdLimitMs: number;
   readonly #config: ExclusionsConfig;
   readonly #table: PeerTable;
@@ -36,7 +39,7 @@ export class Exclusions {
     this.#expected = undefined;
   }
 
-  /** Waits for the first of `wanted` to propose. Returns that peer on timeout. */
+  /** Waits for the first node of `wanted` to propose that view. Returns that peer once it is overdue. */
   waitFor(wanted: readonly MemberRef[], nowMs: number): Peer | undefined {
     const expected = this.#expected;
     if (expected === undefined || !sameMembers(expected.members, wanted)) {
@@ -50,8 +53,9 @@ export class Exclusions {
   }
 
   /**
-   * Lower ids time out first, so that nodes waiting for them see them move on. A voter also gets the time to give up on
-   * a node without a vote that holds its proposal.
+   * How long to wait for a proposal. Lower ids time out first, so that nodes waiting for them see them move on. A
+   * proposer with a vote gets twice the time if a node without a vote may hold its proposal, so that it can give up on
+   * that node first.
    */
   #waitLimitMs(wanted: readonly MemberRef[]): number {
     const [proposerVotes, ...otherVotes] = wanted.map(({ id }) => this.#table.votesOf(id));

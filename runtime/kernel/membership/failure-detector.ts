@@ -9,7 +9,7 @@ export interface LostPeer {
 }
 
 export interface FailureDetector {
-  /** If false, a hung node must announce that itself. */
+  /** True if the detector notices that a node has stopped sending. If not, a hung node must announce its hang. */
   readonly noticesSilence: boolean;
   /** False if the peer must be ignored although its heartbeats arrive. */
   admits(id: NodeId): boolean;

@@ -1,7 +1,7 @@
 // Failure detector based on heartbeat timeouts.
 //
-// Only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So a peer that
-// has been silent for half the timeout is probed repeatedly. A healthy network carries no probes.
+// By default, only five heartbeats fit into the timeout, and at 20 % loss five in a row are lost every few minutes. So
+// a peer that has been silent for half the timeout is probed repeatedly. A healthy network carries no probes.
 
 import type { FailureDetector, LostPeer } from "./failure-detector.ts";
 import type { Peer } from "./peers.ts";
@@ -33,7 +33,8 @@ export class HeartbeatDetector implements FailureDetector {
   }
 
   findLost(peers: readonly Peer[], nowMs: number): readonly LostPeer[] {
-    // An early check postpones the deadline, so that healthy peers cause no wake-up of their own.
+    // The check may run a little early, in a step that happens anyway. That postpones the deadline, so healthy peers
+    // cause no extra wake-up.
     if (nowMs < this.#checkMs - this.#timeoutMs / 4) return NO_PEERS;
     this.#checkMs = Number.POSITIVE_INFINITY;
     this.#probeOverdue(peers, nowMs);

@@ -1,8 +1,8 @@
-// An early warning for every backend: a peer's heartbeats are late, so it may be about to fail. Nothing is decided by
-// it.
+// Warns that a peer's heartbeats are late, so that it may be about to fail. The warning works with every backend, and
+// membership decides nothing by it.
 //
-// It needs no deadline of its own. The heartbeat detector wakes up at the same time to probe, and otherwise each
-// heartbeat interval is a step.
+// The check needs no deadline of its own. The heartbeat detector wakes up at the same time to probe, and with any other
+// detector there is a step at each heartbeat interval.
 
 import type { MembershipConfig } from "./contract.ts";
 import type { Peer } from "./peers.ts";

@@ -1,11 +1,13 @@
-// How long a node may take to leave. The main thread needs this figure, but not the code of the membership.
+// How long a node may take to leave. This is a separate file, so that the main thread need not load the membership.
 
 interface Timing {
   readonly heartbeatIntervalMs: number;
   readonly detectionTimeoutMs: number;
 }
 
-/** From `leave` to `gone`: the timeouts of draining the channel, and of the peers' acknowledgements. */
+/**
+ * The longest time from `leave` to `gone`: the timeout for draining the channel, plus that for the peers' responses.
+ */
 export function longestLeaveMs({ heartbeatIntervalMs, detectionTimeoutMs }: Timing): number {
   return 3 * heartbeatIntervalMs + detectionTimeoutMs;
 }

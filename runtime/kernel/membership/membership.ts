@@ -37,7 +37,7 @@ const JOIN_QUIET_MS = 25;
 /** Bounds the delay of a join while nodes keep arriving. Later ones get the next view. */
 const JOIN_LIMIT_MS = 100;
 
-/** Per input; further rounds wait for the next step. */
+/** The most rounds of view agreement per input. Further rounds wait for the next step. */
 const MAX_SETTLE_ROUNDS = 8;
 
 export class Membership implements Machine<MembershipInput, MembershipEffect> {
@@ -51,7 +51,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   readonly #watch: LivenessWatch;
   readonly #late: LateHeartbeats;
   readonly #detector: FailureDetector;
-  /** The detector again, if the transport has its own membership. */
+  /** The same object as `#detector`, if the transport has its own membership. */
   readonly #backend: BackendDetector | undefined;
   #out: MembershipEffect[] = [];
   #state: "new" | "running" | "hung" | "leaving" | "gone" = "new";
@@ -60,6 +60,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #lastStepMs = 0;
   /** When this node last sent heartbeats. */
   #lastSentMs = 0;
+  /** When the main thread last showed that it is alive. */
   #aliveMs = 0;
   /** The part of the time since `#aliveMs` in which the main thread has waited for a core. */
   #starvedMs = 0;
@@ -67,7 +68,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   #joinBatch: { readonly sinceMs: number; atMs: number } | undefined;
   /** Set while this node does not know whether its view is still valid. */
   #resume: ResumeCheck | undefined;
-  /** The last pause, while an eviction may still be due to it. */
+  /** The last pause of this thread. An eviction before `untilMs` is attributed to it. */
   #pause: { readonly silentMs: number; readonly untilMs: number } | undefined;
   #leaveUntilMs = 0;
   #leaveRepeatMs = 0;
@@ -125,7 +126,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     if (input.type === "alive" || input.type === "leave") this.#onMainAlive(nowMs);
     this.#detectPause(nowMs);
     this.#lastStepMs = nowMs;
-    // Delivered only once, so they are handled in every state.
+    // These inputs are delivered only once, so they are handled even while the main thread hangs.
     if (input.type === "votes") this.#table.votes = input.votes;
     if (input.type === "backend-view") this.#onBackendView(input.view, nowMs);
     if (this.#state === "hung") this.#announceHang(nowMs);
@@ -164,6 +165,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#negotiation.installAlone(nowMs);
   }
 
+  /** When the main thread counts as hung, unless it shows that it is alive before. */
   get #hangMs(): number {
     const { mainSilenceMs } = this.#config;
     return this.#aliveMs + Math.min(mainSilenceMs + this.#starvedMs, STARVATION_FACTOR * mainSilenceMs);
@@ -178,6 +180,10 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
+  /**
+   * Notices that this thread was paused. A short pause only extends timeouts. If no heartbeat has been sent for the
+   * detection timeout, the node is in doubt.
+   */
   #detectPause(nowMs: number): void {
     if (this.#state === "hung") return;
     const silentMs = Math.round(nowMs - this.#lastSentMs);
@@ -187,6 +193,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.#onMainAlive(nowMs);
       this.#pause = { silentMs, untilMs: nowMs + this.#config.detectionTimeoutMs };
     }
+
     if (this.#state !== "running" || nowMs - this.#lastSentMs < this.#config.detectionTimeoutMs) return;
     this.#agreement.forgetAll();
     this.#lastSentMs = nowMs;
@@ -216,7 +223,10 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
-  /** Peers count from the last heartbeat that arrived, so a pause below the timeout can cause an eviction too. */
+  /**
+   * Reports an eviction that follows a short pause. Peers count from the last heartbeat that arrived, so a pause below
+   * the detection timeout can cause one too.
+   */
   #reportLateEviction(peer: Peer, nowMs: number): void {
     if (this.#pause === undefined || nowMs >= this.#pause.untilMs || this.inDoubt || !peer.isAlive) return;
     const isEvicted = this.#table.isDisplaced(peer) || (this.#table.isMember(peer) && !this.#reachesSelf(peer));
@@ -229,7 +239,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#note("slept", text);
   }
 
-  /** Peers were not silent just because this node was not listening: allow one interval to read their datagrams. */
+  /** Gives each peer at least one more heartbeat interval after a pause, because its datagrams may wait unread. */
   #extendPeerTimeouts(nowMs: number): void {
     const fromMs = nowMs - this.#config.detectionTimeoutMs + this.#config.heartbeatIntervalMs;
     for (const peer of this.#table.peerList) {
@@ -372,6 +382,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#renewView(nowMs);
   }
 
+  /** Forms a new view of the same members. */
   #renewView(nowMs: number): void {
     if (this.view.members.length === 1) this.#negotiation.installAlone(nowMs);
     else this.#negotiation.renew();
@@ -382,7 +393,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const peer = this.#table.peers.get(node);
     if (peer === undefined) return;
     this.#negotiation.exclusions.exclude(peer, nowMs);
-    // A new view of the peer would lift the exclusion, but the lost messages would block the next common view forever.
+    // A new view of the peer would lift the exclusion. But its lost messages would block the next common view forever,
+    // so a view without it must come first.
     peer.mustEvict = this.#table.isMember(peer);
     this.#reachableStale = true;
   }
@@ -429,10 +441,12 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       // Level-triggered, so that a missed event is caught here.
       this.#reachableStale = true;
       const settled = this.#table.isSettled();
+
       if (!settled && this.#joinBatch === undefined) this.#batchJoins(nowMs);
       if (!settled || this.#agreement.held.length > 0) this.#negotiation.reconsider();
       if (this.#backend === undefined) this.#reportBrokenLinks(nowMs);
     }
+
     if (this.#backend !== undefined && this.#resume === undefined) this.#followBackendQuorum(nowMs);
     for (let round = 0; round < MAX_SETTLE_ROUNDS && this.#resume === undefined; round++) {
       if (this.#reachableStale) this.#refreshReachable(nowMs);
@@ -442,6 +456,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       }
       if (!this.#negotiation.decide(nowMs) && !this.#reachableStale) break;
     }
+
     if (nowMs >= this.#nextHeartbeatMs) this.#sendHeartbeats(nowMs, this.#table.reachable);
   }
 
@@ -472,7 +487,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   #sendHeartbeats(nowMs: number, heard: readonly MemberRef[]): void {
-    // Without drift, the members stay in step after a view change, so that one wake-up sends and receives.
+    // The schedule does not drift, so the members stay in step after a view change, and one wake-up sends and receives.
     const intervalMs = this.#config.heartbeatIntervalMs;
     this.#nextHeartbeatMs = nowMs + intervalMs - ((nowMs - this.#nextHeartbeatMs) % intervalMs);
     this.#lastSentMs = nowMs;
@@ -507,7 +522,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#out.push({ type: "view", view, lastHeardMs });
   }
 
-  /** With `node`, the words follow its name. */
+  /** Emits a note. If `node` is given, the text is its name followed by `words`. */
   #note(code: EventCode, words: string, node?: NodeId): void {
     const text = node === undefined ? words : aboutPeer(this.#config, node, words);
     this.#out.push({ type: "note", code, text, ...given({ node }) });

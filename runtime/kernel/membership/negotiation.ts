@@ -26,7 +26,10 @@ import type { ChainPosition, Incarnation, NodeId, View, ViewMember } from "./vie
 const MIN_RETRY_MS = 10;
 const MAX_RETRY_MS = 100;
 
-/** Beyond the detection timeout. A voter that has missed the addition of a member is told of it within seconds. */
+/**
+ * How long a new voter counts as arriving, in addition to the detection timeout. A voter that has missed the addition
+ * of a member is told of it within seconds.
+ */
 const ARRIVAL_MS = 5_000;
 
 export interface NegotiationPort {
@@ -52,12 +55,14 @@ export class Negotiation {
   readonly #agreement: Agreement;
   readonly #port: NegotiationPort;
   readonly exclusions: Exclusions;
+  /** The plan for dropping members, and the wanted view with new nodes. Shrinking goes first. */
   #shrink: ShrinkPlan = { kind: "none" };
   #grow: readonly MemberRef[] | undefined;
   /** A new view of the same members is wanted. */
   #renewing = false;
   /** The peers whose disagreement was reported in this view. */
   readonly #reported = new Set<NodeId>();
+  /** Each of these four flags marks a decision that `decide` must make again. */
   #shrinkStale = false;
   #growStale = false;
   #heldStale = false;
@@ -261,7 +266,7 @@ export class Negotiation {
     this.#port.install(view, nowMs);
   }
 
-  /** Handles everything except heartbeats and leaves. */
+  /** Handles the datagrams of view agreement. Heartbeats and leaves are handled in membership.ts. */
   receive(peer: Peer, datagram: Datagram, nowMs: number): void {
     switch (datagram.type) {
       case "propose":
@@ -408,6 +413,8 @@ export class Negotiation {
       if (own.raises < MAX_FAST_RETRIES) this.#propose(own.members, own.raises + 1, nowMs);
       return;
     }
+
+    // The peer has refused for another reason than the number: it wants a different view.
     this.#giveUpOn(peer, own.members, nowMs);
     this.#agreement.own = undefined;
   }
@@ -429,7 +436,10 @@ export class Negotiation {
     this.#finish(view, nowMs);
   }
 
-  /** Resends a lost install. The proposer does this, or any member if the proposer is gone or cut off. */
+  /**
+   * Resends the install to a member that still shows an older view, if the proposer is gone or cannot reach it.
+   * Otherwise the proposer does that, when the member repeats its accept.
+   */
   resendInstall(peer: Peer, nowMs: number): void {
     const { view, reachableIds } = this.#table;
     if (peer.shown === undefined || peer.shown.number >= view.id.number || !this.#table.isMember(peer)) return;

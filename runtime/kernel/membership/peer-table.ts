@@ -14,7 +14,7 @@ import { isOneQuorum, type RingReport } from "./ring.ts";
 import type { Connectivity } from "./targets.ts";
 import type { DepartureCause, Incarnation, NodeId, View, ViewMember } from "./view.ts";
 
-/** A peer that shows an even older view is recognised by its reachable set. */
+/** How many past views are remembered. A peer that shows an even older one is recognised by its reachable set. */
 const MAX_PAST_VIEWS = 32;
 
 export type ReachableChange = "same" | "grown" | "lost";
@@ -82,6 +82,7 @@ export class PeerTable implements Connectivity {
     );
   }
 
+  /** True if the peer belongs in the reachable set. */
   #isUsable(peer: Peer, nowMs: number): boolean {
     const shown = peer.shown;
     if (!peer.isAlive || shown === undefined || peer.mustEvict || nowMs < peer.excludedUntilMs) return false;
@@ -90,7 +91,10 @@ export class PeerTable implements Connectivity {
     return !this.#showsPastView(peer, shown);
   }
 
-  /** Checks the incarnation too, because restarted nodes may reuse a view id. */
+  /**
+   * True if the peer shows a view that this node has left. The incarnation counts too, because restarted nodes may
+   * reuse a view id.
+   */
   #showsPastView(peer: Peer, shown: View["id"]): boolean {
     return this.#pastViews.some(
       ({ id, memberOf }) =>

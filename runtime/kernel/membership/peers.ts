@@ -6,7 +6,7 @@ import type { Incarnation, NodeId, ViewId } from "./view.ts";
 
 const NO_MEMBERS: readonly MemberRef[] = [];
 
-/** Times are on this node's monotonic clock; never is -Infinity. */
+/** What this node knows of one peer. Times are on this node's monotonic clock; never is -Infinity. */
 export interface Peer {
   readonly id: NodeId;
   /** The latest incarnation seen, or -1. */
@@ -27,14 +27,14 @@ export interface Peer {
   reachable: readonly MemberRef[];
   readonly reaches: Map<NodeId, Incarnation>;
   reachableChangedMs: number;
-  /** Its installed view; undefined unless it is alive. */
+  /** The view that the peer "shows": the installed one that its heartbeats name. Undefined unless it is alive. */
   shown: ViewId | undefined;
   /** Its backend's report, if the transport has its own membership. */
   ringReport: RingReport | undefined;
   promised: number;
   /** Excluded until then, for preferring another view. */
   excludedUntilMs: number;
-  /** A view without it must be installed first, whatever it shows. */
+  /** This member must be evicted by a new view before it is reachable again, whatever view it shows. */
   mustEvict: boolean;
   installSentMs: number;
 }
@@ -99,7 +99,7 @@ export interface HeartbeatChange {
 
 const NO_CHANGE: HeartbeatChange = { reachableChanged: false, viewChanged: false };
 
-/** Returns undefined for a duplicate or delayed heartbeat. */
+/** Records the content of a heartbeat, and returns what has changed. Undefined for a duplicate or delayed one. */
 export function applyHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): HeartbeatChange | undefined {
   if (beat.sequence <= peer.sequence) return undefined;
   peer.sequence = beat.sequence;
@@ -125,7 +125,7 @@ export function applyHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): Hear
   return { reachableChanged, viewChanged };
 }
 
-/** Both are sorted by id. In simulation, an unchanged set is the same array. */
+/** Compares two reachable sets, both sorted by id. In the simulator, an unchanged set is the same array. */
 export function sameReachable(a: readonly MemberRef[], b: readonly MemberRef[]): boolean {
   if (a === b) return true;
   if (a.length !== b.length) return false;

@@ -1,15 +1,15 @@
 // Decides after a pause whether this node's view is still valid. The others have evicted it, unless they were all
 // paused too.
 //
-// Heartbeats queued during the pause still show the old view, so only later ones confirm it; a contradiction counts at
-// once. The time to read the queue is counted in slices, because a busy machine may stall the node again. If a stale
-// confirmation slips through all the same, the next heartbeat corrects it.
+// Heartbeats queued during the pause still show the old view. So a heartbeat confirms the view only after a time for
+// draining that queue; a contradiction counts at once. This time is counted in slices, because a busy machine may stall
+// the node again. If a stale confirmation slips through all the same, the next heartbeat corrects it.
 
 import type { PeerTable } from "./peer-table.ts";
 import type { Peer } from "./peers.ts";
 import type { NodeId } from "./view.ts";
 
-/** Together they last half a heartbeat interval. A stall of any length uses up only one. */
+/** The slices of the draining time, which is half a heartbeat interval. A stall of any length uses up only one. */
 const DRAIN_SLICES = 5;
 
 export interface ResumeConfig {
@@ -46,7 +46,7 @@ export class ResumeCheck {
     if (same && this.#slicesLeft === 0 && peer.reaches.get(self) === incarnation) this.#confirmedBy.add(peer.id);
   }
 
-  /** `goes-on`: the view is valid. `alone`: the others have moved on or are gone. */
+  /** Returns the state of the check. `goes-on`: the view is valid. `alone`: the others have moved on or are gone. */
   step(nowMs: number): "in-doubt" | "goes-on" | "alone" {
     if (this.#slicesLeft > 0 && nowMs >= this.#sliceEndMs) {
       this.#slicesLeft -= 1;

@@ -23,8 +23,8 @@ export interface Connectivity extends Voting {
 export type ShrinkPlan =
   | { readonly kind: "none" }
   /**
-   * Another member lost these nodes, and nothing has arrived from them since: either the node or only a link has
-   * failed.
+   * No decision yet. Another member has lost these nodes, and nothing has arrived from them since, so it is open
+   * whether the node or only a link has failed.
    */
   | { readonly kind: "wait"; readonly unsettled: readonly NodeId[] }
   | { readonly kind: "target"; readonly members: readonly MemberRef[] };
@@ -37,6 +37,8 @@ export function planShrink(graph: Connectivity): ShrinkPlan {
   const stay = view.members.filter((member) => member.id === self || reachableIds.has(member.id));
   const broken = brokenPairs(graph, stay);
   if (broken.length === 0) return stay.length === view.members.length ? NONE : target(stay);
+
+  // A member that is reachable here is lost elsewhere. Only a later datagram from it proves that a link has failed.
   const unsettled = new Set<NodeId>();
   for (const [reporter, lost] of broken) {
     if (lost === self) continue;
@@ -45,6 +47,8 @@ export function planShrink(graph: Connectivity): ShrinkPlan {
     if (seenMs <= lostMs) unsettled.add(lost);
   }
   if (unsettled.size > 0) return { kind: "wait", unsettled: [...unsettled].sort((a, b) => a - b) };
+
+  // All are alive, so links have failed: keep this node's clique.
   const cut = new Set(broken.map(([a, b]) => pairKey(a, b)));
   const rank = seniorityRank(view);
   const order = stay.map((member) => member.id).sort((a, b) => rank(a) - rank(b));
@@ -78,7 +82,9 @@ function pairKey(a: NodeId, b: NodeId): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 
-/** Ranks members for eviction: the longest-serving in the chain of primary views stay first, then lower ids. */
+/**
+ * Ranks the members by their right to stay, from 0: the longest-serving in the chain of primary views, then lower ids.
+ */
 export function seniorityRank(view: View): (id: NodeId) => number {
   const newest = view.members.reduce((highest, member) => Math.max(highest, member.primaryNumber), 0);
   const seniority = (member: ViewMember) =>
@@ -120,11 +126,15 @@ export function droppedMembers(
   return view.members.filter(({ id }) => !next.some((member) => member.id === id));
 }
 
-/** Whether `next` is worth the loss of members, who will be fenced. Only votes can make up for that. */
+/**
+ * True if `next` is worth losing members of `kept`, who will be fenced. It needs more votes. While a voter is still
+ * arriving and may yet find those members, it needs more nodes too.
+ */
 export function outweighs(graph: Connectivity, next: readonly MemberRef[], kept: readonly MemberRef[]): boolean {
   return votesIn(graph, next) > votesIn(graph, kept) && (next.length > kept.length || !graph.isVoterArriving);
 }
 
+/** The best clique if it is worth its losses; otherwise the best view that only adds nodes, if there is one. */
 function bestGrowth(graph: Connectivity, candidates: readonly MemberRef[]): readonly MemberRef[] | undefined {
   const { members } = graph.view;
   const best = bestClique(graph, candidates);
@@ -135,7 +145,7 @@ function bestGrowth(graph: Connectivity, candidates: readonly MemberRef[]): read
   return grown.length > members.length && droppedMembers(graph.view, grown).length === 0 ? grown : undefined;
 }
 
-/** For candidates of a growth, which are all linked with this node. */
+/** True if two candidates for a larger view reach each other. Every candidate is linked with this node. */
 function isLinked({ self, memberOf, peers }: Connectivity, a: NodeId, b: NodeId): boolean {
   if (a === self || b === self || (memberOf.has(a) && memberOf.has(b))) return true;
   const reaches = (from: NodeId, to: NodeId) => peers.get(from)?.reaches.get(to) === peers.get(to)?.incarnation;
@@ -151,7 +161,7 @@ function bestClique(graph: Connectivity, candidates: readonly MemberRef[]): read
   return allNodes.filter(({ id }) => chosen.has(id)).sort((a, b) => a.id - b.id);
 }
 
-/** A key for the view that a node shows. */
+/** The key of a node's group. A group is the set of nodes that show the same view. */
 export function groupOf(graph: Connectivity, id: NodeId): string {
   const shown = id === graph.self ? graph.view.id : graph.peers.get(id)?.shown;
   return shown === undefined ? "" : `${shown.number} ${shown.proposer}`;
@@ -168,7 +178,7 @@ function groupVotes(graph: Connectivity): Map<string, number> {
   return votes;
 }
 
-/** Partly chosen groups that would gain nothing, and so would refuse. */
+/** The groups that `chosen` would split without offering more votes than they have. Their nodes would refuse. */
 function unwillingGroups(
   graph: Connectivity,
   chosen: readonly MemberRef[],
@@ -186,8 +196,8 @@ function showsView(peer: Peer | undefined, view: View): boolean {
 }
 
 /**
- * Preference order: existing views with more votes first, for stability, then lower ids. Nodes whose proposer is
- * unreachable from here come last.
+ * Sorts nodes by preference: those of groups with more votes first, for stability, then lower ids. Nodes whose view was
+ * proposed by a node outside `nodes` come last.
  */
 function byGroup(graph: Connectivity, nodes: readonly MemberRef[]): NodeId[] {
   const sizes = new Map<string, number>();

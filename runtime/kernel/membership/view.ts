@@ -10,8 +10,8 @@ export type NodeId = number;
 export type Incarnation = number;
 
 /**
- * Grows along each node's sequence of views; the proposer breaks ties between partitions. Unique for an incarnation,
- * but restarted nodes may reuse an id.
+ * Identifies a view. The number grows along each node's sequence of views, and the proposer tells partitions apart. An
+ * id is unique for an incarnation, but restarted nodes may reuse it.
  */
 export interface ViewId {
   readonly number: number;
@@ -19,8 +19,8 @@ export interface ViewId {
 }
 
 /**
- * A node's position in the chain of primary views: the last one it belonged to, and the one at which this incarnation
- * joined (`seniority`). 0: none.
+ * A node's position in the chain (the sequence) of primary views. `primaryNumber` is the last one that it belonged to.
+ * `seniority` is the one since which this incarnation has been a member, so lower is more senior. 0: none.
  */
 export interface ChainPosition {
   readonly primaryNumber: number;
@@ -35,8 +35,8 @@ export interface ViewMember extends ChainPosition {
 }
 
 /**
- * A clean leave, a timeout on all links, a later incarnation, or partial connectivity (including a move to another
- * view).
+ * Why a node is no member: it left cleanly, timed out on all links, has a later incarnation, or is alive but cannot be
+ * in this view (partial connectivity, or a move to another view).
  */
 export type DepartureCause = "left" | "silent" | "restarted" | "unreachable";
 
@@ -56,7 +56,7 @@ export interface BackendVotes {
   readonly device?: number;
 }
 
-/** Identical on all its members. */
+/** An agreed list of members. It is identical on all of them. */
 export interface View {
   readonly id: ViewId;
   /** Sorted by id. */

@@ -1,9 +1,10 @@
-// Liveness queries that cross-check a fence device's claim that a node is off.
+// Liveness queries, which cross-check a fence device's report that a node is off. A query has up to two answers:
 //
-// The caller is notified once that the incarnation is silent: at once if it has been for the detection timeout, or if a
-// later one exists. A node that was just powered off may still have datagrams in flight, so it is reported alive only
-// if it is reachable for twice the detection timeout, or again after silence. After a pause of this node the
-// observation restarts, because queued datagrams are stale.
+// - Silent, once the incarnation has been silent for the detection timeout, or a later one exists.
+// - Alive, if its heartbeats go on for twice the detection timeout, or resume after the silence. A shorter time would
+//   not do, because a node that was just powered off may still have datagrams in flight.
+//
+// After a pause of this node the observation restarts, because queued datagrams are stale.
 
 import type { Peer } from "./peers.ts";
 import type { Incarnation, NodeId } from "./view.ts";
@@ -29,7 +30,7 @@ interface Query {
   silent: boolean;
 }
 
-/** At most one query per node. */
+/** The open liveness queries, at most one per node. */
 export class LivenessWatch {
   readonly #intervalMs: number;
   readonly #timeoutMs: number;
@@ -49,6 +50,7 @@ export class LivenessWatch {
     for (const query of this.#queries.values()) query.sinceMs = query.silent ? undefined : nowMs;
   }
 
+  /** Records a heartbeat. Returns the answer "alive" once the peer has sent them for long enough. */
   heard(peer: Peer, nowMs: number): Liveness | undefined {
     const query = this.#queries.get(peer.id);
     if (query === undefined || peer.incarnation !== query.incarnation) return undefined;

@@ -2,7 +2,7 @@
 
 import type { BackendVotes } from "../membership/view.ts";
 
-/** Undefined if any member reports nothing. Where reports differ, the stricter value wins. */
+/** Combines the members' reports into one: the stricter value wins. Undefined if any member reports nothing. */
 export function combineVotes(reports: readonly (BackendVotes | undefined)[]): BackendVotes | undefined {
   const [first, ...others] = reports;
   if (first === undefined) return undefined;
@@ -21,12 +21,15 @@ export function sameVotes(a: BackendVotes | undefined, b: BackendVotes | undefin
   return a?.expected === b?.expected && a?.twoNode === b?.twoNode && a?.device === b?.device;
 }
 
-/** The engine gives these votes no quorum, unless it has a tie breaker, which it does not report. */
+/**
+ * True if the engine would deny quorum to this many votes. It may be wrong for an engine with a tie breaker, because
+ * engines do not report one.
+ */
 export function lacksEngineQuorum(engine: BackendVotes | undefined, votes: number): boolean {
   return engine !== undefined && !engine.twoNode && (votes + (engine.device ?? 0)) * 2 <= engine.expected;
 }
 
-/** What to do if the engine refuses quorum to a half that this mode lets continue. */
+/** Returns advice for the operator if the engine would deny quorum to a half that this mode lets continue. */
 export function engineRemedy(mode: string, engine: BackendVotes | undefined): string | undefined {
   if (engine === undefined || engine.twoNode || engine.device !== undefined || engine.expected % 2 === 1)
     return undefined;

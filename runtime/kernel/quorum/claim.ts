@@ -8,32 +8,32 @@ import type { NodeId } from "../membership/view.ts";
 import type { ArbiterCall, ArbiterOutcome } from "../messages.ts";
 import { evaluateLineage, formatLineage, type Half, type Lineage, parseLineage } from "./lineage.ts";
 
-/** A slower call counts as unanswered. */
+/** The timeout of one call to the arbiter. */
 const CALL_TIMEOUT_MS = 1_500;
 const RETRY_MS = 1_000;
-/** Longer, because a refusal rarely changes soon. */
+/** The retry interval after a refusal. It is longer, because a refusal rarely changes soon. */
 const REFUSED_RETRY_MS = 5_000;
-/** Lost races before pausing. */
+/** After this many lost compare-and-swap races, the claim pauses before it reads again. */
 const MAX_CONFLICTS_IN_A_ROW = 3;
 /** How long a new view waits for the arbiter before it reports no quorum. */
 const VOTE_WAIT_MS = 2_000;
 
 export interface ClaimDeps extends Omit<Half, "override"> {
-  /** Globally unique. */
+  /** A globally unique name, from which the ids of calls and claims are made. */
   readonly name: string;
   readonly members: readonly NodeId[];
   /** The proposed primary number. */
   readonly number: number;
-  /** The head start of the other half. Default 0. */
+  /** The wait before the first call, which gives the other half a head start. Default 0. */
   readonly delayMs?: number;
-  /** The outcome returns under the same id. */
+  /** Calls the arbiter. The outcome must be passed to `outcome` with the same id. */
   readonly call: (id: string, call: ArbiterCall, timeoutMs: number) => void;
 }
 
 export type ClaimState =
   | { readonly state: "asking"; readonly text: string }
   | { readonly state: "granted"; readonly number: number; readonly text: string }
-  /** `successor`: another partition has got the vote, and only an override helps. */
+  /** `successor` is the register's content if another half has got the vote. Only an override helps then. */
   | { readonly state: "refused" | "unreachable"; readonly text: string; readonly successor?: Lineage };
 
 export class ArbiterClaim {
@@ -57,6 +57,7 @@ export class ArbiterClaim {
     else this.#read();
   }
 
+  /** True while the view should hold its offer for the arbiter's response. */
   worthWaiting(nowMs: number): boolean {
     return this.state.state === "asking" && nowMs < this.#untilMs;
   }
@@ -82,7 +83,7 @@ export class ArbiterClaim {
     if (this.#pauseUntilMs !== undefined && nowMs >= this.#pauseUntilMs) this.#read();
   }
 
-  /** Outcomes of abandoned calls are ignored. */
+  /** Handles the outcome of a call. Outcomes of abandoned calls are ignored. */
   outcome(id: string, outcome: ArbiterOutcome, nowMs: number): void {
     const pending = this.#pending;
     if (pending?.id !== id) return;
@@ -112,6 +113,7 @@ export class ArbiterClaim {
     this.#call({ verb: "read" }, undefined);
   }
 
+  /** Decides on the content of the register: recognises an own claim, gives up for now, or tries to replace it. */
   #evaluate(text: string, tag: string, nowMs: number): void {
     const held = parseLineage(text);
     if (held === undefined) {
@@ -123,12 +125,14 @@ export class ArbiterClaim {
       this.#grant(held);
       return;
     }
+
     const verdict = evaluateLineage(held, { ...this.#deps, override: this.#override });
     if (!verdict.granted) {
       this.#pause("refused", verdict.reason, REFUSED_RETRY_MS, nowMs);
       if (verdict.code === "others-went-on") this.state = { state: "refused", text: verdict.reason, successor: held };
       return;
     }
+
     const { members, name } = this.#deps;
     const number = Math.max(this.#deps.number, verdict.above + 1);
     const claim = `${name}.${this.#calls}`;

@@ -6,8 +6,8 @@
 // of a partition can have quorum.
 //
 // The engine can raise the expected votes, add a quorum device, and set two_node. Its other options (auto_tie_breaker,
-// last_man_standing, lowered expected votes) give no quorum here, because our own count has to agree, so they need no
-// setting.
+// last_man_standing, lowered expected votes) need no setting here. They cannot give quorum, because Systole's own count
+// has to agree.
 
 import type { BackendVotes, NodeId, View } from "../membership/view.ts";
 import type { QuorumConfig, QuorumRules } from "./types.ts";
@@ -21,7 +21,10 @@ export interface EffectiveQuorum extends QuorumConfig {
   readonly alwaysWaitsForAll: boolean;
   /** The votes of all nodes: what a strict majority is measured against. */
   readonly nodeVotes: number;
-  /** Including those of the quorum device and any that the engine expects in addition. */
+  /**
+   * The votes that a quorum is measured against: those of the nodes, the quorum device, and any more that the engine
+   * expects.
+   */
   readonly expectedVotes: number;
   /** How many votes make a quorum. */
   readonly quorumVotes: number;
@@ -31,14 +34,14 @@ export interface EffectiveQuorum extends QuorumConfig {
   readonly tieBreaker: NodeId | undefined;
 }
 
-/** The votes of all nodes; never fewer than their sum, whatever is expected. */
+/** The sum of the nodes' votes, or the configured `expectedVotes` if that is higher. */
 export function configuredVotes(config: Pick<QuorumConfig, "nodes" | "expectedVotes">): number {
   let sum = 0;
   for (const node of config.nodes) sum += node.votes;
   return Math.max(sum, config.expectedVotes ?? 0);
 }
 
-/** Some member's incarnation is in the chain of primary views: the cluster is running, this is not its start. */
+/** True if some member has been in a primary view since it started. The cluster is then running, not starting. */
 export function hasRunningMember(view: View): boolean {
   return view.members.some((member) => member.seniority > 0 && member.primaryNumber > 0);
 }
@@ -53,7 +56,7 @@ export function tieModeOf({ mode, unfenced }: Pick<QuorumConfig, "mode" | "unfen
   return unfenced === true && mode === "majority" ? "fence" : mode;
 }
 
-/** Without a view, the configuration alone counts. */
+/** Resolves the recorded settings for a view. Without a view, the configuration alone counts. */
 export function effectiveQuorum(recorded: QuorumConfig, view: View | undefined): EffectiveQuorum {
   const config = view?.members.length === 1 ? { ...recorded, ...recorded.loneRules } : recorded;
   const { expectedVotes: configured } = config;
@@ -83,7 +86,7 @@ export function effectiveQuorum(recorded: QuorumConfig, view: View | undefined):
   };
 }
 
-/** An arbiter that has a vote decides alone. */
+/** The mode in effect. An arbiter that has a vote overrides all others, and the engine's two_node means `fence`. */
 function modeWithEngine(config: QuorumConfig, engine: BackendVotes | undefined): QuorumRules["mode"] {
   if (config.arbiter !== undefined) return "arbiter";
 
@@ -99,10 +102,12 @@ export function holdsQuorumAlone(quorum: EffectiveQuorum, ids: readonly NodeId[]
 }
 
 /**
- * At the start of a whole cluster the quorum device gives no votes: the partition that it prefers may lack what another
- * one has acknowledged. The device may have let any nodes continue that are a majority together with it, so the nodes
- * that start must be enough to include one of those. An arbiter knows nothing of partitions that the device has let
- * continue, so with an arbiter the device never gives votes.
+ * Computes the expected and the needed votes, and those that the engine's quorum device adds. The device adds none in
+ * two cases:
+ * - At the start of a whole cluster, because the partition that it prefers may lack what another one has acknowledged.
+ *   Any nodes that are a majority together with the device may have continued before. So the starting nodes must be
+ *   enough to include one of those.
+ * - With an arbiter, which would know nothing of the partitions that the device has let continue.
  */
 function countWithEngine(
   { arbiter }: QuorumConfig,

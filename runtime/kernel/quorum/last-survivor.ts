@@ -2,7 +2,7 @@
 //
 // A store whose last promised view has no other member has every acknowledged change, because the peer cannot go on
 // without a later view of both. The peer is fenced again all the same: it may have booted and be cut off. The argument
-// is in docs/internals/quorum.md.
+// is in README.md.
 
 import type { NodeId, View } from "../membership/view.ts";
 import { type EffectiveQuorum, hasRunningMember } from "./effective.ts";
@@ -24,7 +24,10 @@ export function hasLastSurvivor(config: EffectiveQuorum, states: readonly VoterS
   return states.some((state) => state.intact && isAlone(state));
 }
 
-/** Undefined unless one of two nodes has started, and wait_for_all applies to it. */
+/**
+ * Decides whether a node that has started without its peer may resume alone. Undefined unless the cluster has two
+ * nodes, and wait_for_all applies.
+ */
 export function resumptionOf(
   config: EffectiveQuorum,
   view: View,
@@ -46,6 +49,7 @@ export function resumptionOf(
   return { resumes: false, cause: `${self.name} ran last, but does not resume alone, because ${obstacle}.` };
 }
 
+/** Why the last survivor must wait all the same, as a clause after "because". Undefined if it may resume. */
 function obstacleOf(config: EffectiveQuorum, view: View, peer: QuorumNode): string | undefined {
   if (config.alwaysWaitsForAll === true) return `its configuration file sets "waitForAll"`;
   if (view.backendQuorate === false) return "the cluster engine reports no quorum (Corosync: see its wait_for_all)";

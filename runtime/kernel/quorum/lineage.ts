@@ -6,7 +6,7 @@
 // - one of its members has adopted that primary view or a later one, or
 // - one of its members belongs to the registered half and has not adopted that view, which thus can never be
 //   established; then the register's previous state (`base`) counts.
-// The full argument is in docs/internals/quorum.md.
+// The full argument is in README.md.
 
 import type { NodeId } from "../membership/view.ts";
 import { numberAfterRecovery } from "./era.ts";
@@ -21,7 +21,7 @@ const FORMAT = "systole-register-1";
 export interface Lineage {
   /** Detects two clusters sharing a register. */
   readonly cluster: string;
-  /** Identifies this register while it has a vote. Must equal the id committed in the CIB. */
+  /** The id of this register. It gives a vote only if the CIB has committed the same id. */
   readonly register: string;
   /** The primary number of the half that last got the vote, or 0. */
   readonly number: number;
@@ -34,6 +34,7 @@ export interface Lineage {
 
 /** A partition with half of the votes. */
 export interface Half {
+  /** The id of the register that the half's CIB has committed. */
   readonly register: string;
   /** Members with an intact store. */
   readonly intact: readonly NodeId[];
@@ -43,7 +44,7 @@ export interface Half {
   readonly override: boolean;
 }
 
-/** If granted: the `base` to write, and a number that the view's must exceed. */
+/** If the vote is granted: the `base` to write, and a number `above` which the view's primary number must lie. */
 export type LineageVerdict =
   | { readonly granted: true; readonly base: number; readonly above: number }
   | { readonly granted: false; readonly code: "unknown-register" | "others-went-on"; readonly reason: string };
@@ -56,10 +57,15 @@ export function evaluateLineage(held: Lineage, half: Half): LineageVerdict {
       `another cluster's. A majority of the nodes reinitialises it automatically; until then it gives no vote.`;
     return { granted: false, code: "unknown-register", reason };
   }
+
+  // Rule 1: a member knows the registered view.
   if (half.adopted >= held.number) return { granted: true, base: held.number, above: 0 };
+
+  // Rule 2: the registered view never began, and a member knows the half before it.
   const overlaps = held.members.some((id) => half.intact.includes(id));
   const isOld = half.adopted < held.base;
   if (overlaps && !isOld) return { granted: true, base: held.base, above: 0 };
+
   if (half.override) return { granted: true, base: half.adopted, above: numberAfterRecovery(held.number) };
   return { granted: false, code: "others-went-on", reason: formatSuccessor(held, (id) => `node ${id}`) };
 }

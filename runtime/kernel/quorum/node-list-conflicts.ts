@@ -9,7 +9,7 @@ import type { QuorumNode } from "./types.ts";
 
 export interface NodeList {
   readonly member: NodeId;
-  /** It is already in the chain of primary views, so joining nodes must match it. */
+  /** The member is in the chain of primary views already, so joining nodes must match its list. */
   readonly runs: boolean;
   readonly nodes: readonly Named[];
 }
@@ -29,7 +29,7 @@ export function formatNodeList(nodes: readonly Named[]): string {
   return nodes.map(({ id, name }) => `${id}:${name}`).join(" ");
 }
 
-/** Ignores malformed entries. */
+/** The inverse of `formatNodeList`. Ignores malformed entries. */
 export function parseNodeList(text: string): Named[] {
   return [...text.matchAll(/(?:^| )(\d{1,10}):([^ ]+)/g)].map(([, id, name]) => ({ id: Number(id), name: name ?? "" }));
 }

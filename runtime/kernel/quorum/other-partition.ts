@@ -5,7 +5,10 @@ import type { QuorumState } from "../messages.ts";
 import type { OtherPartition } from "../watchdog/types.ts";
 import type { EffectiveQuorum } from "./effective.ts";
 
-/** Must count as `evaluateQuorum` does. */
+/**
+ * Describes which other nodes could have quorum without this one. It must count as `evaluateQuorum` does, or this node
+ * could keep feeding its watchdog while the others take over.
+ */
 export function otherPartitionOf(
   quorum: EffectiveQuorum,
   self: NodeId,
@@ -19,6 +22,7 @@ export function otherPartitionOf(
 
   if (isPrimary && (quorumState.votes * 2 < all || (isHalf && !isEitherHalf && !hasTieBreaker))) {
     // A view that is primary without enough votes of its own, as by a quorum device, depends on each of its members.
+    // With `all: 1`, the silence of any one of them ends the lease.
     const others = quorumState.view.members.filter(({ id }) => id !== self);
     return { votes: others.map(({ id }) => ({ id, votes: 1 })), all: 1, half: "any" };
   }
@@ -30,8 +34,8 @@ export function otherPartitionOf(
     return { votes, all: Math.max(1, all - (quorum.expectedVotes - all)), half: "any" };
   }
 
-  // The other half cannot get the arbiter's vote without a member of this one; with two_node, the other node is already
-  // off.
+  // With an arbiter or two_node, any half may win, unless this view is a half that has won already. Then the other half
+  // cannot get the arbiter's vote without a member of this one; with two_node, the other node is off.
   if (isEitherHalf) return { votes, all, half: isHalf ? "none" : "any" };
   // Each cluster engine (Corosync) reads its own configuration file, so the other node may have two_node although this
   // view does not.

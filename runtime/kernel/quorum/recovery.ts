@@ -12,7 +12,7 @@ import type { QuorumVerdict, VoterState } from "./verdict.ts";
 /** The command that lets a cluster go on without a majority of intact stores. */
 export const START_OVERRIDE_COMMAND = "systole cib recover --accept-loss";
 
-/** The operator's progress. */
+/** Which steps of a recovery the operator has taken. */
 export interface Recovery {
   /** Absent voters not confirmed off since they were last seen. */
   readonly unconfirmed: readonly QuorumNode[];
@@ -20,7 +20,7 @@ export interface Recovery {
   readonly lossAccepted: boolean;
 }
 
-/** Undefined if a majority is present. */
+/** The state of a recovery in this view. Undefined if none is needed: all voters, or a majority, are present. */
 export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly VoterState[]): Recovery | undefined {
   const isHere = (id: NodeId) => view.members.some((member) => member.id === id);
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !isHere(id));
@@ -28,7 +28,7 @@ export function recoveryOf(config: EffectiveQuorum, view: View, states: readonly
   if (absent.length === 0 || (votesOf(config.nodes) - votesOf(absent)) * 2 > config.nodeVotes) return undefined;
 
   const isOff = ({ id, isRemoved }: QuorumNode) => {
-    // It was down when it was removed, and no command knows its name any more.
+    // A removed node counts as off: it was down when it was removed, and no command accepts its name.
     if (isRemoved === true) return true;
     const seen = lastSeen(id, view, states);
     return states.some(({ fenced }) => fenced.some((node) => node.id === id && node.incarnation >= seen));
@@ -65,7 +65,10 @@ export function formatRecoverySteps(recovery: Recovery | undefined): string {
     : ` If lost for good: 1. ${confirm}. 2. ${accept.charAt(0).toUpperCase()}${accept.slice(1)}.`;
 }
 
-/** For a view in which the result of a recovery depends on the node on which it is run. */
+/**
+ * The reason of a view with both intact and restored stores, where a recovery keeps the store of the node on which it
+ * is run.
+ */
 export function formatStoreChoice(intact: string, restored: string, recovery: Recovery | undefined): string {
   const commands = recovery?.unconfirmed.map(({ name }) => `"systole fence confirm ${name}"`).join(", ");
   const confirm = commands ? `make sure that the absent nodes are off, confirm it with ${commands}, and ` : "";
@@ -80,8 +83,8 @@ export function formatStoreChoice(intact: string, restored: string, recovery: Re
 export type QuorumReason = Pick<QuorumVerdict, "reason" | "advisesRecovery">;
 
 /**
- * For refusals: a cluster that may only be starting needs no recovery, and only the status knows how long the wait has
- * lasted.
+ * The reason to give when a change is refused. While the cluster may only be starting, it omits the advice to recover:
+ * only `systole status` knows how long the wait has lasted.
  */
 export function withoutRecoveryAtStart({ reason, advisesRecovery }: QuorumReason, view: View): string {
   if (!advisesRecovery || hasRunningMember(view)) return reason;

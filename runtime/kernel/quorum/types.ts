@@ -9,25 +9,28 @@ export interface QuorumNode {
   readonly votes: number;
   /** Its location in the configuration file, for messages; absent if only the CIB lists it. */
   readonly place?: string;
-  /** It was removed from the cluster and cannot return. Its vote counts until the log takes that away, too. */
+  /** The node was removed from the cluster and cannot return. Its vote counts until a later log entry removes it. */
   readonly isRemoved?: boolean;
-  /** Its machine is shut out, and the next one has not started yet. So it runs nothing, and needs no fence. */
+  /**
+   * The node is being replaced: its old machine is shut out, and the new one has not started yet. So it runs nothing,
+   * and needs no fence.
+   */
   readonly isVacant?: boolean;
 }
 
-/** A node that is not fenced while it is unseen after a start. */
+/** A node that a last survivor must not fence, for example because it may run services on purpose. */
 export interface SparedNode {
   readonly id: NodeId;
-  /** For operators, after "because". */
+  /** Why it is spared, as a clause after "because". */
   readonly cause: string;
 }
 
 /** How a tie between two halves is decided: not at all, by a fence (only of two votes), by an arbiter, or by id. */
 export const TIE_MODES = ["majority", "fence", "arbiter", "lowest-id"] as const;
 
-/** What the operator chooses. The log records it (model/records/quorum.ts). */
+/** The quorum rules that the operator chooses. The log records them (model/records/quorum.ts). */
 export interface QuorumRules {
-  /** `changing` lies between any two modes. No half has quorum then. */
+  /** How a tie is decided. A change from one mode to another passes through `changing`, in which no half has quorum. */
   readonly mode: (typeof TIE_MODES)[number] | "changing";
   /**
    * After a cluster start, there is no quorum until all nodes have been present together once. By default only a pair
@@ -43,13 +46,14 @@ export interface QuorumRules {
 /** All that a vote count takes from the CIB. */
 export interface QuorumConfig extends QuorumRules {
   readonly nodes: readonly QuorumNode[];
-  /** Replaces the rules while this node is alone: its file was edited, and sets `acceptLoss`. */
+  /** Rules from this node's edited file, which sets `acceptLoss`. They apply instead while the node is alone. */
   readonly loneRules?: QuorumRules;
   /**
-   * While the voters grow from two or shrink to two: the nodes that may count as a pair, and so cannot be outvoted.
+   * Set while the voters grow from two or shrink to two. These nodes may still count as a two-node cluster, in which
+   * one vote is a quorum, so they cannot be outvoted.
    */
   readonly pair?: readonly NodeId[];
-  /** The last survivor waits for these, too. */
+  /** The last survivor waits for such a peer instead of fencing it. */
   readonly spared?: readonly SparedNode[];
   /** Fencing is enabled and has a device. */
   readonly fencing: boolean;

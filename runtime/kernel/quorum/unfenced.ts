@@ -27,6 +27,7 @@ export function evaluateView(
   return withoutMajority(verdict, config, view, recoveryOf(effectiveQuorum(config, view), view, states));
 }
 
+/** Turns the verdict of a view that is not primary into one that runs services, and explains the risk. */
 function withoutMajority(
   verdict: QuorumVerdict,
   { nodes }: QuorumConfig,
@@ -34,7 +35,7 @@ function withoutMajority(
   recovery: Recovery | undefined,
 ): QuorumVerdict {
   const present = nodes.filter(({ id }) => view.members.some((member) => member.id === id));
-  // Such nodes have not been admitted yet, or have been removed.
+  // Nodes that have not been admitted yet, or have been removed, run nothing by themselves.
   if (present.every(({ votes, isRemoved }) => votes === 0 || isRemoved === true)) return verdict;
 
   const absent = nodes.filter((node) => node.votes > 0 && !present.includes(node)).map(({ name }) => name);

@@ -1,4 +1,4 @@
-// What members and the arbiter report for a vote count, and its verdict.
+// The inputs of a vote count, from the members and the arbiter, and its result: the verdict.
 
 import type { Incarnation, NodeId } from "../membership/view.ts";
 

@@ -26,8 +26,8 @@ import type { AbsenceCause, ArbiterVote, MissingMember, QuorumVerdict, VoterStat
 const LOST_STORES_STEP = ` If no other intact store is left, run "${START_OVERRIDE_COMMAND}" here: this discards changes that only the lost stores had.`;
 
 /**
- * Call once all states have arrived: a member without a state has no vote. `vote` is the arbiter's response, if it was
- * asked.
+ * Decides whether the view is quorate and primary, and explains why. Call it once all states have arrived: a member
+ * without a state has no vote. `vote` is the arbiter's response, if the arbiter was asked.
  */
 export function evaluateQuorum(
   given: QuorumConfig,
@@ -38,18 +38,26 @@ export function evaluateQuorum(
   const config = effectiveQuorum(given, view);
   const count = countVotes(config, view, states);
   const recovery = recoveryOf(config, view, states);
+
+  // May the cluster start, if it is not running yet?
   const resumption = isOverridden(view, states) ? undefined : resumptionOf(config, view, states);
   const unstarted = startObstacle(config, view, states, count, { recovery, resumption });
   const survivors = view.members.map(({ id }) => id).filter((id) => !isRemovedNode(config, id));
   const recovered = unstarted === undefined && survivors.length > 0 && isRecovered(recovery);
+
+  // Does the backend refuse quorum, and does the arbiter decide?
   const refused = view.backendQuorate === false;
   const arbiterResult = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
   const arbiter = recovered && arbiterResult === "wanted" && vote !== undefined ? "none" : arbiterResult;
+
+  // What has become of the absent members of the previous primary view?
   const outvoted = arbiter === "granted" || count.votes * 2 > config.nodeVotes;
   const missing = resumption?.resumes
     ? [unseenPeer(config, view, states, resumption.peer)]
     : findMissing(config, view, states, outvoted);
+
+  // The verdict. A completed recovery makes up for lacking votes.
   const lacking = arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(arbiter, count, vote);
   const byOverride = recovered && arbiter === "none" && lacking !== undefined;
   const obstacle = unstarted ?? (byOverride ? undefined : lacking);
@@ -57,8 +65,9 @@ export function evaluateQuorum(
   const quorate = obstacle === undefined && !refused;
   const primary = quorate && blocking.length === 0;
 
+  // The explanation for operators.
   const firstStart = unstarted === undefined ? undefined : firstStartReason(config, view, states);
-  // Such an obstacle names the override itself, so the steps of a recovery are not appended.
+  // Some obstacles name the override command themselves, so the steps of a recovery are not appended to them.
   const namesOverride =
     unstarted === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
   const lacksOnlyStores = recovery === undefined && count.damaged.some((id) => votesOf(config, id) > 0);
@@ -82,7 +91,8 @@ export function evaluateQuorum(
 }
 
 /**
- * New nodes waiting for the others need no disaster recovery, so it is mentioned only once the operator has begun it.
+ * The reason of a new cluster whose nodes are still waiting for each other. It advises no recovery. Undefined for any
+ * other view, or once the operator has confirmed a node off.
  */
 function firstStartReason(config: EffectiveQuorum, view: View, states: readonly VoterState[]): string | undefined {
   const absent = config.nodes.filter(({ id, votes }) => votes > 0 && !view.members.some((member) => member.id === id));
@@ -158,7 +168,7 @@ function isRemovedNode(config: EffectiveQuorum, id: NodeId): boolean {
   return config.nodes.some((node) => node.id === id && node.isRemoved);
 }
 
-/** The operator's override applies only at cluster start. */
+/** True if the operator's override lifts the rules for a cluster start. In a running cluster it does not. */
 function isOverridden(view: View, states: readonly VoterState[]): boolean {
   return !hasRunningMember(view) && states.some((state) => state.startOverride === true);
 }
@@ -204,12 +214,15 @@ function startObstacle(
   return undefined;
 }
 
-/** A start need not wait for a node that has no machine yet, if the arbiter knows whether a half has gone on since. */
+/**
+ * True if a start need not wait for this node: it has no machine at present, and the arbiter knows whether a half has
+ * gone on.
+ */
 function isExcused({ arbiter, nodes }: EffectiveQuorum, id: NodeId): boolean {
   return arbiter !== undefined && nodes.some((node) => node.id === id && node.isVacant);
 }
 
-/** Undefined if the view has enough votes. */
+/** Explains that the view lacks votes. Undefined if it has enough. */
 function voteObstacle(config: EffectiveQuorum, view: View, count: VoteCount): string | undefined {
   if (count.votes + count.device >= count.quorumVotes && count.votes > 0) return undefined;
   const holdsTieBreaker = view.members.some(({ id }) => id === config.tieBreaker);
@@ -234,7 +247,10 @@ function voteRemedy(config: EffectiveQuorum, view: View): string | undefined {
   return 'All voters are here: check "quorum.expectedVotes" in the files, and restart a node whose file is wrong.';
 }
 
-/** The arbiter decides only with exactly half of both the node votes and the expected votes. */
+/**
+ * Whether the arbiter's vote is needed, and granted. It is needed only by a view with exactly half of both the node
+ * votes and the expected votes.
+ */
 function arbiterDecides(
   config: EffectiveQuorum,
   count: VoteCount,
@@ -284,8 +300,8 @@ function findMissing(
 }
 
 /**
- * The peer of a last survivor. Its incarnation is unknown unless it has come and left, so any fence since this node's
- * start counts.
+ * The absent peer of a last survivor, as a missing member. Its incarnation is unknown unless it has come and left, so
+ * any fence since this node's start counts.
  */
 function unseenPeer(config: EffectiveQuorum, view: View, states: readonly VoterState[], id: NodeId): MissingMember {
   const leave = view.departures.find((departure) => departure.id === id && departure.cause === "left");

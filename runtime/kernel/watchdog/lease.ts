@@ -1,8 +1,8 @@
-// Watchdog lease: feeds the hardware watchdog only while no other partition can have given this node up.
+// Watchdog lease: feeds the hardware watchdog only while no other partition can have counted this node as off.
 //
 // With watchdog self-fencing, the others count a lost node as off after a fixed time. So each node keeps requesting a
 // lease from the members of its view; a grant counts from the time of the request. Once the members whose grants have
-// expired could form a quorum, the watchdog is fed only if nothing runs here.
+// expired could form a quorum, the watchdog is fed only if nothing runs here. Otherwise it resets the machine in time.
 //
 // With a shared disk (SBD), others request a reset through this node's slot. Then a clear slot within the lease is
 // enough.
@@ -24,7 +24,7 @@ export type LeaseEffect =
 
 export interface LeaseContext {
   readonly view: View;
-  /** This node is in doubt or hung, and grants no leases. */
+  /** This node may have been evicted during a pause, or its main thread hangs. It requests and grants no leases. */
   readonly mute: boolean;
 }
 
@@ -33,18 +33,20 @@ interface LeaseConfig {
   readonly incarnation: Incarnation;
 }
 
-/** Inactive until it has terms. */
+/** The lease of one node. It is inactive until `setTerms` is called. */
 export class WatchdogLease {
   readonly #self: LeaseConfig;
   #terms: WatchdogTerms | undefined;
   #timeoutMs = 0;
   /** Per peer, the request time of its latest grant. */
   readonly #grantedMs = new Map<NodeId, number>();
-  /** The last time at which all others together had no quorum. */
+  /**
+   * The last time at which this node was in its primary view, and all other nodes together could not have had quorum.
+   */
   #uncontestedMs = Number.NEGATIVE_INFINITY;
   /** Start of the last read that found the slot clear. */
   #slotMs = Number.NEGATIVE_INFINITY;
-  /** Since when the terms have named their disk. */
+  /** When the terms first named the present disk. */
   #diskSinceMs = 0;
   #resetRequested = false;
   #requestMs = 0;
@@ -55,9 +57,11 @@ export class WatchdogLease {
     this.#self = self;
   }
 
-  /** The device is armed, and resets the machine `timeoutMs` after the last feeding. */
+  /**
+   * Sets the conditions for feeding. The device is armed, and resets the machine `timeoutMs` after the last feeding.
+   */
   setTerms(terms: WatchdogTerms, timeoutMs: number, nowMs: number): void {
-    // Resources start on a status that echoes the number, so no two terms may share one.
+    // Resources start when a status confirms the terms by their number, so no two terms may share one.
     assert(this.#terms === undefined || terms.number > this.#terms.number, "watchdog terms out of order");
     const countsItself = terms.otherPartition.votes.some(({ id }) => id === this.#self.id);
     assert(!countsItself, "this node is counted in the other partition");
@@ -82,6 +86,7 @@ export class WatchdogLease {
     return this.#terms === undefined ? undefined : earliest(this.#requestMs, this.#feedMs);
   }
 
+  /** Records a peer's grant, or answers a peer's request with one. */
   receive(
     from: NodeId,
     datagram: LeaseRequest | LeaseGrant,
@@ -95,12 +100,14 @@ export class WatchdogLease {
         this.#grantedMs.set(from, Math.max(datagram.askedMs, this.#grantedMs.get(from) ?? 0));
       return [];
     }
+
     const { incarnation: to, askedMs } = datagram;
     if (mute || !view.members.some(({ id, incarnation }) => id === from && incarnation === to)) return [];
     const { incarnation } = this.#self;
     return [{ type: "tell", to: from, datagram: { type: "vouch", incarnation, to, view: view.id, askedMs } }];
   }
 
+  /** Requests grants and feeds the watchdog when that is due, and reports any change of the status. */
   step({ view, mute }: LeaseContext, nowMs: number): LeaseEffect[] {
     const terms = this.#terms;
     if (terms === undefined) return [];
@@ -155,6 +162,7 @@ export class WatchdogLease {
     return silent.length < terms.otherPartition.votes.length || this.#isUncontested(terms, nowMs);
   }
 
+  /** True if the terms name a disk, and no read of the slot has succeeded for the length of a lease. */
   #hasLostDisk({ disk, totalMs }: WatchdogTerms, nowMs: number): boolean {
     return disk !== undefined && nowMs >= Math.max(this.#slotMs, this.#diskSinceMs) + leaseMs(totalMs, this.#timeoutMs);
   }
@@ -168,6 +176,7 @@ function sameView(a: ViewId | undefined, b: ViewId | undefined): boolean {
   return a === undefined || b === undefined ? a === b : compareViewIds(a, b) === 0;
 }
 
+/** True if these nodes could not have quorum by themselves. */
 function lacksQuorum({ otherPartition }: WatchdogTerms, nodes: WatchdogTerms["otherPartition"]["votes"]): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
   if (votes * 2 !== otherPartition.all) return votes * 2 < otherPartition.all;

@@ -5,7 +5,7 @@ import type { Incarnation, NodeId, ViewId } from "../membership/view.ts";
 /** The votes that another partition could gather. */
 export interface OtherPartition {
   readonly votes: readonly { readonly id: NodeId; readonly votes: number }[];
-  /** Of the whole cluster. */
+  /** The votes of the whole cluster. More than half of them are a quorum. */
   readonly all: number;
   /** Which exact half has quorum: any, none, or the one containing this node id. */
   readonly half: "any" | "none" | NodeId;
@@ -13,9 +13,11 @@ export interface OtherPartition {
 
 /** The conditions for feeding the watchdog. */
 export interface WatchdogTerms {
-  /** Echoed in the status. */
+  /** Grows with each change of the terms. `LeaseStatus` repeats it. */
   readonly number: number;
-  /** The number of the first terms since the device was last disarmed. The slot was not read meanwhile. */
+  /**
+   * The number of the first terms since the device was last disarmed. A change of it voids earlier reads of the slot.
+   */
   readonly firstNumber: number;
   /** The others count this node as off after this time. */
   readonly totalMs: number;
@@ -41,7 +43,7 @@ export interface SbdSlotReading {
 /** The lease status under the terms with this number. */
 export interface LeaseStatus {
   readonly number: number;
-  /** No other partition can have given this node up. */
+  /** The lease holds: no other partition can have counted this node as off. */
   readonly held: boolean;
   readonly resetRequested: boolean;
   /** This node polls its SBD slot, and obeys what is written from now on. */
@@ -65,7 +67,7 @@ export interface SbdSlotOrder {
   readonly node: string;
   /** After this time the write has failed, and must not begin. */
   readonly timeoutMs: number;
-  /** The target incarnation, if known. A later one clears the message if it finds it at its start. */
+  /** The incarnation to reset, if known. A later one that finds the message at its start clears it. */
   readonly incarnation?: Incarnation;
 }
 
@@ -83,7 +85,7 @@ const CLOCK_DRIFT = 0.01;
 /** The device may fire this much later than its timeout. */
 const DEVICE_SLACK_MS = 500;
 
-/** A fifth of the total, in whole seconds as devices require. */
+/** The timeout to request from the device: a fifth of the total, in whole seconds as devices require. */
 export function deviceTimeoutMs(totalMs: number): number {
   return Math.max(1, Math.floor(totalMs / 5_000)) * 1_000;
 }
@@ -104,8 +106,8 @@ export function isLeaseLongEnough(totalMs: number, timeoutMs: number, detectionT
 }
 
 /**
- * The first time from `totalMs` on that leaves a long enough lease. The device takes no shorter timeout than
- * `timeoutMs`.
+ * The shortest total timeout, from `totalMs` on in steps of a second, that leaves a long enough lease. `timeoutMs` is
+ * the shortest timeout that the device accepts.
  */
 export function leastTotalMs(totalMs: number, detectionTimeoutMs: number, timeoutMs = 0): number {
   let leastMs = totalMs;
