@@ -1,5 +1,6 @@
-// Test harness for the kernels of several nodes under scripted membership. The test supplies the views. Messages arrive
-// in order between each pair while both share a view. Disks have seeded latency, and keep only confirmed writes.
+// Test harness for the kernels of several nodes under scripted membership. The test supplies the views (`view`), makes
+// requests (`ask`), and advances virtual time (`run`). Messages arrive in order between each pair while both share a
+// view. A write takes `persistMs`, and a crash may tear it.
 
 import { createHash } from "node:crypto";
 import { type Element, element } from "../../../runtime/kernel/cib/element.ts";
@@ -55,7 +56,7 @@ class FakeDisk {
     this.log = new DurableLog({ cib, position: EMPTY, recentRequests: [], entries: [], history: [] });
   }
 
-  /** The records are applied in order, `count` of them (a torn write keeps the first ones). */
+  /** Applies the first `count` records in order. Fewer than all make a torn write. */
   write(records: readonly StoreRecord[], count = records.length): void {
     for (const record of records.slice(0, count)) this.#apply(record);
   }
@@ -79,6 +80,7 @@ export interface FakeNode {
   disk: FakeDisk;
   up: boolean;
   view: View | undefined;
+  /** The write that the disk has not confirmed yet. */
   flight: { readonly id: number; readonly records: readonly StoreRecord[]; readonly dueMs: number } | undefined;
   readonly answers: Map<string, ChangeOutcome[]>;
   readonly standings: QuorumState[];
@@ -196,7 +198,7 @@ export class Cluster {
     node.view = undefined;
   }
 
-  /** The store is lost. */
+  /** Gives the node a new, empty store. With `damaged`, the store reports that it had content before. */
   wipe(id: NodeId, damaged: boolean): void {
     const node = this.node(id);
     this.trace.push(`${this.nowMs} node ${id} loses its store`);
@@ -204,7 +206,10 @@ export class Cluster {
     if (damaged) node.disk.log.position = { ...EMPTY, empty: false };
   }
 
-  /** These nodes agree on a view, each at once or later by `late`. */
+  /**
+   * Makes a view of these nodes. Those in `install` (default: all) get it at once, the others when the test calls
+   * `install`.
+   */
   view(
     ids: readonly NodeId[],
     options: { readonly departures?: readonly Departure[]; readonly install?: readonly NodeId[] } = {},
@@ -324,6 +329,7 @@ export class Cluster {
     while (this.deliverOne());
   }
 
+  /** Submits a change request on this node. Its outcomes collect in the node's `answers`. */
   ask(id: NodeId, request: Partial<ChangeRequest> & { readonly id: string }): void {
     this.input(id, { type: "change", request: { edits: [], who: "test", why: "because", ...request } });
   }

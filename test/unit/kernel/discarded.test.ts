@@ -1,4 +1,5 @@
-// Tests which lost entries count as discarded changes.
+// Tests which lost entries count as discarded changes. A snapshot replaces a log that has requests 1 to 5 of primary
+// view 3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +9,7 @@ import { EMPTY_POSITION } from "../../../runtime/kernel/cib/selection.ts";
 import { emptyCib, versionOf } from "../../../runtime/kernel/cib/version.ts";
 import { numberAfterRecovery } from "../../../runtime/kernel/quorum/era.ts";
 
+/** A log of this primary view, which remembers `count` requests from `firstEpoch` on. */
 function logOf(primaryNumber: number, firstEpoch: number, count: number): DurableLog {
   const cib = emptyCib();
   const recentRequests = Array.from({ length: count }, (_, at) => ({

@@ -1,4 +1,5 @@
-// Tests the choice between eras, and the formation of views whose members differ in their settings.
+// Tests the choice between eras, and the formation of views whose members differ in their settings. The first tests
+// call `chooseEra` on described stores. The others run the kernels of three nodes (cluster.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,11 +8,13 @@ import { chooseEra, type MemberStore } from "../../../runtime/kernel/quorum/era-
 import { restoredSnapshot } from "../../../runtime/model/restore.ts";
 import { Cluster, type ClusterOptions, EMPTY, property } from "./cluster.ts";
 
+/** The store of one of three voters. It is intact, or restored if `report` names a backup. */
 function store(id: number, adoptedPrimary: number, report: Partial<MemberStore> = {}): MemberStore {
   const position = { ...EMPTY, adoptedPrimary, index: 1, empty: false, intact: report.backup === undefined };
   return { id, position, eras: [], votes: [1, 1, 1], allVotes: 3, ...report };
 }
 
+/** The report of a store in whose era this node is the only voter. */
 const aloneIn = (era: string, id: number) => ({
   eras: [era],
   votes: [1, 2, 3].map((at) => Number(at === id)),
@@ -65,6 +68,7 @@ function running(options: Partial<ClusterOptions> = {}): Cluster {
   return cluster;
 }
 
+/** Replaces the node's store by a backup of itself, and restarts the node. */
 function restore(cluster: Cluster, id: number): void {
   const { disk } = cluster.node(id);
   disk.write([{ record: "whole", snapshot: restoredSnapshot(snapshotOf(disk.log), undefined) }]);
@@ -121,6 +125,7 @@ function partialStart(): Cluster {
   return cluster;
 }
 
+/** Lets the time pass, and returns which of nodes 1 and 2 have quorum. */
 function quorateAfter(cluster: Cluster, durationMs: number): number[] {
   cluster.nowMs += durationMs;
   cluster.run(20);

@@ -1,5 +1,5 @@
-// Scripted tests of several kernels: bootstrap, changes, partitions, rejoins and disks. random.test.ts has the
-// randomized tests.
+// Scripted tests of several kernels (cluster.ts): bootstrap, changes, partitions, rejoins and disks. random.test.ts has
+// the randomized tests.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,6 +19,7 @@ function answersOf(cluster: Cluster, node: number, id: string): string[] {
   );
 }
 
+/** A new cluster whose nodes have formed their first view. */
 function founded(nodes: number, more: Partial<ConstructorParameters<typeof Cluster>[0]> = {}): Cluster {
   const cluster = new Cluster({ nodes, ...more });
   cluster.view([...cluster.nodes.keys()]);
@@ -274,7 +275,7 @@ test("a failing disk makes its node withdraw with the disk's error code", () => 
   assert.ok(cluster.node(1).notes.includes("disk-full: No space left."));
 });
 
-test("on timeout, an unsent request is refused and a sent one is unknown", () => {
+test("on timeout, a request that was never sent is refused", () => {
   const cluster = founded(3);
   cluster.view([1, 2, 3], { install: [2] });
   cluster.ask(2, { id: "a", edits: [property("x")] });
@@ -302,7 +303,7 @@ test("log entries carry whole milliseconds, although the monotonic clock has fra
   assert.ok(Number.isInteger(entry?.epochMs), `${entry?.epochMs} is refused by the schema of what comes from outside`);
 });
 
-/** Node 1 leads, and has three unreplicated changes on its disk. */
+/** Five nodes. The coordinator, node 1, has three changes on its disk that no other node has received. */
 function withTailOnNode1(persistMs: (node: number) => number): Cluster {
   const cluster = founded(5, { persistMs });
   cluster.run(50);

@@ -1,10 +1,12 @@
-// Tests that a leave does not overtake earlier messages, and does not wait forever for them.
+// Tests that a leave does not overtake earlier messages, and does not wait forever for them. `MembershipNet` runs the
+// nodes on a simulated network.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { longestLeaveMs } from "../../../runtime/kernel/membership/leave-time.ts";
 import { MembershipNet } from "../../sim/membership-net.ts";
 
+/** Node 1 sends a message and leaves, and so many fragments are lost. Returns the types of node 2's effects. */
 function leavingAfterMessage(lostFragments: number): string[] {
   const net = new MembershipNet({ nodes: 2 });
   net.startAll();

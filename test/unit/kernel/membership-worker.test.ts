@@ -1,3 +1,6 @@
+// Tests the network thread's machine, in which membership and the channel work together. `MembershipNet` runs one for
+// each node on a simulated network under virtual time; `agree` says whether these nodes have one view of each other.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createMembershipWorker, type WorkerInput } from "../../../runtime/kernel/membership-worker.ts";
@@ -11,6 +14,7 @@ function bytes(words: string): Uint8Array {
   return new TextEncoder().encode(words);
 }
 
+/** The messages that this node has received, as "SENDER.INCARNATION TEXT". */
 function delivered(net: MembershipNet, node: number): string[] {
   return net.events.flatMap(({ node: at, effect }) =>
     at === node && effect.type === "deliver" ? [`${effect.from}.${effect.incarnation} ${text(effect.bytes)}`] : [],

@@ -1,5 +1,5 @@
 // Tests conflicting configuration files: the node whose file disagrees with the others stays out, and the others
-// continue.
+// continue. A scene is three kernels (cluster.ts), with the `self-terminate` effects that they emit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -31,21 +31,22 @@ function scene(nameIn: ReturnType<typeof swappedIn>, wire?: (message: KernelMess
   return { cluster, ends };
 }
 
-/** As the services do before each view. */
+/** Gives the kernel its own node state, as the services do before each view. */
 function introduce(cluster: Cluster, id: number): void {
   cluster.input(id, { type: "node-state", element: element("node_state", { id: `${id}`, uname: `node${id}` }) });
 }
 
 test("two names are swapped in one file: its node leaves before it takes part, and says which line is wrong", () => {
-  for (const file of [1, 2, 3]) {
+  for (const { file, staying } of [
+    { file: 1, staying: [2, 3] },
+    { file: 2, staying: [1, 3] },
+    { file: 3, staying: [1, 2] },
+  ]) {
     const { cluster, ends } = scene(swappedIn(file, 2, 3));
     cluster.view([1, 2, 3]);
     cluster.run(20);
     const up = [...cluster.nodes.values()].filter((node) => node.up).map((node) => node.id);
-    assert.deepEqual(
-      up,
-      [1, 2, 3].filter((id) => id !== file),
-    );
+    assert.deepEqual(up, staying);
     assert.deepEqual(ends.length, 1);
     assert.equal(ends[0]?.leavesCleanly, true);
     assert.match(

@@ -34,7 +34,7 @@ class Scenario {
   readonly digestOf = createDigest(sha256);
   readonly primaries = new Map<number, string>();
   slow = 1;
-  /** How seldom something goes wrong. */
+  /** The probability that a step has no fault. */
   readonly calm: number;
   /** The node whose store was lost since the cluster was last healthy. */
   wiped: number | undefined;
@@ -238,7 +238,7 @@ class Scenario {
   }
 }
 
-test(`${SEEDS} lives of 2 to 5 kernels`, () => {
+test(`${SEEDS} random runs of 2 to 5 kernels lose no acknowledged change, and apply none twice`, () => {
   let done = 0;
   let asked = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {

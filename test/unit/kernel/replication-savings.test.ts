@@ -1,4 +1,5 @@
-// Tests two optimizations of replication: batching in rounds, and omitting histories that the coordinator already has.
+// Tests two optimizations of replication on three kernels (cluster.ts): entries are sent in batches, and a member's
+// state omits its operation history if the coordinator has it already.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +36,10 @@ test("the oldest completed request is evicted from the recent requests", () => {
 
 const ofThird = (text: string): Element => element("node_state", { id: "3" }, [element("lrm", { text })]);
 
-/** Node 3 has a history that is in the status. Records the nodes to which it then sends a history. */
+/**
+ * Three nodes, whose status has node 3's operation history "old". `form` makes a view, `told` lists the nodes to which
+ * a history is sent from now on, `history` reads it on node 2, and `forget` deletes it from the status.
+ */
 function withHistory() {
   const mergeNodeState = (recorded: Element, own: Element) =>
     sameElements(recorded.children, own.children) ? recorded : own;

@@ -8,7 +8,7 @@ import type { KernelMessage } from "../../../runtime/kernel/messages.ts";
 import { MembershipNet } from "../../sim/membership-net.ts";
 import { Cluster, property, sha256 } from "./cluster.ts";
 
-/** Three nodes, one of which at times receives messages as altered by `spoil`. */
+/** Three nodes in one view. Every message passes through `spoil`, which may alter it or drop it. */
 function clusterWith(spoil: (message: KernelMessage) => KernelMessage | undefined): Cluster {
   const cluster = new Cluster({ nodes: 3, wire: (message) => spoil(structuredClone(message)) });
   cluster.view([1, 2, 3]);

@@ -1,3 +1,6 @@
+// Tests the reliable channel: delivery in order, retransmission, and what a change of views does to a stream. A `Wire`
+// connects the channels of nodes 1 and 2, and can lose, duplicate and delay datagrams.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Channel, type ChannelEffect } from "../../../../runtime/kernel/channel/channel.ts";
@@ -159,17 +162,15 @@ describe("channel", () => {
     wire.submit(1, message(20_000, 1));
     wire.run(20);
     const before = wire.sent;
-    let fragments = 0;
-    wire.loss = 0;
-    const dropOne = wire.queue.nowMs;
+    // Only the first of six messages is lost.
     wire.loss = 1;
     wire.submit(1, message(10, 2));
     wire.loss = 0;
     for (let i = 3; i < 8; i++) wire.submit(1, message(10, i));
     wire.run(4);
     assert.equal(wire.got.get(2)?.length, 7);
-    fragments = wire.sent - before;
-    assert.ok(fragments < 20, `${fragments} datagrams since ${dropOne}`);
+    const datagrams = wire.sent - before;
+    assert.ok(datagrams < 20, `${datagrams} datagrams`);
   });
 
   it("a lost last fragment is retransmitted after a short timeout", () => {

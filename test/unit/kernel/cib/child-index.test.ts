@@ -1,3 +1,6 @@
+// Tests the index of long lists of children: it finds what a linear search finds, and keeps a change from reading the
+// siblings. The first two tests are property tests on random lists.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,3 +1,5 @@
+// Tests the kinds of edits (put, set, delete) on an empty CIB, and which edits are refused.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applyEdits } from "../../../../runtime/kernel/cib/edits.ts";

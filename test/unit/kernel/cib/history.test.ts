@@ -1,5 +1,5 @@
 // Tests the configuration history: its content, its retention, and that equal logs have equal histories however they
-// were built.
+// were built. `grow(log, n)` appends n changes by the author "w" (log-harness.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

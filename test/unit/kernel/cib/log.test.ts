@@ -1,4 +1,4 @@
-// Tests how a lagging log catches up.
+// Tests how a lagging log catches up. `grow(log, n)` appends n changes (log-harness.ts).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,10 +7,14 @@ import { grow, newLog } from "./log-harness.ts";
 
 test("a lagging log gets the missing entries, and reaches the same document", () => {
   const long = grow(newLog(), 9);
-  for (const have of [0, 1, 8]) {
+  for (const { have, missing } of [
+    { have: 0, missing: 9 },
+    { have: 1, missing: 8 },
+    { have: 8, missing: 1 },
+  ]) {
     const short = grow(newLog(), have);
     const difference = catchUpFor(long, short.position);
-    assert.equal(difference?.difference === "entries" ? difference.entries.length : -1, 9 - have);
+    assert.equal(difference?.difference === "entries" ? difference.entries.length : -1, missing);
     const extended = extendLog(short, difference);
     assert.ok(typeof extended !== "string");
     assert.deepEqual(extended.log.document, long.document);

@@ -1,3 +1,6 @@
+// Tests a node's pending change requests: which responses end them, and with which outcome. The boolean argument of
+// `markSent`, `resolve` and `sendAll` says whether the view is primary.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PendingChanges, sanitizeRequest } from "../../../../runtime/kernel/cib/pending-changes.ts";

@@ -1,3 +1,6 @@
+// Tests the root of the CIB: its version and timestamp, the durable and the published document, and the format of
+// paths.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -12,13 +15,15 @@ import {
 } from "../../../../runtime/kernel/cib/version.ts";
 
 test("cib-last-written is the calendar date in UTC", () => {
-  for (const epochMs of [
-    0, 951_782_400_000, 1_700_000_000_000, 1_709_164_800_000, 4_102_444_799_000, 253_402_300_799_000,
-  ]) {
-    const [day, rest, year] = /^(\w+), (.*) GMT$/.exec(new Date(epochMs).toUTCString())?.slice(1) ?? [];
-    const [date, month, fullYear, clock] = rest?.split(" ") ?? [];
-    assert.equal(year, undefined);
-    assert.equal(formatLastWritten(epochMs), `${day} ${month} ${date} ${clock} ${fullYear}`);
+  for (const [epochMs, text] of [
+    [0, "Thu Jan 01 00:00:00 1970"],
+    [951_782_400_000, "Tue Feb 29 00:00:00 2000"],
+    [1_700_000_000_000, "Tue Nov 14 22:13:20 2023"],
+    [1_709_164_800_000, "Thu Feb 29 00:00:00 2024"],
+    [4_102_444_799_000, "Thu Dec 31 23:59:59 2099"],
+    [253_402_300_799_000, "Fri Dec 31 23:59:59 9999"],
+  ] as const) {
+    assert.equal(formatLastWritten(epochMs), text);
   }
 });
 

@@ -1,4 +1,4 @@
-// Tests which proposed views a member refuses.
+// Tests which proposed views a member refuses, on a simulated network (`MembershipNet`).
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

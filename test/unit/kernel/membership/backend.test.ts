@@ -1,4 +1,5 @@
-// Tests membership on a backend that agrees on views by itself. The tests play the backend.
+// Tests membership on a backend that agrees on views by itself. The nodes run on a simulated network (`MembershipNet`),
+// and the tests play the backend with `reportRing`.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

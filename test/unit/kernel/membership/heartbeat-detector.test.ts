@@ -1,3 +1,5 @@
+// Tests failure detection by heartbeats and probes, on a simulated network under virtual time (`MembershipNet`).
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
@@ -13,7 +15,7 @@ function formed(options: Partial<MembershipNetOptions> = {}) {
   };
   net.startAll();
   assert.ok(net.runUntil(() => net.agree(net.ids), 2_000));
-  return { net, hailed: probed };
+  return { net, probed };
 }
 
 function falseAlarmsInAnHour(net: MembershipNet): number {
@@ -27,7 +29,7 @@ test("a link that loses a fifth of its datagrams evicts no node", () => {
 });
 
 test("no probes are sent while all are reachable; a dead node is probed a few times, and declared failed in time", () => {
-  const { net, hailed: probed } = formed();
+  const { net, probed } = formed();
   net.run(10_000);
   assert.equal(probed.length, 0);
   net.crash(3);
@@ -38,7 +40,7 @@ test("no probes are sent while all are reachable; a dead node is probed a few ti
 });
 
 test("a node whose main thread hangs does not answer", () => {
-  const { net, hailed: probed } = formed({ mainSilenceMs: 3_000 });
+  const { net, probed } = formed({ mainSilenceMs: 3_000 });
   for (let turn = 0; turn < 9; turn += 1) {
     for (const id of [1, 2]) net.input(id, { type: "alive" });
     net.run(500);

@@ -1,4 +1,5 @@
-// The warning of a late heartbeat comes long before the view in which a takeover can begin.
+// Tests that the warning of late heartbeats comes long before the view in which a takeover can begin. Three nodes run
+// on a simulated network (`MembershipNet`), and node 1's warnings are counted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

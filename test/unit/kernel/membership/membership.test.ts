@@ -1,3 +1,7 @@
+// Tests view agreement through starts, failures, partitions, restarts and pauses. `MembershipNet` runs the nodes on a
+// simulated network under virtual time, with a detection timeout of 1,000 ms. `assertAgree` runs it until the given
+// nodes have one view of each other.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Membership } from "../../../../runtime/kernel/membership/membership.ts";
@@ -43,12 +47,20 @@ function codes(net: MembershipNet, node: number, sinceMs = 0): string[] {
 }
 
 describe("membership: start", () => {
-  for (const nodes of [1, 2, 3, 5, 16, 64]) {
+  for (const { nodes, views } of [
+    { nodes: 1, views: 1 },
+    { nodes: 2, views: 2 },
+    { nodes: 3, views: 2 },
+    { nodes: 5, views: 2 },
+    { nodes: 16, views: 2 },
+    { nodes: 64, views: 2 },
+  ]) {
     it(`${nodes} nodes that start together form one view, not one merge after another`, () => {
       const net = new MembershipNet({ nodes });
       net.startAll();
       assertAgree(net, net.ids, 50);
-      for (const id of net.ids) assert.equal(viewsOf(net, id).length, nodes === 1 ? 1 : 2);
+      // Each node's first view is of itself alone.
+      for (const id of net.ids) assert.equal(viewsOf(net, id).length, views);
       const view = net.viewOf(1);
       net.run(1500);
       assert.deepEqual(net.viewOf(1), view, "nothing changes after that");

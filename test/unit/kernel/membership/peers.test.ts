@@ -1,4 +1,5 @@
-// The list of configured nodes changes while they run.
+// Tests membership while the list of configured nodes changes, on a simulated network (`MembershipNet`). `configure`
+// gives one node a new list of peers.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

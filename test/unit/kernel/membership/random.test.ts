@@ -74,7 +74,7 @@ class Scenario {
   }
 }
 
-it(`${SCENARIO_SEEDS} random lives: what may never happen does not, and all come together when the faults stop`, () => {
+it(`${SCENARIO_SEEDS} random runs: the invariants of views hold, and all nodes reunite when the faults stop`, () => {
   for (let seed = 1; seed <= SCENARIO_SEEDS; seed++) {
     const scenario = new Scenario(seed);
     const { net } = scenario;

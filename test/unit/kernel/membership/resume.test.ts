@@ -1,4 +1,5 @@
-// Tests what a node concludes after a pause during which it was evicted.
+// Tests what a node concludes after a pause during which it was evicted. It notes "slept" if it finds that it was
+// evicted, and "woke" if its view is still valid.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

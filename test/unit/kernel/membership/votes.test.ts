@@ -1,4 +1,5 @@
-// Tests the choice of a view by votes, on all small connectivity graphs.
+// Tests the choice of a view by votes, on all small connectivity graphs. A scenario gives each node its votes, cuts
+// some links of a simulated network (`MembershipNet`), and starts the nodes in some order.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,13 +12,13 @@ type Pair = readonly [number, number];
 const ORDERS = ["together", "voters first", "one voter last", "cut later"] as const;
 
 interface Scenario {
-  /** By id, from 1. */
+  /** The votes of each node, in the order of the ids. */
   readonly votes: readonly number[];
   readonly cuts: readonly Pair[];
   readonly order: (typeof ORDERS)[number];
   /** Nodes that count one vote for each, until they share a view, and thus the log, with another node. */
   readonly misinformed: readonly number[];
-  /** They keep counting that way. */
+  /** The misinformed nodes keep counting that way. */
   readonly neverLearn?: boolean;
 }
 
@@ -29,7 +30,7 @@ function pairsOf(ids: readonly number[]): Pair[] {
   return ids.flatMap((a) => ids.filter((b) => a < b).map((b): Pair => [a, b]));
 }
 
-/** One direction, the other, or both. */
+/** Chooses for each pair what to cut: one direction, the other, or both. */
 function directed(pairs: readonly Pair[], random: Random): Pair[] {
   return pairs.flatMap(([a, b]) => {
     const [there, back]: [Pair, Pair] = [
@@ -59,7 +60,10 @@ function membersOf(net: MembershipNet, id: number): number[] {
   return net.membersSeenBy(id).split(" ").map(Number);
 }
 
-/** Asserts that the views of the voters stop losing members, for longer than an exclusion lasts. */
+/**
+ * Runs a scenario until it has settled. Asserts that the voters' views then lose no member for longer than an exclusion
+ * lasts.
+ */
 function settled(scenario: Scenario): MembershipNet {
   const { votes, cuts, order } = scenario;
   const net = netOf(scenario);

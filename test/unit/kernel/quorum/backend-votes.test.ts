@@ -1,3 +1,6 @@
+// Tests how the votes that a backend's cluster engine reports (two_node, a quorum device, expected votes) change the
+// verdict. In `evaluate(4, 2, votes, true)`, two of four nodes are present, and the others are fenced.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { BackendVotes, View } from "../../../../runtime/kernel/membership/view.ts";

@@ -1,4 +1,5 @@
-// Tests how a half claims the arbiter's vote, including calls with an unknown outcome.
+// Tests how a half claims the arbiter's vote, including calls with an unknown outcome. The test plays the arbiter: it
+// answers each call with an outcome at a given time.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

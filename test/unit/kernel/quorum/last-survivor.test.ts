@@ -1,3 +1,6 @@
+// Tests when the last survivor of a two-node cluster resumes alone after a restart. `state(1, [1])` is node 1, whose
+// last promise names only itself.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -14,7 +17,7 @@ const SETTINGS = {
 };
 const TWO: QuorumConfig = { ...SETTINGS, fencing: true };
 
-/** Of nodes that have just started. */
+/** A view of nodes that have just started. */
 function view(ids: readonly number[], more: Partial<View> = {}): View {
   const members = ids.map((id) => ({ id, incarnation: 8, featureLevel: 6, primaryNumber: 4, seniority: 0 }));
   return { id: { number: 1, proposer: 1 }, members, departures: [], ...more };
@@ -25,6 +28,7 @@ function state(id: number, promised: readonly number[], more: Partial<VoterState
   return { id, incarnation: 8, promisedPrimary: 4, promisedMembers, intact: true, fenced: [], ...more };
 }
 
+/** What the view does: it is "primary", has quorum and "fences" the peer first, or "waits" without quorum. */
 function stage(config: QuorumConfig, among: View, ...states: readonly VoterState[]): string {
   const { quorate, primary } = evaluateQuorum(config, among, states);
   return primary ? "primary" : quorate ? "fences" : "waits";

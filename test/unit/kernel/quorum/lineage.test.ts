@@ -1,4 +1,5 @@
-// Tests which partitions may claim the arbiter's register.
+// Tests which partitions may claim the arbiter's register. In `HELD`, node 1 has got the vote for primary view 7. The
+// claimant is by default node 2, which has adopted only view 6.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

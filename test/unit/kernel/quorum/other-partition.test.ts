@@ -1,5 +1,5 @@
 // Tests that the watchdog agrees with the vote count: a node must not feed its watchdog while the unreachable nodes
-// could have quorum.
+// could have quorum. It compares the lease of n2 with `evaluateQuorum` for every partition of 2 to 5 nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

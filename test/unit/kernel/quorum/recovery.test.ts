@@ -1,4 +1,5 @@
-// Tests quorum recovery: following the commands in the reason, step by step, leads to a view that may act.
+// Tests quorum recovery: following the commands in the reason, step by step, leads to a view that may act. A scene
+// describes the view; `follow` plays the operator.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -66,24 +67,50 @@ function follow(scene: Scene, lastFirst: boolean): string[] {
 }
 
 const TWO_NODE = { mode: "fence" as const };
-const SCENES: Readonly<Record<string, Scene>> = {
-  "the last of three that run": { nodes: 3, here: [2], before: [1, 2, 3] },
-  "the last of three after a start": { nodes: 3, here: [1], before: [1, 2, 3], running: false },
-  "two of five": { nodes: 5, here: [1, 4], before: [1, 2, 3, 4, 5] },
-  "two of five, of which one had been away": { nodes: 5, here: [1, 4], before: [1, 2, 4, 5] },
-  "one of two without arbiter": { nodes: 2, here: [1], before: [1, 2] },
-  "one of two, and the arbiter is lost too": { nodes: 2, here: [1], before: [1, 2], config: { arbiter: "r" } },
-  "one of two_node after a start": { nodes: 2, here: [1], before: [1, 2], running: false, config: TWO_NODE },
-};
+const RECOVER = "cib recover --accept-loss";
 
-for (const [name, scene] of Object.entries(SCENES)) {
-  test(`${name}: each step that is named brings it nearer to work, in any order`, () => {
-    const confirm = Array.from({ length: scene.nodes }, (_, i) => i + 1)
-      .filter((id) => !scene.here.includes(id))
-      .map((id) => `fence confirm n${id}`);
-    const all = [...confirm, "cib recover --accept-loss"];
-    assert.deepEqual(follow(scene, false), all);
-    assert.deepEqual(follow(scene, true).sort(), all.sort());
+const CASES: readonly { readonly name: string; readonly scene: Scene; readonly commands: readonly string[] }[] = [
+  {
+    name: "the last of three that run",
+    scene: { nodes: 3, here: [2], before: [1, 2, 3] },
+    commands: ["fence confirm n1", "fence confirm n3", RECOVER],
+  },
+  {
+    name: "the last of three after a start",
+    scene: { nodes: 3, here: [1], before: [1, 2, 3], running: false },
+    commands: ["fence confirm n2", "fence confirm n3", RECOVER],
+  },
+  {
+    name: "two of five",
+    scene: { nodes: 5, here: [1, 4], before: [1, 2, 3, 4, 5] },
+    commands: ["fence confirm n2", "fence confirm n3", "fence confirm n5", RECOVER],
+  },
+  {
+    name: "two of five, of which one had been away",
+    scene: { nodes: 5, here: [1, 4], before: [1, 2, 4, 5] },
+    commands: ["fence confirm n2", "fence confirm n3", "fence confirm n5", RECOVER],
+  },
+  {
+    name: "one of two without arbiter",
+    scene: { nodes: 2, here: [1], before: [1, 2] },
+    commands: ["fence confirm n2", RECOVER],
+  },
+  {
+    name: "one of two, and the arbiter is lost too",
+    scene: { nodes: 2, here: [1], before: [1, 2], config: { arbiter: "r" } },
+    commands: ["fence confirm n2", RECOVER],
+  },
+  {
+    name: "one of two_node after a start",
+    scene: { nodes: 2, here: [1], before: [1, 2], running: false, config: TWO_NODE },
+    commands: ["fence confirm n2", RECOVER],
+  },
+];
+
+for (const { name, scene, commands } of CASES) {
+  test(`${name}: the advised commands make the view primary, in either order`, () => {
+    assert.deepEqual(follow(scene, false), commands);
+    assert.deepEqual(follow(scene, true).sort(), commands.toSorted());
   });
 }
 

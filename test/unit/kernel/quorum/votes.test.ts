@@ -1,3 +1,6 @@
+// Tests the vote count, `evaluateQuorum`, and the checks of quorum settings. Its inputs are `config(5)`, five nodes
+// with one vote each; `view([1, 2])`, the nodes that are present; and `states([1, 2], ALL)`, their reports.
+
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Departure, View } from "../../../../runtime/kernel/membership/view.ts";
@@ -44,32 +47,39 @@ const ALL = [1, 2, 3, 4, 5];
 
 describe("quorum", () => {
   it("needs more than half of the expected votes, for each size and each number of members", () => {
-    for (let nodes = 1; nodes <= 9; nodes++) {
+    for (const [nodes, fewestQuorate] of [
+      [1, 1],
+      [2, 2],
+      [3, 2],
+      [4, 3],
+      [5, 3],
+      [6, 4],
+      [7, 4],
+      [8, 5],
+      [9, 5],
+    ] as const) {
       const all = Array.from({ length: nodes }, (_, i) => i + 1);
       for (let here = 1; here <= nodes; here++) {
         const ids = Array.from({ length: here }, (_, i) => i + 1);
         const verdict = evaluateQuorum(config(nodes), view(ids), states(ids, all));
-        assert.equal(verdict.quorate, here * 2 > nodes, `${here} of ${nodes}`);
+        assert.equal(verdict.quorate, here >= fewestQuorate, `${here} of ${nodes}`);
         assert.equal(verdict.votes, here);
       }
     }
   });
 
   it("where the transport counts votes as well, a view is quorate only when both say so", () => {
-    for (const [here, backendQuorate, quorate] of [
-      [3, true, true],
-      [3, false, false],
-      [2, true, false],
-      [2, false, false],
-    ] as const) {
+    for (const { here, backendQuorate, quorate, reason } of [
+      { here: 3, backendQuorate: true, quorate: true, reason: /^Quorum: / },
+      { here: 3, backendQuorate: false, quorate: false, reason: /cluster engine reports no quorum/ },
+      { here: 2, backendQuorate: true, quorate: false, reason: /3 are needed/ },
+      { here: 2, backendQuorate: false, quorate: false, reason: /3 are needed/ },
+    ]) {
       const ids = ALL.slice(0, here);
       const verdict = evaluateQuorum(config(5), { ...view(ids), backendQuorate }, states(ids, [1, 2, 3]));
       assert.equal(verdict.quorate, quorate, `${here} of 5, backend: ${backendQuorate}`);
       assert.equal(verdict.primary, quorate);
-      assert.match(
-        verdict.reason,
-        quorate ? /^Quorum: / : here === 3 ? /cluster engine reports no quorum/ : /3 are needed/,
-      );
+      assert.match(verdict.reason, reason);
     }
   });
 
@@ -293,6 +303,7 @@ describe("options that can lose changes", () => {
 
 describe("quorum with an arbiter", () => {
   const four = config(4, { arbiter: "r1" });
+  /** The arbiter's response: it grants its vote to this primary number, or refuses with 0. */
   const word = (number: number, register = "r1") => ({ register, number, text: "node2 went on." });
   const reported = states([3, 4], [1, 2, 3, 4]);
 
@@ -310,6 +321,7 @@ describe("quorum with an arbiter", () => {
               const present = view(ids, isRunning);
               const verdict = evaluateQuorum(rules, present, states(ids, [1, 2, 3], more), vote);
               const mentions = verdict.reason.split(START_OVERRIDE_COMMAND).length - 1;
+              // Without quorum, the reason names the command once if it advises recovery, and otherwise never.
               assert.equal(verdict.advisesRecovery ? 1 : 0, verdict.quorate ? 0 : mentions, verdict.reason);
               advised.add(verdict.advisesRecovery);
             }

@@ -1,3 +1,6 @@
+// Tests when a node feeds its watchdog. The harness runs the lease of node 1 under virtual time, and plays the peers:
+// those in `vouching` grant each request.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { View } from "../../../../runtime/kernel/membership/view.ts";
