@@ -72,12 +72,12 @@ export class Driver<Input, Effect> {
   /** The driver has yielded, and continues in a `soon` callback. */
   #continuing = false;
   /** The number of queued inputs that arrived before a missed deadline. */
-  #earlier: number | undefined;
+  #inputsBeforeTick: number | undefined;
   #ticksInARow = 0;
   /** The time given to the last step. The machine's time never goes back, although inputs may be backdated. */
   #steppedMs = Number.NEGATIVE_INFINITY;
   /** When the driver last finished running, for detecting pauses. */
-  #turnedMs: number | undefined;
+  #lastRunMs: number | undefined;
   /**
    * Time spent on steps since the last yield. Inputs often arrive one by one within the same turn of the event loop.
    */
@@ -109,7 +109,7 @@ export class Driver<Input, Effect> {
   release(): void {
     if (!this.#held) return;
     this.#held = false;
-    this.#turnedMs = undefined;
+    this.#lastRunMs = undefined;
     const waiting = this.#queue.slice(this.#next);
     const isFirst = (input: Input): boolean => this.#options.gapGuard?.first?.(input) ?? true;
     this.#queue = [...waiting.filter(isFirst), ...waiting.filter((input) => !isFirst(input))];
@@ -139,7 +139,7 @@ export class Driver<Input, Effect> {
       this.#fail(error);
     } finally {
       this.#running = false;
-      this.#turnedMs = this.#realMs();
+      this.#lastRunMs = this.#realMs();
     }
   }
 
@@ -151,8 +151,8 @@ export class Driver<Input, Effect> {
   /** Holds the driver and returns true if the thread has been paused since the last run. */
   #detectGap(): boolean {
     const { gapGuard } = this.#options;
-    if (gapGuard === undefined || this.#turnedMs === undefined) return false;
-    const gapMs = this.#realMs() - this.#turnedMs;
+    if (gapGuard === undefined || this.#lastRunMs === undefined) return false;
+    const gapMs = this.#realMs() - this.#lastRunMs;
     if (gapMs <= gapGuard.longerThanMs) return false;
     this.#held = true;
     gapGuard.onGap(gapMs);
@@ -172,17 +172,17 @@ export class Driver<Input, Effect> {
       const deadlineMs = machine.deadlineMs();
       const nowMs = timers.nowMs();
       const due = deadlineMs !== undefined && deadlineMs <= nowMs;
-      if (!due) this.#earlier = undefined;
-      else if (this.#earlier === undefined && this.#firedLate(deadlineMs, nowMs)) {
+      if (!due) this.#inputsBeforeTick = undefined;
+      else if (this.#inputsBeforeTick === undefined && this.#firedLate(deadlineMs, nowMs)) {
         // The thread was blocked, so the response that this deadline waits for may lie unread in a socket. Let the I/O
         // run, and handle those inputs before the tick.
         this.#continueSoon(() => {
-          this.#earlier = this.#queue.length - this.#next;
+          this.#inputsBeforeTick = this.#queue.length - this.#next;
         });
         return;
       }
 
-      if (due && (this.#earlier ?? 0) === 0) {
+      if (due && (this.#inputsBeforeTick ?? 0) === 0) {
         // A deadline set in this turn waits for the next, so that outgoing messages are sent first.
         if (taken > 0 && deadlineMs >= beganMs) {
           this.#continueSoon();
@@ -203,7 +203,7 @@ export class Driver<Input, Effect> {
 
       this.#next += 1;
       this.#compactQueue();
-      if (this.#earlier !== undefined) this.#earlier -= 1;
+      if (this.#inputsBeforeTick !== undefined) this.#inputsBeforeTick -= 1;
       this.#step(input, due ? deadlineMs - BEFORE_MS : nowMs);
     }
   }

@@ -104,8 +104,8 @@ class NodeKernel implements Kernel {
     this.#persistTimeoutMs = config.persistTimeoutMs ?? PERSIST_TIMEOUT_MS;
     this.#digestOf = createDigest(config.hash);
     this.#log = new DurableLog(initial);
-    const shown = composeCib(this.#log.document, statusOf(initial.cib), 0, { quorate: false, coordinator: 0 });
-    this.#carried = { shown, lastView: undefined, sequence: 0, fenced: [], nodeState: undefined };
+    const published = composeCib(this.#log.document, statusOf(initial.cib), 0, { quorate: false, coordinator: 0 });
+    this.#carried = { published, lastView: undefined, sequence: 0, fenced: [], nodeState: undefined };
     this.chain = { primaryNumber: initial.position.intact ? initial.position.adoptedPrimary : 0, seniority: 0 };
     this.#outlet = {
       send: (to, message) => this.#send(to, message),
@@ -118,7 +118,7 @@ class NodeKernel implements Kernel {
   }
 
   get cib(): Element {
-    return this.#carried.shown;
+    return this.#carried.published;
   }
 
   get history(): LogSnapshot["history"] {
@@ -206,7 +206,7 @@ class NodeKernel implements Kernel {
 
   #emit(effect: KernelEffect): void {
     if (this.#stopped) return;
-    if (effect.type === "cib") this.#carried.shown = effect.cib;
+    if (effect.type === "cib") this.#carried.published = effect.cib;
     else if (effect.type === "standing") this.standing = effect.standing;
     else if (effect.type === "chain") this.chain = effect.chain;
     this.#effects.push(effect);
@@ -416,7 +416,7 @@ class NodeKernel implements Kernel {
         recentStatus: this.#recentStatus,
         stallTimeoutMs: this.#persistTimeoutMs + Math.max(this.#persistTimeoutMs, this.#config.mainSilenceMs ?? 0),
       },
-      { tree, index, shown: this.#carried.shown },
+      { tree, index, published: this.#carried.published },
     );
   }
 

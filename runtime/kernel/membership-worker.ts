@@ -101,8 +101,8 @@ class MembershipWorker implements WorkerMachine {
   readonly #longestPauseMs: number;
   readonly #links: number;
   /** When the channel last ran, and the total time that it was paused. */
-  #workedMs: number | undefined;
-  #lostMs = 0;
+  #channelRanMs: number | undefined;
+  #pausedMs = 0;
 
   constructor(config: WorkerConfig) {
     this.#longestPauseMs = 2 * config.heartbeatIntervalMs;
@@ -202,14 +202,14 @@ class MembershipWorker implements WorkerMachine {
 
   /** Steps come at least once per heartbeat interval, so a longer gap is a pause, which the channel's clock skips. */
   #skipPause(nowMs: number): void {
-    const pauseMs = nowMs - (this.#workedMs ?? nowMs);
-    if (pauseMs > this.#longestPauseMs) this.#lostMs += pauseMs;
-    this.#workedMs = nowMs;
+    const pauseMs = nowMs - (this.#channelRanMs ?? nowMs);
+    if (pauseMs > this.#longestPauseMs) this.#pausedMs += pauseMs;
+    this.#channelRanMs = nowMs;
   }
 
   #channelDeadlineMs(): number | undefined {
     const deadlineMs = this.#channel.deadlineMs();
-    return deadlineMs === undefined ? undefined : deadlineMs + this.#lostMs + ROUNDING_MS;
+    return deadlineMs === undefined ? undefined : deadlineMs + this.#pausedMs + ROUNDING_MS;
   }
 
   #stepMembership(input: MembershipInput, out: WorkerEffect[], nowMs: number): void {
@@ -229,7 +229,7 @@ class MembershipWorker implements WorkerMachine {
   }
 
   #stepChannel(input: ChannelInput, out: WorkerEffect[], nowMs: number): void {
-    for (const effect of this.#channel.step(input, nowMs - this.#lostMs)) {
+    for (const effect of this.#channel.step(input, nowMs - this.#pausedMs)) {
       switch (effect.type) {
         case "send":
           this.#send(effect.to, effect.datagram, effect.everywhere, out);

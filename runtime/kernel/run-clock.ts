@@ -7,7 +7,7 @@ const LATE_MS = 50;
 export class RunClock {
   readonly #realMs: () => number;
   #dueMs = Number.POSITIVE_INFINITY;
-  #lostMs = 0;
+  #pausedMs = 0;
 
   constructor(realMs: () => number) {
     this.#realMs = realMs;
@@ -17,10 +17,10 @@ export class RunClock {
     const realMs = this.#realMs();
     const lateMs = realMs - this.#dueMs - LATE_MS;
     if (lateMs > 0) {
-      this.#lostMs += lateMs;
+      this.#pausedMs += lateMs;
       this.#dueMs += lateMs;
     }
-    return realMs - this.#lostMs;
+    return realMs - this.#pausedMs;
   }
 
   /** Announces that the thread will run again within this time. */

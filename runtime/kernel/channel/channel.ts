@@ -40,7 +40,7 @@ export type ChannelEffect =
   | { readonly type: "broken"; readonly peer: NodeId; readonly text: string };
 
 /** Both directions of the channel to one peer, over any of the network links. */
-interface Link {
+interface Connection {
   readonly peer: NodeId;
   /** The peer's incarnation while it is a member. */
   member: Incarnation | undefined;
@@ -60,7 +60,7 @@ const BROADCAST_AFTER_LOSS_MS = 10_000;
 
 export class Channel implements Machine<ChannelInput, ChannelEffect> {
   readonly #config: ChannelConfig;
-  readonly #links = new Map<NodeId, Link>();
+  readonly #connections = new Map<NodeId, Connection>();
   #viewNumber = 0;
   #out: ChannelEffect[] = [];
   #nextMs = Number.POSITIVE_INFINITY;
@@ -73,7 +73,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     this.#out = [];
     switch (input.type) {
       case "tick":
-        for (const link of this.#links.values()) this.#flush(link, nowMs);
+        for (const connection of this.#connections.values()) this.#flush(connection, nowMs);
         break;
       case "view":
         this.#onView(input.view, nowMs);
@@ -82,7 +82,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
         this.#onDatagram(input.from, input.datagram, nowMs);
         break;
       case "heard":
-        this.#links.get(input.from)?.sender?.noteReachable(nowMs);
+        this.#connections.get(input.from)?.sender?.noteReachable(nowMs);
         break;
       case "submit":
         this.#submit(input.to, input.bytes, nowMs);
@@ -100,7 +100,7 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
 
   #earliestDeadlineMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const { sender, receiver } of this.#links.values()) {
+    for (const { sender, receiver } of this.#connections.values()) {
       if (sender?.canSendMore()) return nowMs;
       if (sender !== undefined) next = Math.min(next, sender.deadlineMs());
       if (receiver !== undefined) next = Math.min(next, receiver.deadlineMs());
@@ -108,10 +108,10 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     return next;
   }
 
-  #linkOf(peer: NodeId): Link {
-    let link = this.#links.get(peer);
-    if (link === undefined) {
-      link = {
+  #connectionTo(peer: NodeId): Connection {
+    let connection = this.#connections.get(peer);
+    if (connection === undefined) {
+      connection = {
         peer,
         member: undefined,
         absentNumber: this.#viewNumber,
@@ -119,65 +119,65 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
         receiver: undefined,
         broadcastUntilMs: Number.NEGATIVE_INFINITY,
       };
-      this.#links.set(peer, link);
+      this.#connections.set(peer, connection);
     }
-    return link;
+    return connection;
   }
 
   #onView(view: View, nowMs: number): void {
     const incarnations = new Map(view.members.map((member) => [member.id, member.incarnation]));
-    for (const link of this.#links.values()) {
-      if (link.member === undefined || incarnations.get(link.peer) === link.member) continue;
-      link.member = undefined;
-      link.sender = undefined;
-      link.receiver = undefined;
+    for (const connection of this.#connections.values()) {
+      if (connection.member === undefined || incarnations.get(connection.peer) === connection.member) continue;
+      connection.member = undefined;
+      connection.sender = undefined;
+      connection.receiver = undefined;
     }
     for (const { id, incarnation } of view.members) {
-      if (id !== this.#config.self) this.#join(this.#linkOf(id), incarnation, view.id.number);
+      if (id !== this.#config.self) this.#join(this.#connectionTo(id), incarnation, view.id.number);
     }
     this.#viewNumber = view.id.number;
-    for (const link of this.#links.values()) {
-      if (link.member === undefined) this.#onAbsent(link, view.id.number);
-      this.#flush(link, nowMs);
+    for (const connection of this.#connections.values()) {
+      if (connection.member === undefined) this.#onAbsent(connection, view.id.number);
+      this.#flush(connection, nowMs);
     }
   }
 
-  #onAbsent(link: Link, viewNumber: number): void {
-    link.absentNumber = viewNumber;
-    if (link.receiver !== undefined && link.receiver.stream <= viewNumber) link.receiver = undefined;
+  #onAbsent(connection: Connection, viewNumber: number): void {
+    connection.absentNumber = viewNumber;
+    if (connection.receiver !== undefined && connection.receiver.stream <= viewNumber) connection.receiver = undefined;
   }
 
-  #join(link: Link, peerIncarnation: Incarnation, stream: number): void {
-    if (link.member === peerIncarnation) return;
-    link.member = peerIncarnation;
+  #join(connection: Connection, peerIncarnation: Incarnation, stream: number): void {
+    if (connection.member === peerIncarnation) return;
+    connection.member = peerIncarnation;
     const { incarnation, fragmentBytes } = this.#config;
-    link.sender = new Sender({ incarnation, to: peerIncarnation, stream, fragmentBytes });
-    if (link.receiver?.from !== peerIncarnation) link.receiver = undefined;
+    connection.sender = new Sender({ incarnation, to: peerIncarnation, stream, fragmentBytes });
+    if (connection.receiver?.from !== peerIncarnation) connection.receiver = undefined;
   }
 
   #onDatagram(from: NodeId, datagram: Fragment | Acknowledge, nowMs: number): void {
     if (datagram.to !== this.#config.incarnation) return;
-    const link = this.#linkOf(from);
-    link.sender?.noteReachable(nowMs);
+    const connection = this.#connectionTo(from);
+    connection.sender?.noteReachable(nowMs);
     if (datagram.type === "acknowledge") {
-      const ends = link.sender?.ends;
+      const ends = connection.sender?.ends;
       if (ends?.stream === datagram.stream && ends.to === datagram.incarnation)
-        link.sender?.acknowledge(datagram, nowMs);
-      this.#flush(link, nowMs);
-    } else this.#flush(link, nowMs, !this.#onFragment(link, datagram, nowMs));
+        connection.sender?.acknowledge(datagram, nowMs);
+      this.#flush(connection, nowMs);
+    } else this.#flush(connection, nowMs, !this.#onFragment(connection, datagram, nowMs));
   }
 
   /**
    * Passes a fragment to the receiver of its stream, and drops one of a closed stream. Returns false for a duplicate.
    */
-  #onFragment(link: Link, fragment: Fragment, nowMs: number): boolean {
-    if (fragment.stream <= link.absentNumber) return true;
-    if (link.member !== undefined && link.member !== fragment.incarnation) return true;
-    const known = link.receiver;
+  #onFragment(connection: Connection, fragment: Fragment, nowMs: number): boolean {
+    if (fragment.stream <= connection.absentNumber) return true;
+    if (connection.member !== undefined && connection.member !== fragment.incarnation) return true;
+    const known = connection.receiver;
     if (known === undefined || known.from !== fragment.incarnation || known.stream < fragment.stream) {
-      link.receiver = new Receiver(fragment.incarnation, fragment.stream);
+      connection.receiver = new Receiver(fragment.incarnation, fragment.stream);
     } else if (known.stream > fragment.stream) return true;
-    return link.receiver?.receive(fragment, link.member === undefined, nowMs) ?? true;
+    return connection.receiver?.receive(fragment, connection.member === undefined, nowMs) ?? true;
   }
 
   #submit(to: NodeId, bytes: Uint8Array, nowMs: number): void {
@@ -186,16 +186,19 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
       this.#out.push({ type: "deliver", from: self, incarnation, bytes });
       return;
     }
-    const link = this.#links.get(to);
-    if (link?.sender === undefined) return;
-    if (link.sender.submit(bytes, nowMs)) this.#flush(link, nowMs);
+    const connection = this.#connections.get(to);
+    if (connection?.sender === undefined) return;
+    if (connection.sender.submit(bytes, nowMs)) this.#flush(connection, nowMs);
     else
-      this.#breakLink(link, "receives messages too slowly: its queue is full, so it is removed from the membership.");
+      this.#breakConnection(
+        connection,
+        "receives messages too slowly: its queue is full, so it is removed from the membership.",
+      );
   }
 
-  #breakLink(link: Link, text: string): void {
-    link.sender = undefined;
-    this.#out.push({ type: "broken", peer: link.peer, text });
+  #breakConnection(connection: Connection, text: string): void {
+    connection.sender = undefined;
+    this.#out.push({ type: "broken", peer: connection.peer, text });
   }
 
   /**
@@ -203,12 +206,12 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
    * acknowledgement goes over all links, as the last one may have been lost. That must not extend `broadcastUntilMs`:
    * broadcasting causes duplicates, so two peers would never stop.
    */
-  #flush(link: Link, nowMs: number, isDuplicate = false): void {
-    const { peer, receiver, sender } = link;
-    if (sender?.expire(nowMs) === true) link.broadcastUntilMs = nowMs + BROADCAST_AFTER_LOSS_MS;
-    const everywhere = nowMs < link.broadcastUntilMs;
+  #flush(connection: Connection, nowMs: number, isDuplicate = false): void {
+    const { peer, receiver, sender } = connection;
+    if (sender?.expire(nowMs) === true) connection.broadcastUntilMs = nowMs + BROADCAST_AFTER_LOSS_MS;
+    const everywhere = nowMs < connection.broadcastUntilMs;
     if (receiver !== undefined) {
-      if (link.member !== undefined) {
+      if (connection.member !== undefined) {
         for (const bytes of receiver.drain()) {
           this.#out.push({ type: "deliver", from: peer, incarnation: receiver.from, bytes });
         }
@@ -220,7 +223,10 @@ export class Channel implements Machine<ChannelInput, ChannelEffect> {
     if (sender === undefined) return;
     for (const datagram of sender.pump(nowMs)) this.#out.push({ type: "send", to: peer, datagram, everywhere });
     if (sender.isStalled(nowMs)) {
-      this.#breakLink(link, "sends heartbeats but acknowledges no messages, so it is removed from the membership.");
+      this.#breakConnection(
+        connection,
+        "sends heartbeats but acknowledges no messages, so it is removed from the membership.",
+      );
     }
   }
 }

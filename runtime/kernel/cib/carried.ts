@@ -18,9 +18,9 @@ interface Override {
 }
 
 export interface CarriedState {
-  /** The published CIB. */
-  shown: Element;
-  /** The last established view, and how many of its entries `shown` includes. */
+  /** The CIB as this node has last published it. */
+  published: Element;
+  /** The last established view, and how many of its entries `published` includes. */
   lastView: PastView | undefined;
   sequence: number;
   /** The fences confirmed since the last primary view. */

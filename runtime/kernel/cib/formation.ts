@@ -115,11 +115,11 @@ export class Formation {
       type: "state",
       view: view.id,
       position: log.position,
-      version: versionOf(carried.shown),
+      version: versionOf(carried.published),
       ...given({ lastView: carried.lastView }),
       era: eraReport(eras, this.#deps),
       sequence: carried.sequence,
-      statusDigest: digestOf(statusOf(carried.shown)),
+      statusDigest: digestOf(statusOf(carried.published)),
       fenced: carried.fenced,
       startOverride: carried.override !== undefined,
       ...(own === undefined ? {} : { nodeState: withNodeList(own, quorum(log.document).nodes) }),
@@ -135,7 +135,7 @@ export class Formation {
   /** True if this node's own state adds nothing to the status section that it has published. */
   #mayBeBrief(): boolean {
     const { carried, self, mergeNodeState } = this.#deps;
-    const recorded = childNamed(statusOf(carried.shown), "node_state", `${self}`);
+    const recorded = childNamed(statusOf(carried.published), "node_state", `${self}`);
     if (recorded === undefined || carried.nodeState === undefined) return false;
     return mergeNodeState(recorded, carried.nodeState) === recorded;
   }
@@ -234,7 +234,7 @@ export class Formation {
       type: "fetched",
       view: view.id,
       ...given({ log: difference }),
-      ...(message.status ? { status: statusOf(carried.shown) } : {}),
+      ...(message.status ? { status: statusOf(carried.published) } : {}),
     });
   }
 
@@ -292,10 +292,10 @@ export class Formation {
     }
 
     const extended = extendLog(log, offer.log);
-    const status = offer.status ?? statusOf(carried.shown);
+    const status = offer.status ?? statusOf(carried.published);
     if (typeof extended !== "string" && this.#deps.digestOf(extended.log.document) === offer.digest) {
       const verdict = this.#evaluateQuorum(extended.log.document, offer);
-      const shared = shareConfiguration(extended.log, carried.shown, this.#deps.digestOf);
+      const shared = shareConfiguration(extended.log, carried.published, this.#deps.digestOf);
       this.#accept({ offer, verdict, log: shared, work: extended.work, status });
       return;
     }
@@ -436,8 +436,8 @@ export class Formation {
     const first = this.#establishedNumber === undefined;
     this.#establishedNumber = primaryNumber;
     const { verdict, offer, log, status } = accepted;
-    const shown = { quorate: verdict.quorate, coordinator };
-    const tree = first ? composeCib(log.document, status, offer.version.numUpdates, shown) : undefined;
+    const root = { quorate: verdict.quorate, coordinator };
+    const tree = first ? composeCib(log.document, status, offer.version.numUpdates, root) : undefined;
     assert(view.members.length === this.#states.size, "established without all states");
     this.#deps.established({ primaryNumber, verdict, tree, index: log.position.index });
   }

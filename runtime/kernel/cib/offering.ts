@@ -104,7 +104,7 @@ export class Offering {
 
     const best = holderOfBestLog(self, this.#states);
     const newest = holderOfNewestStatus(self, this.#states);
-    this.#candidate = { log, status: statusOf(carried.shown) };
+    this.#candidate = { log, status: statusOf(carried.published) };
     this.#fetching = { log: best !== self, status: newest !== self };
 
     if (best !== self) {
@@ -150,7 +150,7 @@ export class Offering {
   #offerWhenComplete(): void {
     const candidate = this.#candidate;
     if (candidate === undefined || this.#waiting || this.#fetching?.log !== false || this.#fetching.status) return;
-    candidate.log = shareConfiguration(candidate.log, this.#deps.carried.shown, this.#deps.digestOf);
+    candidate.log = shareConfiguration(candidate.log, this.#deps.carried.published, this.#deps.digestOf);
     const recorded = candidate.status;
     candidate.status = mergedStatus(candidate.status, this.#deps.self, this.#states, this.#deps);
     const nodeStates = [...this.#states].sort(([a], [b]) => a - b).flatMap(([, { nodeState }]) => nodeState ?? []);
@@ -297,7 +297,7 @@ export class Offering {
     if (register === undefined) return;
     const startOverride = carried.override !== undefined;
     const half = { register, number: this.#nextNumber(candidate), ...intactMembers(this.#states), startOverride };
-    this.#arbitration.request({ ...half, delayMs: voteDelayMs?.(carried.shown, view) ?? 0 });
+    this.#arbitration.request({ ...half, delayMs: voteDelayMs?.(carried.published, view) ?? 0 });
   }
 
   get deadlineMs(): number | undefined {

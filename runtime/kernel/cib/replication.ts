@@ -128,15 +128,15 @@ export class Replication {
   #unmeasuredBytes = 0;
   #stallReported = 0;
 
-  /** Starts from the view's agreed CIB, `tree`. `shown` is the previously published one. */
+  /** Starts from the view's agreed CIB, `tree`. `published` is the one from before the view. */
   constructor(
     deps: ReplicationDeps,
-    start: { readonly tree: Element; readonly index: number; readonly shown: Element },
+    start: { readonly tree: Element; readonly index: number; readonly published: Element },
   ) {
     this.#deps = deps;
     this.#head = start.tree;
     this.#index = start.index;
-    this.committed = start.shown;
+    this.committed = start.published;
     this.#publish(start.tree);
   }
 

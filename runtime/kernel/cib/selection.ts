@@ -241,10 +241,15 @@ function isBootstrap(config: QuorumConfig, view: View, states: MemberStates): bo
 }
 
 /** Reuses the published configuration object if the log's is equal, so that consumers see no change. */
-export function shareConfiguration(log: LogState, shownCib: Element, digestOf: (element: Element) => string): LogState {
-  const shown = childNamed(shownCib, "configuration");
+export function shareConfiguration(
+  log: LogState,
+  publishedCib: Element,
+  digestOf: (element: Element) => string,
+): LogState {
+  const published = childNamed(publishedCib, "configuration");
   const own = childNamed(log.document, "configuration");
-  if (shown === undefined || own === undefined || shown === own || digestOf(shown) !== digestOf(own)) return log;
+  if (published === undefined || own === undefined || published === own || digestOf(published) !== digestOf(own))
+    return log;
   const { position, entries, recent, history } = log;
-  return { document: withChildren(log.document, [shown]), position, entries, recent, history };
+  return { document: withChildren(log.document, [published]), position, entries, recent, history };
 }

@@ -312,7 +312,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       this.dropped += 1;
       return;
     }
-    if (freshness === "new-life") this.#onNewIncarnation(peer);
+    if (freshness === "new-incarnation") this.#onNewIncarnation(peer);
 
     if (this.#state === "leaving") {
       if (datagram.type === "heartbeat") applyHeartbeat(peer, datagram, nowMs);
@@ -338,29 +338,29 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
   }
 
   #onHeartbeat(peer: Peer, beat: Heartbeat, nowMs: number): void {
-    const first = !peer.isAlive;
-    const counted = this.#reachesSelf(peer);
+    const isNewlyAlive = !peer.isAlive;
+    const reachedSelf = this.#reachesSelf(peer);
     const change = applyHeartbeat(peer, beat, nowMs);
     if (change === undefined) return;
 
-    const incarnations = this.#watch.heard(peer, nowMs);
-    if (incarnations !== undefined) this.#out.push({ type: "watched", ...incarnations });
+    const liveness = this.#watch.heard(peer, nowMs);
+    if (liveness !== undefined) this.#out.push({ type: "watched", ...liveness });
     if (!this.#detector.admits(peer.id)) {
       markFailed(peer);
       return;
     }
 
     // The peer changed its view or reaches this node again, so it may decide differently now.
-    if (change.viewChanged || (!counted && this.#reachesSelf(peer))) {
+    if (change.viewChanged || (!reachedSelf && this.#reachesSelf(peer))) {
       this.#negotiation.exclusions.readmit(peer);
       this.#reachableStale = true;
     }
-    if (first) {
+    if (isNewlyAlive) {
       this.#detector.found(nowMs);
       this.#note("peer-heard", "is reachable.", peer.id);
     }
     if (change.reachableChanged || change.viewChanged) {
-      if (first) this.#reachableStale = true;
+      if (isNewlyAlive) this.#reachableStale = true;
       this.#negotiation.peerChanged(peer);
       this.#batchJoins(nowMs);
     }
@@ -543,8 +543,8 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     const waitsFor = this.#table.peerList.filter(
       (peer) => this.#table.isMember(peer) && peer.isAlive && !this.#table.isDisplaced(peer),
     );
-    const first = this.#leaveRepeatMs <= nowMs;
-    if (first) {
+    const isRepeatDue = this.#leaveRepeatMs <= nowMs;
+    if (isRepeatDue) {
       this.#leaveRepeatMs = nowMs + this.#negotiation.retryMs;
       const leave: Leave = { type: "leave", incarnation: this.#config.incarnation };
       for (const peer of this.#table.peerList) this.#sendOnAllLinks(peer.id, leave);

@@ -39,7 +39,7 @@ export interface Peer {
   installSentMs: number;
 }
 
-export type Freshness = "same" | "new-life" | "stale";
+export type Freshness = "same" | "new-incarnation" | "stale";
 
 export function newPeer(id: NodeId, links: number): Peer {
   return {
@@ -81,7 +81,7 @@ export function recordDatagram(peer: Peer, incarnation: Incarnation, link: numbe
   peer.lastSeenMs = nowMs;
   peer.silentFromMs = nowMs;
   if (link >= 0 && link < peer.linkSeenMs.length) peer.linkSeenMs[link] = nowMs;
-  return isNew ? "new-life" : "same";
+  return isNew ? "new-incarnation" : "same";
 }
 
 /** Marks the peer as failed until its next heartbeat. */

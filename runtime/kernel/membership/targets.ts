@@ -200,24 +200,24 @@ function showsView(peer: Peer | undefined, view: View): boolean {
  * proposed by a node outside `nodes` come last.
  */
 function byGroup(graph: Connectivity, nodes: readonly MemberRef[]): NodeId[] {
-  const sizes = new Map<string, number>();
+  const votes = new Map<string, number>();
   const firsts = new Map<string, NodeId>();
   for (const { id } of nodes) {
     const group = groupOf(graph, id);
-    sizes.set(group, (sizes.get(group) ?? 0) + graph.votesOf(id));
+    votes.set(group, (votes.get(group) ?? 0) + graph.votesOf(id));
     firsts.set(group, Math.min(id, firsts.get(group) ?? id));
   }
   const boundElsewhere = (id: NodeId) => {
     const proposer = graph.peers.get(id)?.shown?.proposer ?? id;
-    return proposer === graph.self || incarnations.has(proposer) ? 0 : 1;
+    return proposer === graph.self || ids.has(proposer) ? 0 : 1;
   };
-  const incarnations = new Set(nodes.map(({ id }) => id));
+  const ids = new Set(nodes.map(({ id }) => id));
   const key = (id: NodeId) => ({
-    size: sizes.get(groupOf(graph, id)) ?? 0,
+    votes: votes.get(groupOf(graph, id)) ?? 0,
     first: firsts.get(groupOf(graph, id)) ?? id,
   });
   return nodes
     .map(({ id }) => ({ id, bound: boundElsewhere(id), ...key(id) }))
-    .sort((a, b) => a.bound - b.bound || b.size - a.size || a.first - b.first || a.id - b.id)
+    .sort((a, b) => a.bound - b.bound || b.votes - a.votes || a.first - b.first || a.id - b.id)
     .map(({ id }) => id);
 }

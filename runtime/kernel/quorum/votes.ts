@@ -30,24 +30,24 @@ const LOST_STORES_STEP = ` If no other intact store is left, run "${START_OVERRI
  * without a state has no vote. `vote` is the arbiter's response, if the arbiter was asked.
  */
 export function evaluateQuorum(
-  given: QuorumConfig,
+  recorded: QuorumConfig,
   view: View,
   states: readonly VoterState[],
   vote?: ArbiterVote,
 ): QuorumVerdict {
-  const config = effectiveQuorum(given, view);
+  const config = effectiveQuorum(recorded, view);
   const count = countVotes(config, view, states);
   const recovery = recoveryOf(config, view, states);
 
   // May the cluster start, if it is not running yet?
   const resumption = isOverridden(view, states) ? undefined : resumptionOf(config, view, states);
-  const unstarted = startObstacle(config, view, states, count, { recovery, resumption });
+  const startBlocker = startObstacle(config, view, states, count, { recovery, resumption });
   const survivors = view.members.map(({ id }) => id).filter((id) => !isRemovedNode(config, id));
-  const recovered = unstarted === undefined && survivors.length > 0 && isRecovered(recovery);
+  const recovered = startBlocker === undefined && survivors.length > 0 && isRecovered(recovery);
 
   // Does the backend refuse quorum, and does the arbiter decide?
-  const refused = view.backendQuorate === false;
-  const arbiterResult = unstarted === undefined && !refused ? arbiterDecides(config, count, vote) : "none";
+  const backendRefuses = view.backendQuorate === false;
+  const arbiterResult = startBlocker === undefined && !backendRefuses ? arbiterDecides(config, count, vote) : "none";
   // A reachable arbiter honours the same override; one that is lost as well must not block recovery.
   const arbiter = recovered && arbiterResult === "wanted" && vote !== undefined ? "none" : arbiterResult;
 
@@ -60,16 +60,16 @@ export function evaluateQuorum(
   // The verdict. A completed recovery makes up for lacking votes.
   const lacking = arbiter === "none" ? voteObstacle(config, view, count) : arbiterObstacle(arbiter, count, vote);
   const byOverride = recovered && arbiter === "none" && lacking !== undefined;
-  const obstacle = unstarted ?? (byOverride ? undefined : lacking);
+  const obstacle = startBlocker ?? (byOverride ? undefined : lacking);
   const blocking = missing.filter((member) => member.account === "unaccounted");
-  const quorate = obstacle === undefined && !refused;
+  const quorate = obstacle === undefined && !backendRefuses;
   const primary = quorate && blocking.length === 0;
 
   // The explanation for operators.
-  const firstStart = unstarted === undefined ? undefined : firstStartReason(config, view, states);
+  const firstStart = startBlocker === undefined ? undefined : firstStartReason(config, view, states);
   // Some obstacles name the override command themselves, so the steps of a recovery are not appended to them.
   const namesOverride =
-    unstarted === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
+    startBlocker === undefined ? arbiter === "wanted" && vote?.advisesOverride === true : recovery === undefined;
   const lacksOnlyStores = recovery === undefined && count.damaged.some((id) => votesOf(config, id) > 0);
   const remedy = lacksOnlyStores ? LOST_STORES_STEP : formatRecoverySteps(recovery);
   const steps = namesOverride ? "" : remedy;
@@ -83,7 +83,7 @@ export function evaluateQuorum(
     expectedVotes: count.expectedVotes,
     quorumVotes: count.quorumVotes,
     arbiter,
-    reason: obstacle === undefined && refused ? refusedReason(count) : reason,
+    reason: obstacle === undefined && backendRefuses ? refusedReason(count) : reason,
     advisesRecovery: obstacle !== undefined && firstStart === undefined && isAdvised,
     ...(recovered && { survivors }),
     missing,

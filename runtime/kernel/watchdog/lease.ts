@@ -113,11 +113,11 @@ export class WatchdogLease {
     if (terms === undefined) return [];
 
     const effects: LeaseEffect[] = [];
-    const acts = sameView(view.id, terms.view);
-    if (acts && !mute && lacksQuorum(terms, terms.otherPartition.votes)) this.#uncontestedMs = nowMs;
+    const isInPrimaryView = sameView(view.id, terms.view);
+    if (isInPrimaryView && !mute && lacksQuorum(terms, terms.otherPartition.votes)) this.#uncontestedMs = nowMs;
     if (nowMs >= this.#requestMs) {
       this.#requestMs = nowMs + leaseMs(terms.totalMs, this.#timeoutMs) / REQUESTS_PER_LEASE;
-      if (acts && !mute) effects.push(...this.#requestLeases(view, nowMs));
+      if (isInPrimaryView && !mute) effects.push(...this.#requestLeases(view, nowMs));
     }
 
     const held = this.#isHeld(terms, nowMs);
