@@ -180,10 +180,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
     this.#nextHeartbeatMs = nowMs;
   }
 
-  /**
-   * Notices that this thread was paused. A short pause only extends timeouts. If no heartbeat has been sent for the
-   * detection timeout, the node is in doubt.
-   */
+  /** Notices a pause of this thread. If no heartbeat was sent for the detection timeout, the node is in doubt. */
   #detectPause(nowMs: number): void {
     if (this.#state === "hung") return;
     const silentMs = Math.round(nowMs - this.#lastSentMs);
