@@ -1,5 +1,5 @@
 // Builds the store for `systole restore`: the backup's configuration and history, with the newest known safety state.
-// The store has no vote until it takes part in founding an era (docs/internals/eras.md).
+// The store has no vote until it takes part in founding an era (runtime/kernel/quorum/eras.md).
 
 import { assert } from "../kernel/assert.ts";
 import { applyEdits } from "../kernel/cib/edits.ts";

@@ -1,5 +1,5 @@
 // The unfenced mode: which configurations it takes, and the edits that switch it. The reasons are in
-// docs/internals/quorum.md.
+// runtime/kernel/quorum/README.md.
 
 import type { Element } from "../kernel/cib/element.ts";
 import { configurationAt } from "./cib/configuration.ts";

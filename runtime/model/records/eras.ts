@@ -1,4 +1,4 @@
-// The record of a log's eras: the ids of those that it succeeds, and last its own (docs/internals/eras.md).
+// The record of a log's eras: the ids of those that it succeeds, and last its own (runtime/kernel/quorum/eras.md).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { CibEdit } from "../../kernel/messages.ts";

@@ -3,7 +3,7 @@
 // which was only frozen can rejoin.
 //
 // Two nodes with the same delay would power each other off, and they learn of a move at different times. So they never
-// swap their turns at once: one changes at a time, by way of a third turn. See docs/internals/quorum.md.
+// swap their turns at once: one changes at a time, by way of a third turn. See runtime/kernel/quorum/README.md.
 //
 // A turn lasts until the devices have cut the power. That time comes from the configuration and the release alone, so
 // no plugin has to be loaded for it.
