@@ -34,7 +34,7 @@ export interface Location {
   readonly subject: Subject;
   /** Absent if it holds for every role. Started and Unpromoted count as every role. */
   readonly role?: Role | undefined;
-  /** Only the nodes that it applies to. */
+  /** Only the nodes that it applies to, in the order of `Node.index`. */
   readonly scores: ReadonlyMap<Node, number>;
   readonly discovery: "always" | "never" | "exclusive";
   readonly origin: Origin;

@@ -2,16 +2,16 @@
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
-import { flatMap } from "../../../kernel/objects.ts";
+import { flatMap, sortInPlace } from "../../../kernel/objects.ts";
 import { valuesOf } from "../../../model/cib/attribute-sets.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { readResourcePattern } from "../../../model/values/pattern.ts";
 import { type RuleInput, ruleHolds } from "../../../model/values/rule.ts";
 import { parseScore } from "../../../model/values/score.ts";
-import { sameText } from "../../../model/values/text.ts";
 import type { Definitions, Role, Values } from "../define/definitions.ts";
 import { parametersOf } from "../define/parameters.ts";
 import { choiceOf } from "../define/settings.ts";
+import { nodesNamed } from "../observe/queries.ts";
 import type { Node } from "../observe/state.ts";
 import type { Location, Subject } from "./cluster.ts";
 import { ConstraintFault, roleIn, type Scope, scoreIn, setsOf, sideOf } from "./reading.ts";
@@ -33,7 +33,7 @@ export function locationsOf(scope: Scope, constraint: Element): Location[] {
 
   if (nodeName !== undefined && score !== undefined) {
     const value = scoreIn(scope, score);
-    const node = scope.observation.nodes.find(({ name }) => sameText(name, nodeName));
+    const node = nodesNamed(scope.observation.nodes, nodeName)[0];
     if (node === undefined) return [];
     const scores = new Map([[node, value]]);
     const origin = { constraint: id };
@@ -50,6 +50,12 @@ export function locationsOf(scope: Scope, constraint: Element): Location[] {
     discovery,
     origin: { constraint: id, element: idOf(rule) },
   }));
+}
+
+/** The nodes that any of the locations names, in the order of `Node.index`. */
+export function nodesNamedBy(locations: readonly Location[]): Node[] {
+  const named = new Set(flatMap(locations, ({ scores }) => [...scores.keys()]));
+  return sortInPlace([...named], (left, right) => left.index - right.index);
 }
 
 /** An instance is unpromoted before it is promoted, so a constraint on that role holds for both. */

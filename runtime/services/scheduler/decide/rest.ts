@@ -11,6 +11,7 @@ import { ranked } from "../place/lists.ts";
 import { place } from "../place/place.ts";
 import type { Assignment, Source } from "../place/placement.ts";
 import { isInterchangeable, swapToStay } from "../place/rows.ts";
+import { scoreOn } from "../place/terms.ts";
 import { deriveSteps } from "../steps/steps.ts";
 import { projectionOf } from "./projection.ts";
 import { allSteps, goesDown, interrupts } from "./rounds.ts";
@@ -105,6 +106,6 @@ const PASSING: ReadonlySet<Source["kind"]> = new Set([
 function isPremature({ node, role, terms, promotion, why }: Assignment): boolean {
   if (why.kind !== "rest" || node === undefined) return false;
 
-  const bans = terms.filter(({ scores }) => (scores[node.index] ?? 0) < 0);
+  const bans = terms.filter((term) => scoreOn(term, node) < 0);
   return [...bans, ...((role === "Promoted" && promotion?.terms) || [])].some((term) => PASSING.has(term.why.kind));
 }

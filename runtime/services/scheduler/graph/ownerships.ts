@@ -9,6 +9,9 @@ import { possiblyOn } from "../steps/unprobed.ts";
 
 export function ownershipsOf(cluster: Cluster, { assignments }: Placement): OwnershipTerms[] {
   const { links, definitions } = cluster;
+  const unrecorded = cluster.nodes.filter((node) => links.has(node) && node.state === undefined);
+  const possible = possiblyOn(cluster, unrecorded);
+
   return [...links].map(([node, { connection, host }]) => {
     const { primitive, index, frozen } = connection;
     const monitor = primitive.operations.find(
@@ -22,7 +25,7 @@ export function ownershipsOf(cluster: Cluster, { assignments }: Placement): Owne
       detectionMs: monitor?.timeoutMs ?? DEFAULT_DETECTION_MS,
       ...(host && { bootMs: operationOf(definitions, primitive, "start", 0).timeoutMs }),
       isRestartable: host !== undefined && host.active.length > 0 && host.frozen === undefined && !node.maintenance,
-      ...(node.state === undefined && { mayRun: possiblyOn(cluster, node).map((copy) => copy.primitive.id) }),
+      ...(node.state === undefined && { mayRun: possible.get(node)?.map((copy) => copy.primitive.id) ?? [] }),
     };
   });
 }

@@ -1,6 +1,6 @@
 // Questions about the observed state that several stages ask.
 
-import { flatMap, memoize, NONE, sortInPlace } from "../../../kernel/objects.ts";
+import { flatMap, groupBy, memoize, NONE, sortInPlace } from "../../../kernel/objects.ts";
 import { isTrue } from "../../../model/values/text.ts";
 import type { Role } from "../define/definitions.ts";
 import type { Blindness, Distrust, Fact, Instance, Node, Observation, Row, Service } from "./state.ts";
@@ -16,6 +16,22 @@ export function byPriority(services: readonly Service[]): Service[] {
 
 export function instancesIn({ rows }: Service): Instance[] {
   return flatMap(rows, (row) => row.instances);
+}
+
+export const membersAmong = memoize((nodes: readonly Node[]): readonly Node[] =>
+  nodes.filter(({ kind }) => kind === "member"),
+);
+
+const nodesByName = memoize((nodes: readonly Node[]) => groupBy(nodes, ({ name }) => name.toLowerCase()));
+
+/** The nodes with this name, ignoring case. */
+export function nodesNamed(nodes: readonly Node[], name: string): readonly Node[] {
+  return nodesByName(nodes).get(name.toLowerCase()) ?? NONE;
+}
+
+/** The node that an instance connects to, if it is a connection. */
+export function remoteNodeOf(nodes: readonly Node[], { primitive: { connectsTo } }: Instance): Node | undefined {
+  return connectsTo === undefined ? undefined : nodesNamed(nodes, connectsTo).find(({ name }) => name === connectsTo);
 }
 
 export function containerOf({ instances }: Row): Instance | undefined {

@@ -10,7 +10,7 @@ import { bondTerm, primaryNodes } from "./colocation.ts";
 import { isUnheard } from "./look-ahead.ts";
 import type { Term } from "./placement.ts";
 import { serviceOf } from "./rows.ts";
-import { ban, isMandatory } from "./terms.ts";
+import { ban, isMandatory, scoreOn } from "./terms.ts";
 
 /** The bans for a replica's content whose container is on a node that breaks a mandatory bond of the content. */
 export function contentBans(board: Board, content: Instance, host: Node): Term[] {
@@ -18,7 +18,7 @@ export function contentBans(board: Board, content: Instance, host: Node): Term[]
     const primaries = concernsContent(bond) && isMandatory(bond.score) ? primaryNodes(board, bond) : undefined;
     if (primaries === undefined) return [];
 
-    const isBeside = bondTerm(board, bond, primaries, [1, 0]).scores[host.index] === 1;
+    const isBeside = scoreOn(bondTerm(board, bond, primaries, [1, 0]), host) === 1;
     return isBeside === bond.score > 0 ? [] : [ban(board.cluster.nodes, bond.why)];
   });
 }

@@ -139,8 +139,8 @@ function unfenceableOf(cluster: Cluster): Aversion[] {
   });
 }
 
-function limitsOf({ nodes }: Cluster, { instance, node, isForPromotion, why }: Aversion): Limit[] {
-  const term = termOn(nodes, why, node, -INFINITY);
+function limitsOf({ instance, node, isForPromotion, why }: Aversion): Limit[] {
+  const term = termOn(why, node, -INFINITY);
   const banned = isForPromotion ? leadsOf(siblingsOf(instance).map(({ row }) => row)) : siblingsOf(instance);
   return banned.map((instance) => ({ instance, isForPromotion, term }));
 }
@@ -258,7 +258,7 @@ function giveWay(cluster: Cluster, aversions: readonly Aversion[], allSteps: rea
     const banning = aversions.filter(isBanning);
     if (banning.length === 0) return { board: plain, cutOff: [] };
 
-    const result = placeWith(banning.flatMap((aversion) => limitsOf(cluster, aversion)));
+    const result = placeWith(banning.flatMap((aversion) => limitsOf(aversion)));
     const losers = losersOf(cluster, plain.assignments, result.assignments);
 
     // What runs on a replica must not keep the primary on a bad node, so only its own aversions give way to it.

@@ -4,6 +4,7 @@ import { groupBy, NONE } from "../../../kernel/objects.ts";
 import { addScores } from "../../../model/values/score.ts";
 import { groupOf } from "../compile/accidents.ts";
 import type { Cluster } from "../compile/cluster.ts";
+import { remoteNodeOf } from "../observe/queries.ts";
 import type { Instance, Node } from "../observe/state.ts";
 import { type Bond, type Bonds, bondsOf } from "./bonds.ts";
 import { isPinned, limitsOf } from "./holds.ts";
@@ -11,7 +12,7 @@ import { take, unavailability } from "./nodes.ts";
 import type { Assignment, Holds, Limit, Term, Unavailability } from "./placement.ts";
 import { currentNodeOf, leadOf, type Party } from "./rows.ts";
 import { type Standing, standingOf } from "./standing.ts";
-import { add, ban, type Sheet, sheetOf } from "./terms.ts";
+import { add, ban, copyOf, type Sheet, scoreOn, sheetOf } from "./terms.ts";
 
 export interface Board {
   readonly cluster: Cluster;
@@ -85,7 +86,7 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
   const { node, scores, terms } = assignment;
   board.assignments.set(instance, assignment);
   board.turns.set(instance, board.turns.size);
-  board.sheets.set(instance, { terms: terms.slice(), totals: scores.slice() });
+  board.sheets.set(instance, copyOf({ terms, totals: scores }));
 
   const free = node && board.free[node.index];
   if (node !== undefined && free !== undefined) {
@@ -93,10 +94,10 @@ export function record(board: Board, instance: Instance, assignment: Assignment)
     take(free, instance);
   }
 
-  const { connectsTo } = instance.primitive;
-  const remote = connectsTo === undefined ? undefined : board.cluster.nodes.find(({ name }) => name === connectsTo);
-  if (remote === undefined) return;
-  board.closures[remote.index] = unavailability(board.cluster, remote, node !== undefined);
+  const remote = remoteNodeOf(board.cluster.nodes, instance);
+  const closure = remote && unavailability(board.cluster, remote, node !== undefined);
+  if (remote === undefined || closure === closureOf(board, remote)) return;
+  board.closures[remote.index] = closure;
   board.closureTerms = undefined;
 }
 
@@ -114,10 +115,10 @@ export function closureTerms(board: Board): readonly Term[] {
 }
 
 /** Whether an available node keeps at least the lowest score if the term is added. */
-export function leavesNode({ closures }: Board, { totals }: Sheet, { scores }: Term, lowest = 0): boolean {
-  for (let index = 0; index < totals.length; index += 1)
-    if (closures[index] === undefined && addScores(totals[index] ?? 0, scores[index] ?? 0) >= lowest) return true;
-  return false;
+export function leavesNode(board: Board, { totals: { listed, values } }: Sheet, term: Term, lowest = 0): boolean {
+  return listed.some(
+    (node, at) => closureOf(board, node) === undefined && addScores(values[at] ?? 0, scoreOn(term, node)) >= lowest,
+  );
 }
 
 export function advise(board: Board, sheet: Sheet, term: Term): void {

@@ -44,7 +44,7 @@ function chooseBest(board: Board, instance: Instance, sheet: Sheet, stop?: Sourc
   const needsCapacity = definitions.properties.placement !== "default" && !isContent(instance);
   const roomiest = needsCapacity ? requireCapacity(board, sheet, instance) : undefined;
 
-  const best = bestNodes(nodes, sheet);
+  const best = bestNodes(scores.listed, sheet);
   const first = best[0];
   if (first === undefined) {
     // Advice is given before capacities are known, and must not stop an instance either.

@@ -11,7 +11,7 @@ import { ranked } from "./lists.ts";
 import { siteOf } from "./nodes.ts";
 import type { Term } from "./placement.ts";
 import { coreOf, currentNodeOf, leadOf } from "./rows.ts";
-import { add, isMandatory, type Sheet, termOf } from "./terms.ts";
+import { add, isMandatory, type Sheet, scoreOn, termOf } from "./terms.ts";
 
 /** The nodes of the primary's instances in the bond's role; undefined if the bond is void, or the primary undecided. */
 export function primaryNodes(board: Board, bond: Bond): Node[] | undefined {
@@ -115,7 +115,7 @@ function inheritedTerm(board: Board, { primaryRows, primaryRole, why }: Bond): T
   for (const [lead] of primaryRows) {
     const assignment = lead && board.assignments.get(lead);
     if (assignment?.node === undefined || assignment.role !== primaryRole) continue;
-    scores[assignment.node.index] = Math.max(0, assignment.scores[assignment.node.index] ?? 0);
+    scores[assignment.node.index] = Math.max(0, scoreOn(assignment, assignment.node));
   }
-  return { scores, why };
+  return termOf(board.cluster.nodes, why, ({ index }) => scores[index] ?? 0);
 }

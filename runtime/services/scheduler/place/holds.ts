@@ -21,7 +21,7 @@ export function limitsOf({ nodes }: Cluster, holds: Holds): Limit[] {
   return [...holds.values()].flat().flatMap((step) => {
     const { operation, instance, node } = step;
     const why = { kind: "blocked", step } as const;
-    if (operation === "stop") return { instance, isForPromotion: false, term: termOn(nodes, why, node, INFINITY) };
+    if (operation === "stop") return { instance, isForPromotion: false, term: termOn(why, node, INFINITY) };
 
     const isForPromotion = operation === "promote";
     if (!isForPromotion && (operation !== "start" || isPinned(holds, instance))) return [];

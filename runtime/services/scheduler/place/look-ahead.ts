@@ -7,6 +7,7 @@ import type { Bond } from "./bonds.ts";
 import { siteOf } from "./nodes.ts";
 import type { Term } from "./placement.ts";
 import { leadOf, type Party } from "./rows.ts";
+import { isNeutral } from "./scores.ts";
 import { add, copyOf, isMandatory, type Sheet, sheetOf, totalOn } from "./terms.ts";
 
 /** Paths through a dense net of bonds multiply, so a look-ahead counts a dependent at most this often. */
@@ -47,7 +48,7 @@ export function consult(board: Board, sheet: Sheet, instance: Instance, kind: "m
 }
 
 function hasChoice({ totals }: Sheet): boolean {
-  const left = totals.filter((total) => total > -INFINITY);
+  const left = totals.values.filter((total) => total > -INFINITY);
   return left.length > 1 || left.some((total) => total < 0);
 }
 
@@ -109,7 +110,7 @@ function mayClaimNode(board: Board, { adopted, dependent, why }: Bond): boolean 
 }
 
 function hasSingleNode({ totals }: Sheet): boolean {
-  return totals.filter((total) => total >= 0).length === 1;
+  return totals.values.filter((total) => total >= 0).length === 1;
 }
 
 /** The dependent's scores, scaled by a weight. */
@@ -119,11 +120,13 @@ export function preferenceTerm(board: Board, bond: Bond, weight: number, makesWa
   // That a rival cannot run on a node is a reason to go there only if the rival has a single node left.
   const heedsAversion = weight >= 0 || (makesWay && hasSingleNode(sheet));
 
-  const scores = bestBySite(board, sheet, attribute);
-  for (let index = 0; index < scores.length; index += 1) {
-    const preference = scores[index] ?? 0;
-    scores[index] = preference > 0 || (preference < 0 && heedsAversion) ? weighted(preference, weight) : 0;
+  const values = bestBySite(board, sheet, attribute);
+  for (let index = 0; index < values.length; index += 1) {
+    const preference = values[index] ?? 0;
+    values[index] = preference > 0 || (preference < 0 && heedsAversion) ? weighted(preference, weight) : 0;
   }
+
+  const scores = { listed: board.cluster.nodes, values, others: 0 };
   return { scores, why: { kind: "dependent", dependent, attachment: why } };
 }
 
@@ -149,24 +152,21 @@ export function rankAhead(board: Board, sheet: Sheet, bond: Bond): void {
   const trial = copyOf(sheet);
   lookAhead(board, trial, bond, 1 - INFINITY);
 
-  const totals = trial.totals.map((after, index) => (after < 0 ? Math.min(sheet.totals[index] ?? 0, 1) : after));
-  const scores = totals.map((total, index) => total - (sheet.totals[index] ?? 0));
-  if (scores.every((score) => score === 0)) return;
+  const { listed, values: before } = sheet.totals;
+  const totals = trial.totals.values.map((after, at) => (after < 0 ? Math.min(before[at] ?? 0, 1) : after));
+  const scores = { listed, values: totals.map((total, at) => total - (before[at] ?? 0)), others: 0 };
+  if (isNeutral(scores)) return;
 
   // The totals are replaced, since no finite term could lower INFINITY.
   sheet.terms.push({ scores, why: { kind: "dependent", dependent: bond.dependent, attachment: bond.why } });
-  sheet.totals.splice(0, totals.length, ...totals);
+  sheet.totals.values.splice(0, totals.length, ...totals);
 }
 
 /** For each node, the best score among the available nodes that share its value of the attribute. */
 function bestBySite(board: Board, sheet: Sheet, attribute: string): number[] {
   const { nodes } = board.cluster;
-  if (attribute === "#uname") {
-    const scores = sheet.totals.slice();
-    for (let index = 0; index < scores.length; index += 1)
-      if (board.closures[index] !== undefined) scores[index] = -INFINITY;
-    return scores;
-  }
+  if (attribute === "#uname")
+    return nodes.map((node) => (closureOf(board, node) === undefined ? totalOn(sheet, node) : -INFINITY));
 
   const best = new Map<string | undefined, number>();
   for (const node of nodes.filter((node) => closureOf(board, node) === undefined)) {

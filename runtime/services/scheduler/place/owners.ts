@@ -1,13 +1,14 @@
 // The members that may own a remote or guest node. A connection runs nothing on its member, so standby and maintenance
 // only make that member the last choice.
 
+import { membersAmong, remoteNodeOf } from "../observe/queries.ts";
 import type { Instance, Link, Node } from "../observe/state.ts";
 import { type Board, closureTerms, nodeOf } from "./board.ts";
 import type { Term } from "./placement.ts";
-import { add, ban, type Sheet, scoreOn, sumOn, totalOn } from "./terms.ts";
+import { add, allowedNodes, ban, type Sheet, scoreOn, sheetOf } from "./terms.ts";
 
-export function linkOf({ cluster }: Board, { primitive: { connectsTo } }: Instance): [Node, Link] | undefined {
-  const remote = connectsTo === undefined ? undefined : cluster.nodes.find(({ name }) => name === connectsTo);
+export function linkOf({ cluster }: Board, instance: Instance): [Node, Link] | undefined {
+  const remote = remoteNodeOf(cluster.nodes, instance);
   const link = remote && cluster.links.get(remote);
   return remote && link && [remote, link];
 }
@@ -17,7 +18,7 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
   const { nodes, distrusted } = board.cluster;
   const { connection, host, unreachedBy = [] } = link;
   const avoid = (term: Term): void => {
-    if (nodes.some((node) => totalOn(sheet, node) >= 0 && scoreOn(term, node) >= 0)) add(sheet, term);
+    if (allowedNodes(sheet).some((node) => scoreOn(term, node) >= 0)) add(sheet, term);
   };
 
   // A guest on a member shares the standby or maintenance of that member.
@@ -27,10 +28,12 @@ export function restrictOwners(board: Board, sheet: Sheet, [remote, link]: [Node
   for (const term of closureTerms(board)) if (!isAdvice(term)) add(sheet, term);
 
   const constraints = sheet.terms.filter(({ why }) => isApart || why.kind !== "host");
-  const possible = nodes.filter((node) => sumOn(constraints, node) >= 0);
+  const possible = allowedNodes(sheetOf(nodes, constraints));
 
   // A node that has no owner would be fenced before anybody has tried again.
-  const unreached = ban(nodes, { kind: "unreached", remote }, ({ id }) => unreachedBy.includes(Number(id)));
+  const unreached = ban(membersAmong(nodes), { kind: "unreached", remote }, ({ id }) =>
+    unreachedBy.includes(Number(id)),
+  );
   const isOwned = connection.active.some(
     ({ node }) => node.presence === "online" && !distrusted.has(node) && scoreOn(unreached, node) === 0,
   );

@@ -17,9 +17,10 @@ import type { Assignment, Holds, Limit, Placement, Term } from "./placement.ts";
 import { placePool } from "./pools.ts";
 import { promote } from "./promotion.ts";
 import { behindFrozen, choosersOf, currentNodeOf, isPromoted, type Party, serviceOf } from "./rows.ts";
+import { NO_SCORES } from "./scores.ts";
 import { add, ban, isMandatory, sheetOf, totalOn } from "./terms.ts";
 
-const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: [], why: { kind: "no-node" } };
+const NOWHERE: Assignment = { role: "Stopped", terms: [], scores: NO_SCORES, why: { kind: "no-node" } };
 
 export function place(cluster: Cluster, holds: Holds = new Map()): Placement {
   const { board, cutOff } = placeWithAversions(cluster, (aversions) => placeAll(cluster, holds, aversions));

@@ -6,6 +6,7 @@ import type { Colocation, Location, TicketDependency } from "../compile/cluster.
 import type { Role } from "../define/definitions.ts";
 import type { Blindness, Fact, Instance, Node, Service } from "../observe/state.ts";
 import type { PlanRemark } from "../result.ts";
+import type { Scores } from "./scores.ts";
 
 /** The replica whose state keeps a bundle's content off every node. `guest` is absent if the container has no node. */
 interface Replica {
@@ -91,8 +92,8 @@ export type TieRule = "current" | "capacity" | "load" | "name";
 
 /** One contribution to the scores of all nodes. Instances share terms. */
 export interface Term {
-  /** By `Node.index`; 0 where the term says nothing. */
-  readonly scores: readonly number[];
+  /** 0 where the term says nothing. */
+  readonly scores: Scores;
   readonly why: Source;
 }
 
@@ -119,8 +120,8 @@ export interface Assignment {
   readonly role: Role;
   /** Advisory terms that would have left it without a node are omitted. */
   readonly terms: readonly Term[];
-  /** The sum of the terms, by `Node.index`. A negative sum excludes the node. */
-  readonly scores: readonly number[];
+  /** The sum of the terms. A negative sum excludes the node. */
+  readonly scores: Scores;
   /** The tie-break that chose the node, or what left it without one. */
   readonly why: Source;
   readonly promotion?: Promotion | undefined;

@@ -84,7 +84,7 @@ function byPrecedence(
 
   return ranked(contenders, ({ lead, home, healthy }) => {
     const appeal = sheetFor(board, lead).terms.find(({ why }) => why.kind === "promotion-score");
-    const promotionScore = Math.max(0, ...(appeal?.scores ?? []));
+    const promotionScore = Math.max(0, ...(appeal?.scores.values ?? []));
     const isUnwelcome = home !== undefined && sumOn(board.standing.terms.get(lead) ?? [], home) < 0;
     const merits = [Number(!isUnwelcome), promotionScore, Number(home !== undefined)];
     if (home === undefined) return merits;

@@ -14,7 +14,7 @@ import { influencesOn, rankAhead } from "./look-ahead.ts";
 import type { Source, Term } from "./placement.ts";
 import { promotionScoreOf } from "./promotion-score.ts";
 import { coreOf, isPromoted, leadOf, leadsOf } from "./rows.ts";
-import { ban, sheetOf, sumOn, termOf, termOn, totalOn } from "./terms.ts";
+import { ban, scoreOn, sheetOf, sumOn, termOf, termOn, totalOn } from "./terms.ts";
 
 /** A row that has a node. */
 interface Candidate {
@@ -104,7 +104,7 @@ function candidateOf(board: Board, lead: Instance): Candidate | undefined {
   const score = promotionScoreOf(board, lead, node);
   const kind = score === undefined ? "no-promotion-score" : "promotion-score";
   const terms = [
-    termOn(nodes, { kind, instance: first }, host, score ?? -1),
+    termOn({ kind, instance: first }, host, score ?? -1),
     ...standingTerms(board, lead, host, node),
     ...members.flatMap((member) => obstacleTo(board, member) ?? []).map((why) => ban(nodes, why)),
     ...bondTerms(board, lead),
@@ -128,10 +128,10 @@ function withoutPrematureMove(candidate: Candidate): Candidate {
 /**
  * `node` is where the row's members run. For the promoted role, a preference names a replica's guest node; a ban may name its host.
  */
-function standingTerms({ cluster, standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
-  return (standing.promotionTerms.get(lead) ?? []).map(({ scores, why }) => {
-    const isBarred = (scores[host.index] ?? 0) <= -INFINITY;
-    return termOn(cluster.nodes, why, host, isBarred ? -INFINITY : (scores[node.index] ?? 0));
+function standingTerms({ standing }: Board, lead: Instance, host: Node, node: Node): Term[] {
+  return (standing.promotionTerms.get(lead) ?? []).map((term) => {
+    const isBarred = scoreOn(term, host) <= -INFINITY;
+    return termOn(term.why, host, isBarred ? -INFINITY : scoreOn(term, node));
   });
 }
 

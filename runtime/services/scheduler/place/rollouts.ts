@@ -19,8 +19,7 @@ export function rolloutTerms({ cluster }: Board, containers: readonly Instance[]
   for (const instance of containers) {
     const node = currentNodeOf(instance);
     const stopsAnyway = hasFailed(instance) || instance.active.some(({ changed }) => changed !== undefined);
-    if (node !== undefined && !stopsAnyway)
-      terms.set(instance, termOn(cluster.nodes, { kind: "rollout", instance }, node, SCORE));
+    if (node !== undefined && !stopsAnyway) terms.set(instance, termOn({ kind: "rollout", instance }, node, SCORE));
   }
   return terms;
 }

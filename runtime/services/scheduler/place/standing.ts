@@ -7,9 +7,10 @@ import { INFINITY } from "../../../model/values/score.ts";
 import { splitRows } from "../compile/accidents.ts";
 import type { Cluster, Subject, TicketDependency } from "../compile/cluster.ts";
 import { machineGuests, outsidersOf } from "../compile/guests.ts";
+import { nodesNamedBy } from "../compile/locations.ts";
 import { covers } from "../compile/subjects.ts";
 import { isWithheld } from "../compile/tickets.ts";
-import { blindnessOf, copiesOf, needsMember } from "../observe/queries.ts";
+import { blindnessOf, copiesOf, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Fact, Instance, Node, Service } from "../observe/state.ts";
 import { baseScoreOf, healthOf, isBundleNode } from "./nodes.ts";
 import type { Limit, Source, Term } from "./placement.ts";
@@ -25,7 +26,8 @@ import {
   type Party,
   partiesOf,
 } from "./rows.ts";
-import { ban, scoreOn, termOf, termOn } from "./terms.ts";
+import { isNeutral } from "./scores.ts";
+import { ban, banOthers, scoreOn, termOf, termOn } from "./terms.ts";
 
 type Terms = Map<Party, Term[]>;
 
@@ -42,7 +44,11 @@ export function standingOf(cluster: Cluster, limits: readonly Limit[]): Standing
 
   addAdmission(cluster, terms);
   for (const location of cluster.locations) {
-    const term = termOf(cluster.nodes, { kind: "location", location }, (node) => location.scores.get(node) ?? 0);
+    const term = termOf(
+      [...location.scores.keys()],
+      { kind: "location", location },
+      (node) => location.scores.get(node) ?? 0,
+    );
     if (location.role === "Promoted") addForPromotion(promotionTerms, location.subject, term);
     else addLocation(cluster, terms, location.subject, term);
   }
@@ -112,8 +118,7 @@ function addAdmission(cluster: Cluster, terms: Terms): void {
     const why: Source = { kind: exclusive.length > 0 ? "exclusive-discovery" : "opt-in" };
     for (const party of partiesOf(service).filter((party) => !isImplied(party))) {
       const relevant = naming.filter(({ subject }) => !("row" in party) || covers(subject, party));
-      const isUnnamed = (node: Node) => !relevant.some(({ scores }) => scores.has(node));
-      append(terms, party, ban(nodes, why, isUnnamed));
+      append(terms, party, banOthers(nodes, why, nodesNamedBy(relevant)));
     }
   }
 }
@@ -123,23 +128,23 @@ function isImplied(party: Party): boolean {
   return "row" in party && (party.primitive.implicit === "connection" || isContent(party));
 }
 
-function addSplitGroups({ nodes, colocations }: Cluster, terms: Terms): void {
+function addSplitGroups({ colocations }: Cluster, terms: Terms): void {
   for (const member of [...splitRows(colocations)].flatMap(({ instances }) => instances)) {
     const node = currentNodeOf(member);
-    if (node !== undefined) append(terms, member, termOn(nodes, { kind: "split-group" }, node, INFINITY));
+    if (node !== undefined) append(terms, member, termOn({ kind: "split-group" }, node, INFINITY));
   }
 }
 
 function addBaseScores(cluster: Cluster, terms: Terms): void {
   const term = termOf(cluster.nodes, { kind: "base-score" }, (node) => baseScoreOf(cluster, node));
-  if (term.scores.every((score) => score === 0)) return;
+  if (isNeutral(term.scores)) return;
   addTo(terms, cluster.services.flatMap(partiesOf), term);
 }
 
 function addHealth(cluster: Cluster, terms: Terms): void {
   if (cluster.definitions.properties.healthStrategy === "none") return;
   const health = termOf(cluster.nodes, { kind: "health" }, (node) => healthOf(cluster, node));
-  const lenient = { ...health, scores: health.scores.map((score) => Math.max(score, 0)) };
+  const lenient = termOf(cluster.nodes, health.why, (node) => Math.max(scoreOn(health, node), 0));
 
   for (const service of cluster.services) {
     const term = service.definition.settings.allowUnhealthyNodes ? lenient : health;
@@ -152,7 +157,7 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
   if (links.size === 0) return;
 
   const bundleNodes = ban(nodes, { kind: "bundle-node" }, (node) => isBundleNode(cluster, node));
-  const membersOnly = ban(nodes, { kind: "members-only" }, ({ kind }) => kind !== "member");
+  const membersOnly = banOthers(nodes, { kind: "members-only" }, membersAmong(nodes));
   // A machine must run where its connection can, whereas a bundle's container may be reached through another node.
   const machines = new Set<Party>(machineGuests(cluster).map(({ machine }) => machine));
 
@@ -162,7 +167,7 @@ function addNodeBans(cluster: Cluster, terms: Terms): void {
 
   for (const [guest, outsiders] of outsidersOf(cluster)) {
     for (const [instance, machine] of outsiders)
-      append(terms, instance, termOn(nodes, { kind: "outside-guest", machine }, guest, -INFINITY));
+      append(terms, instance, termOn({ kind: "outside-guest", machine }, guest, -INFINITY));
   }
 }
 
@@ -181,23 +186,23 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
   const { stickiness, migrationThreshold } = instance.primitive.settings;
   const current = instance.active[0];
   if (current !== undefined && instance.active.length === 1 && stickiness > 0 && instance.frozen === undefined) {
-    append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, current.node, stickiness));
+    append(terms, instance, termOn({ kind: "stickiness", instance }, current.node, stickiness));
   }
 
   // A copy on a node that is being patched must not cost the working one its place.
   const stray = instance.multiplyActive ? strayCopyNode(definitions.properties.values) : undefined;
   const working = stray === undefined ? undefined : instance.active.find(({ node }) => node.name !== stray);
   if (working !== undefined && instance.frozen === undefined)
-    append(terms, instance, termOn(nodes, { kind: "stickiness", instance }, working.node, Math.max(stickiness, 1)));
+    append(terms, instance, termOn({ kind: "stickiness", instance }, working.node, Math.max(stickiness, 1)));
 
   if (current !== undefined && instance.frozen !== undefined) {
-    append(terms, instance, termOn(nodes, { kind: "frozen", instance }, current.node, INFINITY));
+    append(terms, instance, termOn({ kind: "frozen", instance }, current.node, INFINITY));
   }
 
   // A mere preference is not worth the fence that a move would take.
   const blindness = blindnessOf(instance, current);
   if (current !== undefined && blindness !== undefined)
-    append(terms, instance, termOn(nodes, { kind: blindness, instance }, current.node, INFINITY));
+    append(terms, instance, termOn({ kind: blindness, instance }, current.node, INFINITY));
 
   // It starts nowhere, so its failures must not drive its prerequisites away.
   const isSpared = instance.frozen === "failed" && instance.facts.some(({ spared }) => spared);
@@ -205,7 +210,7 @@ function addHistory({ nodes, definitions }: Cluster, terms: Terms, instance: Ins
 
   for (const fact of instance.facts) {
     if (hasReachedThreshold(fact, migrationThreshold)) {
-      addTo(terms, sharersOf(instance), termOn(nodes, { kind: "failures", instance, fact }, fact.node, -INFINITY));
+      addTo(terms, sharersOf(instance), termOn({ kind: "failures", instance, fact }, fact.node, -INFINITY));
     }
     if (fact.excludes !== undefined && !recoversInPlace(instance, fact)) {
       const { scope, shared } = fact.excludes;

@@ -4,13 +4,14 @@ import type { Cluster } from "../compile/cluster.ts";
 import type { CapacityLine, ScoreLine } from "../result.ts";
 import { take } from "./nodes.ts";
 import type { Placement } from "./placement.ts";
+import { NO_SCORES, scoreIn } from "./scores.ts";
 
 export function scoreLines({ nodes }: Cluster, { assignments, sequence }: Placement): ScoreLine[] {
   const lines: ScoreLine[] = [];
   for (const { id: resource, index } of sequence) {
-    const scores = assignments[index]?.scores ?? [];
+    const scores = assignments[index]?.scores ?? NO_SCORES;
     for (const node of nodes)
-      lines.push({ step: "primitive", resource, node: node.name, score: scores[node.index] ?? 0 });
+      lines.push({ step: "primitive", resource, node: node.name, score: scoreIn(scores, node) });
   }
 
   for (const { id: resource, index } of sequence) {

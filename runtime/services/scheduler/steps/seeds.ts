@@ -245,7 +245,7 @@ function awaitedKeys({ cluster, goals }: Situation): Ground[] {
     )
       return NONE;
 
-    return possiblyOn(cluster, node).map((instance): Ground => {
+    return (possiblyOn(cluster, [node]).get(node) ?? NONE).map((instance): Ground => {
       const claim = isActive(goals(instance)) ? "no new promote" : "no start";
       return { instance, claim, premise: { kind: "keyless", node } };
     });

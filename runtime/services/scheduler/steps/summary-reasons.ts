@@ -3,6 +3,7 @@
 import { covers } from "../compile/subjects.ts";
 import type { Distrust, Instance, Node } from "../observe/state.ts";
 import type { Assignment, Placement, Source, Term } from "../place/placement.ts";
+import { scoreOn } from "../place/terms.ts";
 import { isStuck } from "./goal.ts";
 import type { Claim, Premise, RoleStep, Tie } from "./step.ts";
 
@@ -100,7 +101,7 @@ function stateText(needsPromotion: boolean): string {
 function placementText(assignment: Assignment | undefined, node: Node): string {
   if (assignment === undefined || assignment.node === node) return "placement";
 
-  const scoreOf = ({ scores }: Term) => scores[node.index] ?? 0;
+  const scoreOf = (term: Term) => scoreOn(term, node);
   const against = assignment.terms.filter((term) => scoreOf(term) < 0).sort((a, b) => scoreOf(a) - scoreOf(b));
   const texts = [assignment, ...against].map(({ why }) => sourceText(why, node));
   return texts.find((text) => text !== undefined) ?? (assignment.node === undefined ? "no allowed node" : "placement");

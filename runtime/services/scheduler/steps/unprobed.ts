@@ -1,13 +1,14 @@
 // What is still to be probed: each resource on each node where its state is unknown and where it could run.
 
-import { groupBy, NONE } from "../../../kernel/objects.ts";
+import { append, groupBy, NONE } from "../../../kernel/objects.ts";
 import { INFINITY } from "../../../model/values/score.ts";
 import type { Cluster, Location } from "../compile/cluster.ts";
 import { outsidersOf } from "../compile/guests.ts";
+import { nodesNamedBy } from "../compile/locations.ts";
 import { covers } from "../compile/subjects.ts";
-import { instancesIn, needsMember } from "../observe/queries.ts";
+import { instancesIn, membersAmong, needsMember } from "../observe/queries.ts";
 import type { Instance, Node, Service } from "../observe/state.ts";
-import { isInterchangeable } from "../place/rows.ts";
+import { isContent, isInterchangeable } from "../place/rows.ts";
 
 /** One probe on each of the nodes would answer for all of `copies`. */
 interface Unknown {
@@ -23,18 +24,32 @@ export function unprobed(cluster: Cluster, nodes: readonly Node[]): Unknown[] {
   return unknownsOn(cluster, nodes, limiting);
 }
 
-/** What may run on the node unnoticed, even if the configuration spares it the probe. */
-export function possiblyOn(cluster: Cluster, node: Node): Instance[] {
-  const excluding = cluster.locations.filter(
-    ({ discovery, scores }) => discovery === "exclusive" || (discovery === "never" && scores.get(node) === -INFINITY),
-  );
-  return unknownsOn(cluster, [node], excluding).flatMap(({ copies }) => copies);
+/** What may run on each of the nodes unnoticed, even if the configuration spares it the probe. */
+export function possiblyOn(cluster: Cluster, nodes: readonly Node[]): ReadonlyMap<Node, readonly Instance[]> {
+  const excluding = cluster.locations.flatMap((location) => {
+    if (location.discovery !== "never") return location.discovery === "exclusive" ? location : [];
+    return { ...location, scores: new Map([...location.scores].filter(([, score]) => score === -INFINITY)) };
+  });
+
+  const possible = new Map<Node, Instance[]>();
+  for (const unknown of unknownsOn(cluster, nodes, excluding))
+    for (const node of unknown.nodes) for (const copy of unknown.copies) append(possible, node, copy);
+  return possible;
 }
 
 function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly Location[]): Unknown[] {
-  const limits = groupBy(limiting, ({ subject }) => subject.service);
+  if (nodes.length === 0) return [];
 
-  const members = nodes.filter(({ kind }) => kind === "member");
+  const limits = groupBy(limiting, ({ subject }) => subject.service);
+  const asked = new Set(nodes);
+  const candidatesFor = (instance: Instance, covering: readonly Location[]): readonly Node[] => {
+    if (needsMember(instance)) return membersAmong(nodes);
+
+    const exclusive = covering.filter(({ discovery }) => discovery === "exclusive");
+    if (exclusive.length === 0 || isContent(instance)) return nodes;
+    return nodesNamedBy(exclusive).filter((node) => asked.has(node));
+  };
+
   const unknowns: Unknown[] = [];
   for (const service of cluster.services) {
     for (const copies of historiesOf(service)) {
@@ -43,7 +58,7 @@ function unknownsOn(cluster: Cluster, nodes: readonly Node[], limiting: readonly
 
       const known = knownNodes(copies);
       const covering = limitsOf(instance, limits.get(service) ?? NONE);
-      const candidates = needsMember(instance) ? members : nodes;
+      const candidates = candidatesFor(instance, covering);
       const open = candidates.filter((node) => !known.has(node.index) && couldRunOn(cluster, instance, node, covering));
       if (open.length > 0) unknowns.push({ copies, nodes: open });
     }
@@ -62,7 +77,7 @@ function historiesOf(service: Service): Iterable<readonly Instance[]> {
   return instances.map((instance) => [instance]);
 }
 
-/** By `Node.index`. Its cost must not grow with the number of nodes, because it runs for each remote node. */
+/** By `Node.index`. Its cost must not grow with the number of nodes, because it runs for each resource. */
 function knownNodes(copies: readonly Instance[]): ReadonlySet<number> {
   const indexes = new Set<number>();
   for (const { facts } of copies) for (const { node, known } of facts) if (known) indexes.add(node.index);

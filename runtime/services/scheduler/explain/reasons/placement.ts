@@ -158,7 +158,7 @@ export function whyStopped(question: Question): Reason {
   const [first = NO_NODE, ...more] = whyNowhere(decisions, instance);
   if (why.kind !== "no-node" || more.length === 0) return first;
 
-  const everywhere = terms.find(({ scores }) => scores.every((score) => score <= -INFINITY));
+  const everywhere = terms.find((term) => decisions.cluster.nodes.every((node) => scoreOn(term, node) <= -INFINITY));
   if (everywhere !== undefined) return termReason(question, everywhere);
 
   const here = whyExcluded(question) ?? first;
