@@ -4,6 +4,7 @@ import { childNamed, childrenNamed, type Element } from "../../kernel/cib/elemen
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibPath } from "../../kernel/messages.ts";
 import { sameText } from "../values/text.ts";
+import { incrementalFilter } from "./incremental-filter.ts";
 
 export const TICKETS: CibPath = [{ name: "status" }, { name: "tickets" }];
 
@@ -13,6 +14,12 @@ export function nodeStatePath(id: string): CibPath {
 
 export function nodeStates(cib: Element): readonly Element[] {
   return childrenNamed(childNamed(cib, "status"), "node_state");
+}
+
+/** A query for the node states that match, for callers that ask after every change of the status. */
+export function nodeStatesWhere(matches: (state: Element) => boolean): (cib: Element) => readonly Element[] {
+  const filter = incrementalFilter((child) => child.name === "node_state" && matches(child));
+  return (cib) => filter(childNamed(cib, "status")?.children ?? []);
 }
 
 /** The id of a remote node is its name. */

@@ -1,6 +1,7 @@
 // The cluster property of the unfenced mode. model/unfenced.ts has its conditions and its edits.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { isTrue, sameText } from "../values/text.ts";
 import { literalValue } from "./attribute-sets.ts";
 
@@ -12,10 +13,15 @@ export type UnfencedMode = "off" | "on" | "forced";
 
 /** Of a <configuration>. Read without rules: all nodes must count votes alike, whatever their clocks say. */
 export function unfencedModeIn(configuration: Element | undefined): UnfencedMode {
-  const value = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", UNFENCED);
+  const properties = childNamed(configuration, "crm_config");
+  return properties === undefined ? "off" : modeIn(properties);
+}
+
+const modeIn = memoize((properties: Element): UnfencedMode => {
+  const value = literalValue(properties, "cluster_property_set", UNFENCED);
   if (value !== undefined && sameText(value, FORCE)) return "forced";
   return isTrue(value) ? "on" : "off";
-}
+});
 
 export function unfencedMode(cib: Element): UnfencedMode {
   return unfencedModeIn(childNamed(cib, "configuration"));

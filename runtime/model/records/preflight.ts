@@ -254,7 +254,11 @@ export function fingerprintOn(cib: Element, resource: ConfiguredResource, node: 
 
 /** Whether any start or restart would fail on the node. It is much cheaper than asking for each resource. */
 export function hasNotReady(cib: Element, node: string): boolean {
-  return [...(resultsOf(cib, node)?.byFingerprint.values() ?? [])].some(
+  return hasNotReadyIn(findNodeState(cib, node));
+}
+
+export function hasNotReadyIn(nodeState: Element | undefined): boolean {
+  return [...(resultsIn(nodeState)?.byFingerprint.values() ?? [])].some(
     ({ state, reason }) => state !== "unknown" && reason !== undefined,
   );
 }

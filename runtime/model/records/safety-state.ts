@@ -4,11 +4,11 @@
 
 import { diffElements } from "../../kernel/cib/diff.ts";
 import { applyEdits } from "../../kernel/cib/edits.ts";
-import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { childNamed, childrenNamed, type Element, element } from "../../kernel/cib/element.ts";
 import { stepOf } from "../../kernel/cib/version.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
 import { flatMap, groupBy, memoize } from "../../kernel/objects.ts";
-import { CRM_CONFIG, configSection, configuredNodes, NODES, propertyPath, RECORD_SET } from "../cib/sections.ts";
+import { CRM_CONFIG, configuredNodes, NODES, propertyPath, RECORD_SET } from "../cib/sections.ts";
 import { UNFENCED } from "../cib/unfenced-mode.ts";
 import { hasServices } from "../watchdog.ts";
 import { ACTIVATION_PREFIX } from "./activation.ts";
@@ -190,14 +190,26 @@ const clusterRecords = memoize((properties: Element) => recordsIn(properties, "c
 const nodeRecords = memoize((node: Element) => recordsIn(node, "node", [...NODES, stepOf(node)]));
 
 export function safetyRecords(cib: Element): readonly SafetyRecord[] {
-  const properties = configSection(cib, "crm_config");
-  const ofCluster = properties === undefined ? [] : clusterRecords(properties);
-  return [...ofCluster, ...flatMap(configuredNodes(cib), nodeRecords)];
+  return indexOf(cib).records;
 }
 
 export function recordNamed(cib: Element, name: string): SafetyRecord | undefined {
-  return safetyRecords(cib).find((record) => record.name === name);
+  return indexOf(cib).byName.get(name)?.[0];
 }
+
+function indexOf(cib: Element) {
+  return indexIn(childNamed(cib, "configuration") ?? NO_CONFIGURATION);
+}
+
+const NO_CONFIGURATION = element("configuration");
+
+/** The coordinator reads records in every step, and each remote node may have some. */
+const indexIn = memoize((configuration: Element) => {
+  const properties = childNamed(configuration, "crm_config");
+  const ofCluster = properties === undefined ? [] : clusterRecords(properties);
+  const records = [...ofCluster, ...flatMap(childrenNamed(childNamed(configuration, "nodes"), "node"), nodeRecords)];
+  return { records, byName: groupBy(records, ({ name }) => name) };
+});
 
 /** Writes a record of the cluster, or (undefined) removes it. A new one gets the id `pairId`. */
 export function clusterRecordEdit(cib: Element, name: string, value: string | undefined, pairId = name): CibEdit {

@@ -117,6 +117,8 @@ export class OwnedDegradations {
   /** By node id. */
   #nodes = new Map<string, Degradations>();
   #cib: Element | undefined;
+  /** The first of all nodes. It is read after every input. */
+  #deadlineMs: number | undefined;
 
   constructor(self: NodeId, work: PlannedWork) {
     this.#self = self;
@@ -124,9 +126,7 @@ export class OwnedDegradations {
   }
 
   deadlineMs(): number | undefined {
-    let first: number | undefined;
-    for (const node of this.#nodes.values()) first = earliest(first, node.deadlineMs());
-    return first;
+    return this.#deadlineMs;
   }
 
   changes(cib: Element, moment: Moment, nowMs: number): (HealthChange & { readonly remote?: string })[] {
@@ -137,11 +137,15 @@ export class OwnedDegradations {
     const owned = remoteStates(cib).filter(({ attributes }) => attributes[OWNER]?.startsWith(`${self}.`));
     const ids = [self, ...owned.flatMap(({ attributes }) => attributes["id"] ?? [])];
     this.#nodes = new Map(ids.map((id) => [id, this.#nodes.get(id) ?? new Degradations()]));
-    return [...this.#nodes].flatMap(([id, node]) =>
+    const changes = [...this.#nodes].flatMap(([id, node]) =>
       node
         .changes(cib, id, moment, nowMs, this.#work)
         .map((change) => (id === self ? change : { ...change, remote: id })),
     );
+
+    this.#deadlineMs = undefined;
+    for (const node of this.#nodes.values()) this.#deadlineMs = earliest(this.#deadlineMs, node.deadlineMs());
+    return changes;
   }
 }
 

@@ -3,6 +3,7 @@
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { formatAddress, isLost, keptAddress, type RemoteNode, remoteNodes } from "../../model/cib/remote-nodes.ts";
 import { nodeState, nodeStates } from "../../model/cib/status-section.ts";
 import { hasKeyFailure } from "../../model/records/remote-access.ts";
@@ -36,6 +37,11 @@ export class AbsentNodes {
   readonly #dialAtMs = new Map<string, number>();
   #cib: Element | undefined;
   #nextMs: number | undefined;
+  readonly #soughtIn = memoize((cib: Element) =>
+    [...remoteNodes(cib).values()]
+      .map((node) => ({ node, isSilent: remoteState(cib, node.name)?.attributes[SILENCE] !== undefined }))
+      .filter(({ node, isSilent }) => isSilent || this.#isAbsent(node, cib)),
+  );
 
   constructor(deps: AbsentNodesDeps) {
     this.#deps = deps;
@@ -63,10 +69,7 @@ export class AbsentNodes {
 
     const before = new Map(this.#dialAtMs);
     this.#dialAtMs.clear();
-    for (const node of remoteNodes(cib).values()) {
-      const isSilent = remoteState(cib, node.name)?.attributes[SILENCE] !== undefined;
-      if (!isSilent && !this.#isAbsent(node, cib)) continue;
-
+    for (const { node, isSilent } of this.#soughtIn(cib)) {
       const nextMs = nowMs + (isSilent ? SEARCH_INTERVAL_MS : DIAL_INTERVAL_MS);
       const atMs = before.get(node.name) ?? (isSilent ? nowMs : nextMs);
       if (atMs <= nowMs) this.#search(node, cib, nowMs);

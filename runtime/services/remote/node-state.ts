@@ -3,6 +3,7 @@
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { CibEdit } from "../../kernel/messages.ts";
+import { memoize } from "../../kernel/objects.ts";
 import { nodeState, nodeStatePath, nodeStates } from "../../model/cib/status-section.ts";
 import { ISSUED_EPOCH, OWNER } from "../../model/status/nodes.ts";
 
@@ -39,12 +40,14 @@ export function remoteStates(cib: Element): Element[] {
 
 /** The member that runs the node's operations. It may have left the cluster since. */
 export function ownerOf(cib: Element, name: string): RemoteOwner | undefined {
-  const text = remoteState(cib, name)?.attributes[OWNER];
-  if (text === undefined || text === "") return undefined;
-
-  const [member = 0, incarnation = 0, epoch = 0] = text.split(".").map(Number);
-  return { member, incarnation, epoch };
+  const state = remoteState(cib, name);
+  return state?.attributes[OWNER] ? ownerIn(state) : undefined;
 }
+
+const ownerIn = memoize(({ attributes }: Element): RemoteOwner => {
+  const [member = 0, incarnation = 0, epoch = 0] = (attributes[OWNER] ?? "").split(".").map(Number);
+  return { member, incarnation, epoch };
+});
 
 export function issuedEpoch(cib: Element, name: string): number {
   return Number(remoteState(cib, name)?.attributes[ISSUED_EPOCH]) || 0;

@@ -1,10 +1,10 @@
 // Which resources a node checks with their preflight and surveys, and what it knows of them from the CIB.
 
 import { childNamed, type Element } from "../../../kernel/cib/element.ts";
-import { given, memoize } from "../../../kernel/objects.ts";
+import { append, given, groupBy, memoize, NONE } from "../../../kernel/objects.ts";
 import { REMOTE_AGENT } from "../../agent-names.ts";
 import { changingIn } from "../../cib/changing-rules.ts";
-import { configurationAt } from "../../cib/configuration.ts";
+import { cachedPerConfiguration, configurationAt } from "../../cib/configuration.ts";
 import { idOf } from "../../cib/elements.ts";
 import { implyingBundle } from "../../cib/implicit-resources.ts";
 import type { Moment } from "../../cib/moment.ts";
@@ -52,65 +52,88 @@ export function isOnOneNode(resource: ConfiguredResource): boolean {
 /** `lasting`: without those of moves, and of rules whose result can change by itself. */
 type Bans = "current" | "lasting";
 
-/**
- * The ids that a location constraint bans from the node, those that one allows there, and those that must not be probed
- * there. Constraints on the promoted role neither ban nor allow.
- */
-function locationsOn(cib: Element, attributes: ReadonlyMap<string, string>, moment: Moment, bans: Bans) {
+/** What the location constraints say about one id on a node. Those on the promoted role neither ban nor allow. */
+interface Verdict {
+  readonly isBanned: boolean;
+  readonly isAllowed: boolean;
+  /** It has exclusive constraints, and none of them names the node. */
+  readonly isElsewhere: boolean;
+  /** It must not be probed there. */
+  readonly isUnprobed: boolean;
+}
+
+const constraintsById = memoize((located: ReturnType<typeof locatedResources>) => {
+  const constraints = new Map<string, Element[]>();
+  for (const { constraint, ids } of located) for (const id of ids) append(constraints, id, constraint);
+  return constraints;
+});
+
+/** Reads only the constraints of the ids that are asked for, because a remote node runs few of all resources. */
+function locationsOn(cib: Element, node: string, moment: Moment, bans: Bans): (id: string) => Verdict {
   const isChanging = changingIn(cib);
   const { input } = configurationAt(cib, moment);
-  const banned = new Set<string>();
-  const allowed = new Set<string>();
-  const unprobed = new Set<string>();
-  /** For each id with an exclusive constraint: whether one of them names the node. */
-  const exclusive = new Map<string, boolean>();
+  const attributes = ruleAttributes(cib, moment, node);
+  const constraints = constraintsById(locatedResources(cib));
 
-  for (const { constraint, ids } of locatedResources(cib)) {
+  const effectOf = memoize((constraint: Element) => {
     const reference = childNamed(constraint, "rule");
     const rule = reference && input.resolve(reference);
-    const { node, score = "0", role = "" } = { ...constraint.attributes, ...rule?.attributes };
+    const { node: named, score = "0", role = "" } = { ...constraint.attributes, ...rule?.attributes };
     const isBan = (parseScore(score) ?? 0) <= -INFINITY;
     const isTemporary =
       bans === "lasting" && (idOf(constraint).startsWith("cli-") ? isBan : isChanging(rule ?? constraint));
     const holds =
       rule === undefined
-        ? sameText(node, attributes.get("#uname"))
+        ? sameText(named, attributes.get("#uname"))
         : ruleHolds(rule, { ...input, ...moment, nodeAttributes: attributes });
-    const applies = isTemporary ? !isBan : holds;
-    const discovery = constraint.attributes["resource-discovery"];
-    if (sameText(discovery, "exclusive"))
-      for (const id of ids) exclusive.set(id, applies || exclusive.get(id) === true);
-    if (sameText(discovery, "never") && applies) for (const id of ids) unprobed.add(id);
-    if (!applies || isPromotedRole(role)) continue;
 
-    for (const id of ids) (isBan ? banned : allowed).add(id);
-  }
-  return { banned, allowed, exclusive, unprobed };
+    const applies = isTemporary ? !isBan : holds;
+    const discovery = constraint.attributes["resource-discovery"]?.toLowerCase();
+    return { applies, isBan, discovery, isForPromotion: isPromotedRole(role) };
+  });
+
+  return (id) => {
+    const effects = constraints.get(id)?.map(effectOf) ?? [];
+    const placing = effects.filter(({ applies, isForPromotion }) => applies && !isForPromotion);
+    const exclusive = effects.filter(({ discovery }) => discovery === "exclusive");
+    return {
+      isBanned: placing.some(({ isBan }) => isBan),
+      isAllowed: placing.some(({ isBan }) => !isBan),
+      isElsewhere: exclusive.length > 0 && !exclusive.some(({ applies }) => applies),
+      isUnprobed: effects.some(({ applies, discovery }) => applies && discovery === "never"),
+    };
+  };
 }
 
 /** Tests resources against the location constraints for the node. */
 function allowedOn(cib: Element, node: string, moment: Moment, bans: Bans): (resource: ConfiguredResource) => boolean {
   const { symmetric } = propertiesIn(configurationAt(cib, moment));
-  const { banned, allowed, exclusive } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, bans);
+  const verdictOn = locationsOn(cib, node, moment, bans);
 
   return (resource) => {
-    const ids = lineageOf(resource).map(({ id }) => id);
-    if (ids.some((id) => banned.has(id)) || exclusive.get(ids.at(-1) ?? resource.id) === false) return false;
-    return symmetric || ids.some((id) => allowed.has(id));
+    const verdicts = lineageOf(resource).map(({ id }) => verdictOn(id));
+    if (verdicts.some(({ isBanned }) => isBanned) || verdicts.at(-1)?.isElsewhere === true) return false;
+    return symmetric || verdicts.some(({ isAllowed }) => isAllowed);
   };
 }
 
+/** The primitives by the id of their parent, or by their own if they have none. */
+const familiesIn = cachedPerConfiguration((configuration) =>
+  groupBy(primitivesById(configuration).values(), ({ id, parent }) => parent?.id ?? id),
+);
+
 /** Tests primitives by their locations, and by those of their groups and of the resources that they must run with. */
 export function runnableOn(cib: Element, node: string, moment: Moment, bans: Bans) {
-  const primitives = primitivesById(configurationAt(cib, moment));
+  const configuration = configurationAt(cib, moment);
+  const primitives = primitivesById(configuration);
+  const families = familiesIn(configuration);
   const isAllowed = allowedOn(cib, node, moment, bans);
-  const groupOf = (id: string) => primitives.get(id)?.parent?.id ?? id;
-  const banned = new Set(
-    [...primitives.values()].filter((resource) => !isAllowed(resource)).map(({ id }) => groupOf(id)),
-  );
+  const hasBan = memoize((family: readonly ConfiguredResource[]) => !family.every(isAllowed));
+  const isBanned = (id: string) => hasBan(families.get(primitives.get(id)?.parent?.id ?? id) ?? NONE);
+  const hasAnyBan = [...families.values()].some(hasBan);
 
   return ({ id }: ConfiguredResource): boolean =>
-    banned.size === 0 || ![id, ...prerequisitesOf(cib, id, "anchors")].some((anchor) => banned.has(groupOf(anchor)));
+    !hasAnyBan || ![id, ...prerequisitesOf(cib, id, "anchors")].some(isBanned);
 }
 
 function isNodeInMaintenance(cib: Element, node: string, moment: Moment): boolean {
@@ -128,14 +151,15 @@ function isService(resource: ConfiguredResource): boolean {
  */
 export function discoverableOn(cib: Element, node: string, moment: Moment): (resource: ConfiguredResource) => boolean {
   if (isNodeInMaintenance(cib, node, moment)) return () => false;
-  const { exclusive, unprobed } = locationsOn(cib, ruleAttributes(cib, moment, node), moment, "current");
+  const verdictOn = locationsOn(cib, node, moment, "current");
 
   return (resource) =>
     isService(resource) &&
     !isTrue(resource.meta.get("maintenance")) &&
-    lineageOf(resource).every(
-      ({ id, config }) => config.name !== "bundle" && !unprobed.has(id) && exclusive.get(id) !== false,
-    );
+    lineageOf(resource).every(({ id, config }) => {
+      const { isUnprobed, isElsewhere } = verdictOn(id);
+      return config.name !== "bundle" && !isUnprobed && !isElsewhere;
+    });
 }
 
 /**

@@ -9,7 +9,7 @@ import { type Moment, momentAt } from "../../../model/cib/moment.ts";
 import { agentOf, baseId } from "../../../model/cib/resources.ts";
 import { nodeState, nodeStates } from "../../../model/cib/status-section.ts";
 import { traitsOf } from "../../../model/plugins/traits.ts";
-import { hasNotReady, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
+import { hasNotReadyIn, preflightOf, primitivesById } from "../../../model/records/preflight.ts";
 import { failurePolicyOf } from "../../../model/status/configured.ts";
 import type { ControllerContext } from "../effects.ts";
 import { clearingEdits, type Failure, isDown, recoveredFailures } from "./corrections.ts";
@@ -35,8 +35,7 @@ export class LateDisks {
     if (cib === this.#seen) return;
     this.#seen = cib;
     this.#retried = this.#retried.filter(({ resource }) => isDown(cib, resource));
-    if (this.#awaited.size === 0 && !nodeStates(cib).some((state) => hasNotReady(cib, state.attributes["uname"] ?? "")))
-      return;
+    if (this.#awaited.size === 0 && !nodeStates(cib).some(hasNotReadyIn)) return;
 
     const moment = momentAt(context.epochMs, context.config.timeZoneOffsetMinutes);
     const stateOf = ({ nodeId, resource }: Failure) =>

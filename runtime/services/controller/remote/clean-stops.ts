@@ -5,10 +5,18 @@
 // committed (write-ahead.ts). So nothing has been started there while a record exists.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { memoize } from "../../../kernel/objects.ts";
+import { idOf } from "../../../model/cib/elements.ts";
 import { isLost, isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { nodeStatesWhere } from "../../../model/cib/status-section.ts";
 import { erasOf } from "../../../model/records/eras.ts";
 import { type RemoteStop, remoteStopOf } from "../../../model/records/kept-state.ts";
-import { clusterRecordEdit, REMOTE_STOP, safetyRecords } from "../../../model/records/safety-state.ts";
+import {
+  clusterRecordEdit,
+  REMOTE_STOP,
+  type SafetyRecord,
+  safetyRecords,
+} from "../../../model/records/safety-state.ts";
 import { INCARNATION, LEFT_RUNNING } from "../../../model/status/nodes.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import { ISSUED_EPOCH, issuedEpoch, isUnused, remoteState, stateEdit } from "../../remote/node-state.ts";
@@ -18,18 +26,24 @@ import { keptHistoryEdit, leftoversIn } from "../maintenance/left-running.ts";
 import { awaitDaemon } from "./absence.ts";
 import { DOWN } from "./sessions.ts";
 
+/** By node. */
+const recordedStopsIn = memoize((records: readonly SafetyRecord[]): ReadonlyMap<string, string | undefined> => {
+  const stops = records.filter(({ kind }) => kind === REMOTE_STOP);
+  return new Map(stops.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]));
+});
+
+const stoppedStates = nodeStatesWhere((state) => hasStopped(state) && isDisconnected(state));
+
 /** Restores a lost state from its record, and otherwise makes the record follow the state. */
 export function reconcileCleanStops(context: ControllerContext): void {
   const { writer, primary } = context;
   if (!primary) return;
 
-  const records = safetyRecords(writer.working).filter(({ kind }) => kind === REMOTE_STOP);
-  const texts = new Map(
-    records.map(({ name, pair }) => [name.slice(REMOTE_STOP.name.length), pair.attributes["value"]]),
-  );
+  const texts = recordedStopsIn(safetyRecords(writer.working));
+  const stopped = stoppedStates(writer.working).map(idOf);
   const nodes = remoteNodes(writer.working);
 
-  for (const name of new Set([...texts.keys(), ...nodes.keys()])) {
+  for (const name of new Set([...texts.keys(), ...stopped])) {
     const isKept = nodes.get(name)?.kind === "remote";
     if (isKept && texts.has(name) && !isSeen(writer.working, name)) restoreState(name, context);
 
@@ -40,13 +54,18 @@ export function reconcileCleanStops(context: ControllerContext): void {
   }
 }
 
+function isDisconnected(state: Element): boolean {
+  return (isUnused(state) || LEFT_RUNNING in state.attributes) && !isLost(state);
+}
+
+/** A fence begins no record, so that a failover waits for no disk. */
+function hasStopped({ attributes }: Element): boolean {
+  return INCARNATION in attributes && attributes["node_fenced"] === "0";
+}
+
 function cleanStopOf(cib: Element, name: string, isRecorded: boolean): RemoteStop | undefined {
   const state = remoteState(cib, name);
-  if (state === undefined || isLost(state) || !(isUnused(state) || LEFT_RUNNING in state.attributes)) return undefined;
-
-  // A fence begins no record, so that a failover waits for no disk.
-  const hasStopped = INCARNATION in state.attributes && state.attributes["node_fenced"] === "0";
-  if (!hasStopped && !isRecorded) return undefined;
+  if (state === undefined || !isDisconnected(state) || !(isRecorded || hasStopped(state))) return undefined;
 
   const { agents: active, promoted } = leftoversIn(state);
   const agents = [...active, ...unobservedOn(cib, name)];

@@ -7,6 +7,7 @@
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
+import { groupBy } from "../../../kernel/objects.ts";
 import { isLost, isSeen } from "../../../model/cib/remote-nodes.ts";
 import { transientAttribute } from "../../attributes/edits.ts";
 import type { Session } from "../../remote/messages.ts";
@@ -101,11 +102,10 @@ export class Ownership {
 
     const attempts = this.#attempts();
     if (attempts.length > 0) this.#checkBy(context.nowMs + CHECK_INTERVAL_MS);
+    const attemptsByNode = groupBy(attempts, ({ remote }) => remote);
     for (const terms of this.#terms.values()) {
       const { node: name } = terms;
-      const isCurrent = ({ remote, epoch }: Attempt) =>
-        remote === name && epoch >= issuedEpoch(context.writer.working, name);
-      const attempt = attempts.find(isCurrent);
+      const attempt = attemptsByNode.get(name)?.find(({ epoch }) => epoch >= issuedEpoch(context.writer.working, name));
       const search = this.#count(terms, attempt, context);
 
       if (isInformed && search !== undefined) this.#decide(terms, search, attempt, context);

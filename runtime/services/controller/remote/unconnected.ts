@@ -1,9 +1,10 @@
 // Decides which services wait for a remote node that is not connected, because they may be running there.
 
 import type { Element } from "../../../kernel/cib/element.ts";
+import { memoize } from "../../../kernel/objects.ts";
 import { idOf } from "../../../model/cib/elements.ts";
 import { propertiesIn } from "../../../model/cib/properties.ts";
-import { isSeen, remoteNodes } from "../../../model/cib/remote-nodes.ts";
+import { isSeen, type RemoteNode, remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
 import { nodeStates } from "../../../model/cib/status-section.ts";
 import { isLastOperation } from "../../../model/history/entries.ts";
@@ -17,6 +18,10 @@ import { skipsProbes } from "../maintenance/kept-services.ts";
 import { historyOf, isActive } from "../status/history.ts";
 import type { PendingOperations } from "../transition/pending-operations.ts";
 import type { TransitionRun } from "../transition/run.ts";
+
+const guestsAmong = memoize((nodes: ReadonlyMap<string, RemoteNode>) =>
+  [...nodes.values()].filter(({ host }) => host !== undefined).map(({ name }) => name),
+);
 
 export class UnconnectedNodes {
   readonly #run: TransitionRun;
@@ -35,7 +40,10 @@ export class UnconnectedNodes {
 
   /** The nodes whose probes are not worth the wait. */
   skippable(cib: Element): string[] {
-    return [...this.#starts.keys()].filter((node) => this.#isSkippable(node, cib));
+    const candidates = new Set([...this.#pending.unresponsive, ...guestsAmong(remoteNodes(cib))]);
+    return [...candidates]
+      .filter((node) => this.#starts.has(node) && this.#isSkippable(node, cib))
+      .sort((left, right) => (this.#starts.get(left) ?? 0) - (this.#starts.get(right) ?? 0));
   }
 
   /**

@@ -14,7 +14,7 @@ import { isDown } from "../../controller/status/node-states.ts";
 import type { UntimedEvent } from "../../node-events.ts";
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
 import { endpointInUse } from "../../remote/endpoint.ts";
-import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
+import { isConnected, isUnseen, remoteState } from "../../remote/node-state.ts";
 import { committedMark, hasOtherFencing, type MarkEffect } from "../marks.ts";
 import { LeaseLinks } from "./lease-links.ts";
 import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
@@ -158,7 +158,7 @@ export class LeaseGrants {
       standing?.established === true && standing.primary && grantors(standing).includes(this.#config.self);
     const linked = new Set(standing?.established === true ? [] : this.#links.nodes);
     const withheld = new Set([...this.#withheld.values()].map(({ node }) => node));
-    const wanted = this.#leasedNodes().filter(({ node }) => (isChosen || linked.has(node)) && !withheld.has(node));
+    const wanted = this.#leasedNodes((node) => (isChosen || linked.has(node)) && !withheld.has(node));
 
     const endpoints = new Map(wanted.map((endpoint) => [endpoint.node, endpoint]));
     this.#links.keep(endpoints);
@@ -166,20 +166,20 @@ export class LeaseGrants {
   }
 
   /** A node that is known to be off needs no lease. After a restart of all members, nothing is known. */
-  #leasedNodes(): RemoteEndpoint[] {
+  #leasedNodes(isWanted: (node: string) => boolean): RemoteEndpoint[] {
     const { cib, moment } = this.#situation;
     const endpoints = leaseEndpointsIn(configurationAt(cib, moment));
-    if (endpoints.size === 0) return [];
 
-    const states = new Map(remoteStates(cib).map((state) => [state.attributes["id"], state]));
-    const inUse = [...endpoints.values()].map((endpoint) => endpointInUse(endpoint, cib));
-    return inUse.filter(({ node }) => {
-      const state = states.get(node);
+    const leased = [...endpoints.values()].filter(({ node }) => {
+      if (!isWanted(node)) return false;
+
+      const state = remoteState(cib, node);
       if (state !== undefined && isDown(state) && !isUnseen(state)) return false;
 
       const isArmed = (this.#links.requestOf(node)?.orderedTimeoutMs ?? 0) > 0;
       return isArmed || (this.#use !== undefined && isConnected(state)) || recordOf(cib, node) !== undefined;
     });
+    return leased.map((endpoint) => endpointInUse(endpoint, cib));
   }
 
   #termsOf(node: string): (LeaseTerms & { readonly requestedMs: number; readonly isRecorded: boolean }) | undefined {
