@@ -8,8 +8,8 @@ import { refuseImpossible, refuseLossy } from "../kernel/quorum/settings-check.t
 import type { QuorumConfig, QuorumNode, QuorumRules } from "../kernel/quorum/types.ts";
 import { evaluateQuorum } from "../kernel/quorum/votes.ts";
 import { overCapacity } from "../model/capacity.ts";
-import { literalValue } from "../model/cib/attribute-sets.ts";
 import { configurationAt } from "../model/cib/configuration.ts";
+import { literalProperty } from "../model/cib/literal-properties.ts";
 import { lastWritten, type Moment } from "../model/cib/moment.ts";
 import { propertiesOf } from "../model/cib/properties.ts";
 import { memberEntries, remoteNodes } from "../model/cib/remote-nodes.ts";
@@ -66,7 +66,7 @@ function rulesUnder(cib: Element, settings: VoteSettings): QuorumRules & Pick<Qu
   // The survivors of a recovery may be too few for the expected votes of their files.
   if (recorded === undefined)
     return rulesOf(
-      propertyText(cib, "systole-eras") === undefined ? settings : { ...settings, expectedVotes: undefined },
+      literalProperty(cib, "systole-eras") === undefined ? settings : { ...settings, expectedVotes: undefined },
     );
 
   // A lone survivor has no quorum with which to request other rules. A file that the log has overruled is no such edit.
@@ -157,12 +157,7 @@ function impossibleVotes(cib: Element, settings: VoteSettings): string | undefin
 }
 
 export function expectedVotesText(cib: Element): string | undefined {
-  return propertyText(cib, EXPECTED_VOTES);
-}
-
-/** Read literally, without rules: all nodes must count alike, whatever their release and clock. */
-function propertyText(cib: Element, name: string): string | undefined {
-  return literalValue(childNamed(childNamed(cib, "configuration"), "crm_config"), "cluster_property_set", name);
+  return literalProperty(cib, EXPECTED_VOTES);
 }
 
 function hasFencing(cib: Element, moment: Moment): boolean {

@@ -41,9 +41,7 @@ export const remoteNodesIn = cachedPerConfiguration((configuration): ReadonlyMap
 });
 
 /** `remoteNodesIn` for callers without a clock. */
-export function remoteNodes(cib: Element): ReadonlyMap<string, RemoteNode> {
-  return remoteNodesIn(configurationAt(cib, lastWritten(cib)));
-}
+export const remoteNodes = memoize((cib: Element) => remoteNodesIn(configurationAt(cib, lastWritten(cib))));
 
 /** As the coordinator has recorded it. */
 export function isConnected(cib: Element, name: string): boolean {
@@ -77,6 +75,8 @@ export function formatAddress({ server, port }: Pick<RemoteNode, "server" | "por
   return `${server} ${port}`;
 }
 
+const addressOf = memoize((node: RemoteNode) => formatAddress(node));
+
 export function recordedAddress(cib: Element, name: string): { server: string; port: number } | undefined {
   const [, server, port] = /^(.+) (\d+)$/.exec(nodeState(cib, name)?.attributes[ADDRESS] ?? "") ?? [];
   return server === undefined ? undefined : { server, port: Number(port) };
@@ -84,8 +84,9 @@ export function recordedAddress(cib: Element, name: string): { server: string; p
 
 /** The former address, which stays in use until the daemon answers at the configured one. */
 export function keptAddress(cib: Element, name: string): ReturnType<typeof recordedAddress> {
-  const node = remoteNodes(cib).get(name);
-  const isCurrent = node === undefined || nodeState(cib, name)?.attributes[ADDRESS] === formatAddress(node);
+  const recorded = nodeState(cib, name)?.attributes[ADDRESS];
+  const node = recorded === undefined ? undefined : remoteNodes(cib).get(name);
+  const isCurrent = node === undefined || recorded === addressOf(node);
   return isCurrent ? undefined : recordedAddress(cib, name);
 }
 

@@ -1,9 +1,8 @@
 // The cluster property of the unfenced mode. model/unfenced.ts has its conditions and its edits.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { memoize } from "../../kernel/objects.ts";
 import { isTrue, sameText } from "../values/text.ts";
-import { literalValue } from "./attribute-sets.ts";
+import { literalPropertyIn } from "./literal-properties.ts";
 
 export const UNFENCED = "systole-unfenced";
 /** The value of the property with which the mode takes any resource. */
@@ -13,15 +12,10 @@ export type UnfencedMode = "off" | "on" | "forced";
 
 /** Of a <configuration>. Read without rules: all nodes must count votes alike, whatever their clocks say. */
 export function unfencedModeIn(configuration: Element | undefined): UnfencedMode {
-  const properties = childNamed(configuration, "crm_config");
-  return properties === undefined ? "off" : modeIn(properties);
-}
-
-const modeIn = memoize((properties: Element): UnfencedMode => {
-  const value = literalValue(properties, "cluster_property_set", UNFENCED);
+  const value = literalPropertyIn(configuration, UNFENCED);
   if (value !== undefined && sameText(value, FORCE)) return "forced";
   return isTrue(value) ? "on" : "off";
-});
+}
 
 export function unfencedMode(cib: Element): UnfencedMode {
   return unfencedModeIn(childNamed(cib, "configuration"));

@@ -2,11 +2,15 @@
 
 import { childrenNamed, type Element } from "../../kernel/cib/element.ts";
 import type { CibEdit, CibPath } from "../../kernel/messages.ts";
+import { flatMap, memoize, NONE } from "../../kernel/objects.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../model/cib/status-section.ts";
 import { clampScore, parseScore } from "../../model/values/score.ts";
 
-export function transientPairs(cib: Element, nodeId: string): Element[] {
-  return transientSets(nodeState(cib, nodeId)).flatMap((set) => childrenNamed(set, "nvpair"));
+const pairsIn = memoize((state: Element) => flatMap(transientSets(state), (set) => childrenNamed(set, "nvpair")));
+
+export function transientPairs(cib: Element, nodeId: string): readonly Element[] {
+  const state = nodeState(cib, nodeId);
+  return state === undefined ? NONE : pairsIn(state);
 }
 
 export function transientAttribute(cib: Element, nodeId: string, name: string): string | undefined {

@@ -76,8 +76,10 @@ export class PowerOns {
 
   /** A due power-on that waits for its device needs no deadline: it starts in the step that frees the device. */
   deadlineMs(nowMs: number): number | undefined {
-    const dueMs = ({ notBeforeMs }: PowerOn) => (notBeforeMs > nowMs ? notBeforeMs : undefined);
-    return earliest(...this.all.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
+    let first: number | undefined;
+    for (const { switching, notBeforeMs } of this.all)
+      first = earliest(first, switching?.deadlineMs() ?? (notBeforeMs > nowMs ? notBeforeMs : undefined));
+    return first;
   }
 
   /** Removes finished power-ons. */

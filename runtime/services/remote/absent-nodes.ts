@@ -29,6 +29,10 @@ export interface AbsentNodesDeps {
   onReached(remote: string, link: LinkId): void;
 }
 
+function isSilentIn(cib: Element, { name }: RemoteNode): boolean {
+  return remoteState(cib, name)?.attributes[SILENCE] !== undefined;
+}
+
 export class AbsentNodes {
   readonly #deps: AbsentNodesDeps;
   /** `report` is sent if the daemon answers. */
@@ -38,9 +42,7 @@ export class AbsentNodes {
   #cib: Element | undefined;
   #nextMs: number | undefined;
   readonly #soughtIn = memoize((cib: Element) =>
-    [...remoteNodes(cib).values()]
-      .map((node) => ({ node, isSilent: remoteState(cib, node.name)?.attributes[SILENCE] !== undefined }))
-      .filter(({ node, isSilent }) => isSilent || this.#isAbsent(node, cib)),
+    [...remoteNodes(cib).values()].filter((node) => isSilentIn(cib, node) || this.#isAbsent(node, cib)),
   );
 
   constructor(deps: AbsentNodesDeps) {
@@ -69,7 +71,8 @@ export class AbsentNodes {
 
     const before = new Map(this.#dialAtMs);
     this.#dialAtMs.clear();
-    for (const { node, isSilent } of this.#soughtIn(cib)) {
+    for (const node of this.#soughtIn(cib)) {
+      const isSilent = isSilentIn(cib, node);
       const nextMs = nowMs + (isSilent ? SEARCH_INTERVAL_MS : DIAL_INTERVAL_MS);
       const atMs = before.get(node.name) ?? (isSilent ? nowMs : nextMs);
       if (atMs <= nowMs) this.#search(node, cib, nowMs);

@@ -183,3 +183,20 @@ test("without fencing, the promotion score that a stopped guest has left behind 
 
   assert.deepEqual([assignmentOf("db:0").role, assignmentOf("db:1").role], ["Unpromoted", "Unpromoted"]);
 });
+
+test("scores are kept only for the nodes that can run a resource, however many remote nodes there are", () => {
+  const assignmentOf = placed([
+    "nodes n1 n2",
+    ...["r1", "r2", "r3"].map((name) => `<primitive id="${name}" class="ocf" provider="pacemaker" type="remote"/>`),
+    "primitive web",
+    "location web on r3 5 resource-discovery=exclusive",
+    "location web on r1 7 resource-discovery=exclusive",
+  ]);
+  const scoresOf = (id: string) => {
+    const { listed, values } = assignmentOf(id).scores;
+    return listed.map(({ name }, at) => `${name} ${values[at]}`);
+  };
+
+  assert.deepEqual(scoresOf("web"), ["r1 7", "r3 5"]);
+  assert.deepEqual(scoresOf("r2"), ["n1 0", "n2 0"]);
+});
