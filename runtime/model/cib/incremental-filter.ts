@@ -6,11 +6,16 @@ import type { Element } from "../../kernel/cib/element.ts";
  * Like `filter`, but tests only the elements that the previous list did not have at the same position. `matches` must
  * depend on nothing but its element.
  */
-export function incrementalFilter(matches: (one: Element) => boolean): (list: readonly Element[]) => Element[] {
+export function incrementalFilter(
+  matches: (one: Element) => boolean,
+): (list: readonly Element[]) => readonly Element[] {
   let previous: readonly Element[] = [];
+  let result: readonly Element[] = [];
   const verdicts: boolean[] = [];
 
   return (list) => {
+    if (list === previous) return result;
+
     const before = previous;
     // If `matches` throws, no verdict counts.
     previous = [];
@@ -24,6 +29,7 @@ export function incrementalFilter(matches: (one: Element) => boolean): (list: re
     }
 
     previous = list;
+    result = found;
     return found;
   };
 }

@@ -1,9 +1,10 @@
 // Node attributes: permanent (configuration), transient (status) and built-in.
 
 import { childNamed, childrenNamed, type Element } from "../../kernel/cib/element.ts";
+import { groupBy } from "../../kernel/objects.ts";
 import { sameText } from "../values/text.ts";
 import { valuesOf } from "./attribute-sets.ts";
-import { type Configuration, configurationAt } from "./configuration.ts";
+import { type Configuration, cachedPerConfiguration, configurationAt } from "./configuration.ts";
 import type { Moment } from "./moment.ts";
 import { propertiesOf } from "./properties.ts";
 import { remoteNodesIn } from "./remote-nodes.ts";
@@ -12,6 +13,15 @@ import { nodeState } from "./status-section.ts";
 
 function nodesOf({ element }: Configuration): readonly Element[] {
   return childrenNamed(childNamed(element, "nodes"), "node");
+}
+
+const nodesByName = cachedPerConfiguration((configuration) =>
+  groupBy(nodesOf(configuration), ({ attributes }) => attributes["uname"]?.toLowerCase()),
+);
+
+/** Ignores case. */
+function nodeNamed(configuration: Configuration, name: string): Element | undefined {
+  return nodesByName(configuration).get(name.toLowerCase())?.[0];
 }
 
 /** The attributes of the node with this id. Those in its `nodeState` override the permanent ones. */
@@ -25,14 +35,14 @@ export function nodeAttributes(configuration: Configuration, id: string, nodeSta
 }
 
 export function permanentAttributes(configuration: Configuration, name: string): Map<string, string> {
-  const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
+  const node = nodeNamed(configuration, name);
   return valuesOf(node, "instance_attributes", configuration.input);
 }
 
 /** A node's attributes for rule evaluation, including built-in ones such as #uname. */
 export function ruleAttributes(cib: Element, moment: Moment, name: string): ReadonlyMap<string, string> {
   const configuration = configurationAt(cib, moment);
-  const node = nodesOf(configuration).find(({ attributes }) => sameText(attributes["uname"], name));
+  const node = nodeNamed(configuration, name);
   const kind = remoteNodesIn(configuration).get(name)?.kind;
   const { id = name, uname = name } = node?.attributes ?? {};
   const values = nodeAttributes(configuration, id, nodeState(cib, id));

@@ -2,11 +2,11 @@
 
 import { isByAgent } from "../../kernel/cib/authors.ts";
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
-import { memoize } from "../../kernel/objects.ts";
+import { flatMap, memoize, NONE } from "../../kernel/objects.ts";
 import { attributesReadBy } from "../../model/cib/elements.ts";
 import { baseId } from "../../model/cib/resources.ts";
 import { configSection } from "../../model/cib/sections.ts";
-import { nodeStates, transientSets } from "../../model/cib/status-section.ts";
+import { nodeState, nodeStates, transientSets } from "../../model/cib/status-section.ts";
 import { changedHistories, historiesOf, isLastOperation } from "../../model/history/entries.ts";
 import { PROMOTION_SCORE } from "../../model/records/agent-written.ts";
 import { CARRIER_PREFIX } from "../../model/records/carrier.ts";
@@ -59,10 +59,9 @@ export function readChange(before: Element, cib: Element): CibChange {
 }
 
 function compare(before: Element, cib: Element): CibChange {
-  const earlier = new Map(nodeStates(before).map((state) => [state.attributes["id"], state]));
-  const changes = nodeStates(cib).flatMap((state) => {
-    const was = earlier.get(state.attributes["id"]);
-    return was === state ? [] : readNodeChange(cib, was, state);
+  const changes = flatMap(nodeStates(cib), (state) => {
+    const was = nodeState(before, state.attributes["id"] ?? "");
+    return was === state ? NONE : [readNodeChange(cib, was, state)];
   });
 
   const triggers = changes.flatMap(({ trigger }) => trigger ?? []);

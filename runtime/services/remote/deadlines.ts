@@ -18,6 +18,8 @@ export class Deadlines {
   /** Undefined removes the deadline. */
   set(key: string, atMs: number | undefined): void {
     const position = this.#positions.get(key);
+    if (position !== undefined && this.#timeAt(position) === atMs) return;
+
     if (atMs !== undefined) {
       this.#settle({ key, atMs }, position ?? this.#heap.length);
     } else if (position !== undefined) {

@@ -9,6 +9,7 @@ import type { Incarnation, NodeId, ViewMember } from "../../../kernel/membership
 import type { CibEdit, QuorumState } from "../../../kernel/messages.ts";
 import { memoize } from "../../../kernel/objects.ts";
 import type { Configuration } from "../../../model/cib/configuration.ts";
+import { incrementalFilter } from "../../../model/cib/incremental-filter.ts";
 import type { Properties } from "../../../model/cib/properties.ts";
 import { nodeState, nodeStatePath, transientSets } from "../../../model/cib/status-section.ts";
 import { hasDoubts, type Restart, type RestartFault, restartFaultOf } from "../../../model/fencing/restarts.ts";
@@ -40,14 +41,15 @@ const asksToStop = memoize((state: Element) =>
   ),
 );
 
-const isFailedStop = memoize((history: Element) =>
-  history.children.some((entry) => isLastFailure(entry) && entry.attributes["operation"] === "stop"),
-);
-const hasFailedStop = memoize((state: Element) => historiesOf(state).some(isFailedStop));
+function isFailedStop(history: Element): boolean {
+  return history.children.some((entry) => isLastFailure(entry) && entry.attributes["operation"] === "stop");
+}
 
 export class Admission {
   readonly #deps: AdmissionDeps;
   #needed: { readonly inputs: readonly unknown[]; readonly ids: readonly NodeId[] } | undefined;
+  /** By member, which may have the histories of a thousand connections. */
+  readonly #failedStops = new Map<NodeId, ReturnType<typeof incrementalFilter>>();
 
   constructor(deps: AdmissionDeps) {
     this.#deps = deps;
@@ -113,11 +115,17 @@ export class Admission {
       const member = this.#member(id);
       if (state === undefined) return [];
 
-      const isDue = member !== undefined && (hasFailedStop(state) || this.restartOf(id)?.fault !== undefined);
+      const isDue = member !== undefined && (this.#hasFailedStop(id, state) || this.restartOf(id)?.fault !== undefined);
       const mark = isDue ? obstacleTo(member) : undefined;
       if (mark === fenceObstacleIn(state)) return [];
       return [{ edit: "set", path: nodeStatePath(`${id}`), attributes: { [FENCE_WAITS]: mark ?? null } }];
     });
+  }
+
+  #hasFailedStop(id: NodeId, state: Element): boolean {
+    const failedStops = this.#failedStops.get(id) ?? incrementalFilter(isFailedStop);
+    this.#failedStops.set(id, failedStops);
+    return failedStops(historiesOf(state)).length > 0;
   }
 
   get #members(): readonly ViewMember[] {
