@@ -2,7 +2,7 @@
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { isTrue, sameText } from "../values/text.ts";
-import { literalValue } from "./attribute-sets.ts";
+import { literalPropertyIn } from "./literal-properties.ts";
 
 export const UNFENCED = "systole-unfenced";
 /** The value of the property with which the mode takes any resource. */
@@ -12,7 +12,7 @@ export type UnfencedMode = "off" | "on" | "forced";
 
 /** Of a <configuration>. Read without rules: all nodes must count votes alike, whatever their clocks say. */
 export function unfencedModeIn(configuration: Element | undefined): UnfencedMode {
-  const value = literalValue(childNamed(configuration, "crm_config"), "cluster_property_set", UNFENCED);
+  const value = literalPropertyIn(configuration, UNFENCED);
   if (value !== undefined && sameText(value, FORCE)) return "forced";
   return isTrue(value) ? "on" : "off";
 }
