@@ -1,4 +1,5 @@
-// Resource operations without an executor. Bundled into exported OCF agents, but not into fence agents.
+// Entry point for running resource operations without an executor. It is bundled into exported OCF agents, but not into
+// exported fence agents.
 
 export { AgentCalls } from "./calls/agents.ts";
 export { bootDirectory } from "./calls/boot-memory.ts";

@@ -1,4 +1,4 @@
-// Opening, bundling, checking and storing of plugin packages.
+// Entry point for opening, bundling, checking and storing plugin packages.
 
 export { TrustStore } from "./capabilities/network/trust-store.ts";
 export { type Bundle, bundlePackage } from "./package/bundler.ts";

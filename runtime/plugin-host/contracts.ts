@@ -1,4 +1,4 @@
-// Types and limits of the plugin host. Loads no other code, so every command can import it.
+// Entry point for the types and limits of the plugin host. It loads no other code, so every command can import it.
 
 export type { ParameterDescription, PluginDescription } from "../model/plugins/schema.ts";
 export type { SecretLookup } from "./catalogue/secret-references.ts";

@@ -1,4 +1,4 @@
-// Descriptions of plugins and installed agents, and configuration checks, without a node.
+// Entry point for describing plugins and installed agents, and for checking a configuration, without a node.
 
 export { bundledFiles, bundledManifest } from "./catalogue/bundled.ts";
 export { describePlugin } from "./catalogue/describe.ts";

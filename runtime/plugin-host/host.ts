@@ -1,4 +1,5 @@
-// Assembles a node's plugin host from the loader, the sandbox processes and the call planners.
+// Assembles a node's plugin host from the loader, the sandbox processes and the call planners. README.md explains the
+// terms, and follows one call through these parts.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -58,7 +59,9 @@ import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
-/** The HTTP client is preloaded, but not during the node's startup, because that blocks the main thread. */
+/**
+ * Delay before the HTTP client is preloaded. Loading blocks the main thread, so it waits until the node has started.
+ */
 const WARM_AFTER_MS = 10_000;
 /** How long `close` waits for daemons that are to be stopped. */
 const STOP_DAEMONS_MS = 15_000;
@@ -77,7 +80,10 @@ function reportProblems(found: readonly FoundPlugin[], onEvent: PluginHostOption
 
 let isWarming = false;
 
-/** Called only if a plugin may need the HTTP client, which costs memory. */
+/**
+ * Schedules the preloading of the HTTP client, once. The client costs memory, so call this only if a plugin may need
+ * it.
+ */
 function warmSoon(log: PluginHostOptions["log"]): void {
   if (isWarming) return;
   isWarming = true;
@@ -85,7 +91,9 @@ function warmSoon(log: PluginHostOptions["log"]): void {
   setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
-/** Starts the plugin to read its manifest. */
+/**
+ * Returns a function that looks up a plugin's manifest, or the reason why there is none. A lookup starts the plugin.
+ */
 function lookupIn(plugins: Pick<PluginPool, "load">): Lookup {
   return async ({ kind, name }) => {
     try {
@@ -153,8 +161,8 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
 }
 
 /**
- * An operation gets its agent only once the process runs. If that cannot start, the agent was never invoked, and there
- * is nothing to stop.
+ * Wraps `load` so that it also waits for the plugin's process to run. If the process cannot start, the operation then
+ * fails before its start record is written, so there is nothing to stop.
  */
 function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"> {
   return {
@@ -187,11 +195,13 @@ function openAgents(
 
   const plan: Planners["resource-agent"] = (call, planOptions) => {
     probes.noteAgent(call);
-    // Nothing has announced this move. The rest of a group need not wait for its agents in turn.
+    // A resource is being started whose agent has exited for being idle, so nothing has announced this move. All agents
+    // are started together, so that the other members of a group do not wait for theirs one after another.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) void residency.expectResources();
 
     const planned = calls.plan(call, planOptions);
     if (calls.records.of(call.resource.id)?.code === undefined) return planned;
+    // The call may end the last use of the pinned code, whose process can then exit.
     return { ...planned, perform: (signal) => planned.perform(signal).finally(() => source.release(pinnedCode)) };
   };
   const load = ({ id, type }: ResourceIdentity) =>
@@ -199,7 +209,7 @@ function openAgents(
   return { calls, watches, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
 }
 
-/** The calls of agents that are no operations. */
+/** Opens the checks: the read-only calls of agents, which bypass the executor and the start records. */
 function openChecks(
   instances: InstanceDeps,
   { plugins, scripts, residency }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource },
@@ -251,7 +261,9 @@ async function describeNamed(
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
-/** " Did you mean …?" for an unknown name, among the kinds that its prefix allows. Loads no bundled plugin. */
+/**
+ * Suggests similar names (" Did you mean …?") among the plugin kinds that the prefix allows. Loads no bundled plugin.
+ */
 async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Promise<string> {
   const name = reference.slice(reference.lastIndexOf(":") + 1);
   const names: string[] = [];
@@ -297,7 +309,7 @@ function withCopiedLog(
   return { ...options, log };
 }
 
-/** Only the calls of plugins are announced to the log: scripts have no output here. */
+/** Tells the agent log that a call begins. Only plugins write to that log, so the calls of scripts are left out. */
 function announce(agentLog: AgentLog, resource: ResourceIdentity, verb: string): void {
   if (resource.class === "ocf" && resource.provider === "systole") agentLog.begin(resource.id, verb);
 }
@@ -330,30 +342,38 @@ function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: Report
   };
 }
 
-/** Evaluates the configured plugins in the background, and reports their problems as events. */
+/**
+ * Creates the host. The plugins of the node's configuration are loaded in the background; their problems become events.
+ */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const recorder = new CallRecorder();
   const options = withCopiedLog(settings, recorder, (): AgentLog => daemons.agentLog);
   const directory = join(options.stateDirectory, "plugins");
+
   const { onEvent } = options;
   const states = openStates(options, directory);
   const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory, states);
   const reports = openReports(options);
   const deps = withTracing(untracedDeps, recorder, reports);
+
   const residency: Residency = new Residency(options.timers ?? realTimers, (name) => agents.calls.hasResources(name));
   const pool = openPool(options, directory, residency);
+
   const closing = new AbortController();
   const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
   const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: () => arbiter.setting, signal: closing.signal });
   const agreed: AgreedPlugins = openAgreed(options, pool, probes, () => agents.pinnedDigests());
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
+
   const { resourceClasses, fenceAgents, installed } = builtInClasses(options, deps.childEnvironment);
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.lookup(agent) };
   const alerts = openAlerts(options, plugins, deps);
   const devices = openDevices(fenceAgents, plugins, deps);
-  // A node needs the arbiter to get the quorum that tells it which secrets are current.
+  // The arbiter gets no secrets of the cluster: a node knows which are current only with quorum, which needs the
+  // arbiter.
   const arbiter: ArbiterCalls = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
+
   const scripts = new ScriptAgents(resourceClasses, deps);
   const started = { ...withProcess(plugins), start: pool.start };
   const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
@@ -363,6 +383,7 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   });
+
   const deferring = deferringStartup(planners, started, agents.load);
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),

@@ -1,4 +1,4 @@
-// Installed agents and system services without a node: their metadata, and single calls.
+// Entry point for installed agents and system services without a node: their metadata, and single calls.
 
 export { callDirectly } from "./classes/direct-call.ts";
 export { fenceMetadataText, mayBeFenceAgent } from "./classes/installed-fence-agents.ts";

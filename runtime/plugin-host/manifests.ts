@@ -1,4 +1,4 @@
-// Validation of plugin manifests, parameters and permissions.
+// Entry point for validating plugin manifests, parameters and permissions.
 
 export { isFlag } from "./capabilities/grants.ts";
 export { API_VERSIONS } from "./catalogue/api-version.ts";

@@ -1,4 +1,4 @@
-// The plugin host, as a node runs it.
+// Entry point for the plugin host as a node runs it.
 
 export { BootMemory, bootDirectory } from "./calls/boot-memory.ts";
 export { recordedResources } from "./calls/started.ts";

@@ -3,7 +3,9 @@
 import type { CalledKind, PluginCall, PluginOutcome } from "../services/calls.ts";
 import type { PluginHost } from "./types.ts";
 
-/** Redacts the reason, because it goes into the CIB, alerts and events. */
+/**
+ * Performs a call, and returns its outcome. The reason is redacted, because it goes into the CIB, alerts and events.
+ */
 export async function outcomeOf<Kind extends CalledKind>(
   plugins: PluginHost,
   { kind, call }: PluginCall<Kind>,

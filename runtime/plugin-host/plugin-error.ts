@@ -9,13 +9,13 @@ interface PluginErrorOptions extends ErrorOptions {
   readonly remedy?: string;
 }
 
-/** Its message is one line, and ends with the remedy from sdk/errors.ts. */
+/** An expected failure of a plugin. The message is one line, and ends with the code's remedy from sdk/errors.ts. */
 export class PluginError extends Error {
   override readonly name = "PluginError";
   readonly code: PluginErrorCode;
   /** The message without the remedy. */
   readonly problem: string;
-  /** Transient: a process exited or was too slow, perhaps because the machine was busy. */
+  /** A retry may succeed: a process exited or was too slow, perhaps because the machine was busy. */
   readonly isTransient: boolean;
 
   /** `what`: a sentence that names the file or the resource; the table's remedy is added. */

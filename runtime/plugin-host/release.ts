@@ -1,3 +1,3 @@
-// Paths of the release's files.
+// Entry point for the paths of the release's files.
 
 export { releaseFile } from "./package/release-file.ts";

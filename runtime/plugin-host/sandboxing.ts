@@ -1,4 +1,4 @@
-// Runs plugins and configuration modules in a sandbox, without a node.
+// Entry point for running plugins and configuration modules in a sandbox, without a node.
 
 export { type CapabilityCall, formatValue } from "./capabilities/call-trace.ts";
 export type { HostContext } from "./capabilities/context.ts";

@@ -1,3 +1,3 @@
-// Signing and verification of plugin bundles.
+// Entry point for signing and verifying plugin bundles.
 
 export { fingerprintOf, readTrustedKey, type SignatureRules, signDigest } from "./trust/signature.ts";

@@ -39,13 +39,13 @@ export interface StandaloneAgent {
   readonly manifest: Manifest;
   /** Whether the resource was started or found here, and not stopped since. */
   mayRun(resource: string): boolean;
-  /** Never rejects, and resolves by the call's deadline. */
+  /** Performs one call of the agent. Never rejects, and resolves by the call's deadline. */
   call(call: AgentCall): Promise<AgentOutcome>;
-  /** Never rejects. */
+  /** Checks whether the resource could start here. Never rejects. */
   preflight(call: PreflightCall): Promise<PreflightResult>;
   /** The paths that the agent declares; undefined if it has no such function. Otherwise like `preflight`. */
   paths(call: PreflightCall): Promise<PathsFinding | undefined>;
-  /** For a plugin that is a fence device. */
+  /** The calls of the plugin, if it is a fence device. */
   readonly device: StandaloneDevice;
   /** Terminates the agent's process. Its services keep running. */
   close(): Promise<void>;
@@ -59,7 +59,7 @@ function sourceOf(running: RunningPlugin, interpose: StandaloneAgentOptions["int
   return { load: async () => ({ manifest: running.manifest, pluginProcess: { call } }) };
 }
 
-/** Rejects with PluginError. */
+/** Starts the plugin's process. Rejects with PluginError if the plugin cannot be loaded. */
 export async function openStandaloneAgent(
   source: PluginSource,
   options: StandaloneAgentOptions,

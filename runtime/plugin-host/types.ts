@@ -34,11 +34,11 @@ import type { DropInBundle } from "./drop-ins/bundle.ts";
 import type { SignatureRules } from "./trust/signature.ts";
 import type { FetchedBundle, PluginTrust } from "./trust/types.ts";
 
-/** Already redacted. */
+/** A line that a plugin has logged. Its secrets are already redacted. */
 export interface PluginLogLine {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly text: string;
-  /** `agents/dummy`, `fence/process-power`, `comms/udp`. */
+  /** The plugin that wrote the line: `agents/dummy`, `fence/process-power`, `comms/udp`. */
   readonly plugin?: string;
   /** The resource or fence device of the call. */
   readonly resource?: string;
@@ -115,20 +115,20 @@ export interface NodeAccess {
   readonly onEvent: (event: PluginEvent) => void;
   /** Sets a node attribute, such as the promotion score `master-RESOURCE`. Null deletes it. */
   readonly onAttribute: (name: string, value: string | null, dampeningMs?: number) => void;
-  /** Without it, `secret:cluster:NAME` cannot be resolved. */
+  /** Reads a secret of the cluster. Without this function, `secret:cluster:NAME` cannot be resolved. */
   readonly readSecret?: ReadSecret | undefined;
   /** The revisions of a secret of the cluster that this node stores, the current one first. */
   readonly storedSecrets?: (name: string) => readonly { readonly revision: string; readonly value: string }[];
-  /** Without it, only the state directory outlasts the process. */
+  /** Keeps copies of the state files until the next reboot, in case the state directory is lost. */
   readonly bootMemory?: BootMemory;
-  /** Without it, `ctx.cluster` is refused. */
+  /** Answers `ctx.cluster`, which is refused without this reader. */
   readonly cluster?: ClusterReader;
   /**
-   * Compare and swap of a resource's record; `resource` is the instance's id (`db:0`). When it resolves,
-   * `cluster.record` is up to date. Rejects, with a sentence, without quorum and when the outcome is unknown.
+   * Replaces a resource's record if it still has the `expected` value. `resource` is the instance's id (`db:0`). When
+   * the promise resolves, `cluster.record` is up to date. It rejects if there is no quorum, or the outcome is unknown.
    */
   readonly replaceRecord?: (resource: string, expected: string | undefined, value: string) => Promise<boolean>;
-  /** Shortly before a resource agent's call times out: what is known about its service. */
+  /** Receives what is known about a service, shortly before a call of its agent times out. */
   readonly onDiagnosis?: (callId: number, text: string) => void;
   /**
    * Requests the instance's next recurring monitor after this time (at least 100 ms, except for an event), unless it is
@@ -138,11 +138,11 @@ export interface NodeAccess {
 }
 
 export interface PluginHostOptions extends NodeAccess {
-  /** The plugin host writes below `plugins/` in it. */
+  /** The node's state directory. The plugin host writes below `plugins/` in it. */
   readonly stateDirectory: string;
   /** Additional plugins: paths (`./my-agent.ts`, or absolute) or npm package names. */
   readonly plugins: readonly string[];
-  /** Likewise; these get full trust if they ask for it. From the node's configuration file, and from nowhere else. */
+  /** Like `plugins`, but these get full trust if they ask for it. Only the node's configuration file may set this. */
   readonly trustedPlugins?: readonly string[];
   /** Base of relative paths and package names: the directory of the configuration file. */
   readonly pluginsBase: string;
@@ -174,13 +174,13 @@ export interface PluginHostOptions extends NodeAccess {
    * call.
    */
   readonly ocfParameters?: (call: AgentCall, context: OcfContext) => Promise<AgentCall["parameters"]>;
-  /** For the exit of idle agents. Default: the real ones. */
+  /** The timers that decide when an idle agent's process exits. Default: the real ones. */
   readonly timers?: Pick<Timers, "after" | "nowMs">;
 }
 
 /**
- * The process state of a plugin in use. running: it takes calls, also if its process has exited for being idle;
- * starting: for the first time or again; refused: it cannot be used, see `problem`.
+ * The state of a plugin in use. `running`: it takes calls, even if its process has exited for being idle. `starting`:
+ * its process is being started or restarted. `refused`: it cannot be used, and `problem` says why.
  */
 export type UsedPlugin = PluginsStatus["used"][number];
 
@@ -228,15 +228,18 @@ export interface PathsFinding {
   readonly contentUser?: string;
   readonly dataUser?: string;
   readonly images?: Readonly<Record<string, string>>;
-  /** Why paths may be missing. Only without any is the list complete. */
+  /** Why `paths` may lack entries. The list is complete only if there is no problem. */
   readonly problems: readonly string[];
-  /** The problem by which the call has failed, or a data path was left out. */
+  /** The most serious of `problems`: the call has failed, or a data path had to be left out. */
   readonly failure?: string;
 }
 
 /** Performs single calls of plugins, and reports exactly one outcome for each. */
 export interface PluginHost {
-  /** Never rejects, and resolves by the call's deadline. `mayDefer`: the caller handles StillStarting. */
+  /**
+   * Performs one call. Never rejects, and resolves by the call's deadline. With `mayDefer`, the outcome may be
+   * StillStarting, which tells the caller to repeat the call.
+   */
   call<Kind extends CalledKind>(
     kind: Kind,
     call: PluginCalls[Kind]["call"],
@@ -253,7 +256,8 @@ export interface PluginHost {
   /** Resolves the call at once, as unknown or as an error. An unknown id is ignored. */
   abort(kind: CalledKind, id: CallId, why: string): void;
   /**
-   * Fences are using these devices, here or on another node: monitors keep off their BMCs. Replaces the list before it.
+   * Reserves the BMCs of the devices that fences are using, here or on another node, so that monitors avoid them. Each
+   * list replaces the previous one.
    */
   devicesInUse(uses: readonly DeviceUse[]): void;
   /** Whether this agent fences storage rather than power. Undefined if it is unavailable here. Never rejects. */
@@ -261,15 +265,15 @@ export interface PluginHost {
   /** Loads all plugins to report their problems. Sorted by kind and name. */
   list(): Promise<readonly PluginDescription[]>;
   /**
-   * By `ocf:systole:NAME` (agents), `stonith:systole:NAME` (fence devices), `systole:NAME` (those and alert sinks), or
-   * plain NAME (all kinds); empty if there is none.
+   * Describes the plugins of a name: `ocf:systole:NAME` (agents), `stonith:systole:NAME` (fence devices),
+   * `systole:NAME` (those and alert sinks), or plain NAME (all kinds). Empty if there is none.
    */
   describe(name: string): Promise<readonly PluginDescription[]>;
   /** " Did you mean …?" for a name that `describe` does not know, or nothing. */
   hintFor(name: string): Promise<string>;
   /**
-   * Finds what in a <configuration> cannot run on this node. `transport` is the name of its backend. `candidates` stand
-   * in for the plugins of their names.
+   * Finds what in a <configuration> cannot run on this node. `transport` is the name of the cluster's backend. Each of
+   * `candidates` is checked in place of the current plugin of its name.
    */
   check(configuration: Element, transport?: string, candidates?: readonly Manifest[]): Promise<readonly Diagnostic[]>;
   /** Names of the secret parameters in a <configuration>. */
@@ -282,7 +286,7 @@ export interface PluginHost {
   shownArbiter(setting: ArbiterSetting): Promise<ArbiterSetting>;
   /** Starts these plugins early, because their first call may come during a failover. */
   keepReady(used: readonly PluginReference[]): void;
-  /** Resources may come to this node soon: starts the agents that have exited for being idle. Never rejects. */
+  /** Starts the agents that have exited for being idle, because resources may soon move to this node. Never rejects. */
   expectResources(): Promise<void>;
   /** Whether a call for this resource would have to start its agent's process. */
   isIdle(resource: AgentCall["resource"]): boolean;
@@ -294,8 +298,8 @@ export interface PluginHost {
   /** The revisions of secrets that a start record pins, or a running call may pin. */
   neededSecrets(): ReadonlySet<string>;
   /**
-   * Puts the configured text into the start records where it means the same as the recorded one, by a secret of the
-   * cluster.
+   * Updates the start records after a parameter's value has moved into a secret of the cluster, or out of one, without
+   * changing (calls/moved-secrets.ts).
    */
   followMovedSecrets(configuredValue: ConfiguredValue): Promise<void>;
   readonly output: DaemonOutput;
@@ -308,12 +312,12 @@ export interface PluginHost {
   /** The plugins of the cluster's lock. */
   readonly trust: PluginTrust;
   /**
-   * For `systole dev`: runs the present files of an entry of `trustedPlugins`. It grants nothing. Rejects with
-   * PluginError.
+   * Restarts an entry of `trustedPlugins` from its current files, for `systole dev`. It grants no new trust. Rejects
+   * with PluginError.
    */
   reloadTrusted(path: string): Promise<PluginReference>;
   readonly dropIns: {
-    /** Scans the directory first. */
+    /** Scans the drop-in directory, and lists the plugins in it. */
     list(): Promise<DropIn[]>;
     bundle(file: string): DropInBundle | undefined;
   };

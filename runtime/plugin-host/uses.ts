@@ -1,3 +1,3 @@
-// The resources, devices and alerts that use a plugin, with their parameters.
+// Entry point for listing the resources, devices and alerts that use a plugin, with their parameters.
 
 export { configuredUses, type Use } from "./trust/parameter-fit.ts";

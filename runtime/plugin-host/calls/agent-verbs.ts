@@ -20,7 +20,7 @@ const MAX_DETAIL_LENGTH = 100;
 
 export interface VerbResult {
   readonly outcome: AgentOutcome;
-  /** Monitors only. Truncated and redacted. */
+  /** What a monitor has reported besides the state, truncated and redacted. */
   readonly report?: Report;
   /** A sentence for the agent's author if the report was invalid. */
   readonly reportProblem?: string;
@@ -68,7 +68,7 @@ function functionOf(call: AgentCall): {
   }
 }
 
-/** Redacts before truncating: a truncated secret would not be recognised. */
+/** Redacts a text, and shortens it to one line. In this order, because a truncated secret would not be recognised. */
 function redactedLine(agent: CallableAgent, text: string, limit?: number): string {
   return oneLine(agent.redact(text), limit);
 }
@@ -84,7 +84,10 @@ function invalidResult(agent: CallableAgent, verb: string, response: string, wan
   return { outcome: "unknown", reason };
 }
 
-/** An invalid return value gives the outcome `unknown`. An invalid report does not invalidate the state. */
+/**
+ * Maps a monitor's return value to an outcome. An invalid value gives `unknown`. If only the report in it is invalid,
+ * the state still counts.
+ */
 function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   const { name, functions } = agent.manifest;
   const read = parseMonitorResult(response);
@@ -144,7 +147,11 @@ export function exclusiveRefusal(manifest: Manifest, call: AgentCall): AgentOutc
   return { outcome: "error", code: "not-configured", reason };
 }
 
-/** Such parameters mostly concern a check. If that fails with them, the service is monitored with the previous ones. */
+/**
+ * Performs the reload of an agent that has reloadable parameters, but no `reload` function. Such parameters mostly
+ * concern the monitor, so it is tried with the new values. If it fails, the service is monitored with the previous
+ * ones.
+ */
 async function tryNewValues(agent: CallableAgent): Promise<VerbResult> {
   const { outcome } = monitorResult(agent, await agent.invoke("monitor", []));
   if (outcome.outcome !== "state" || outcome.state !== "failed") return { outcome: { outcome: "done" } };
@@ -154,8 +161,8 @@ async function tryNewValues(agent: CallableAgent): Promise<VerbResult> {
 }
 
 /**
- * Rejects as the agent does. A missing function is `unimplemented`, except for notify, the vetoes, and a reload that
- * only has to take the new values.
+ * Calls the agent's function for a verb, and rejects as the agent does. A missing function gives `unimplemented`,
+ * except for notify, the vetoes, and a reload that only has to accept new values.
  */
 export async function performVerb(agent: CallableAgent, call: AgentCall): Promise<VerbResult> {
   const { verb } = call;

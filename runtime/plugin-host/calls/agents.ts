@@ -32,7 +32,7 @@ import type { Watched, Watches } from "./watches.ts";
 /** Runs the agents of the built-in classes. */
 export interface ScriptRunner {
   serves(resource: AgentCall["resource"]): boolean;
-  /** Rejects with AgentError if the agent cannot run here. */
+  /** Invokes the resource's script or system service. Rejects with AgentError if it cannot run here. */
   run(invocation: Invocation, resolved: ResolvedParameters<string>, signal: AbortSignal): Promise<AgentOutcome>;
   /** Hands a service back to the system. `parameters`: those of its start. */
   release?(resource: AgentCall["resource"], parameters: AgentCall["parameters"], signal: AbortSignal): Promise<void>;
@@ -44,6 +44,7 @@ export interface ScriptRunner {
 /** Verbs after which the service is not meant to run here. */
 const ENDING: ReadonlySet<AgentCall["verb"]> = new Set(["stop", "migrateTo"]);
 
+/** The outcome of a monitor whose programs may have died with the spawner, the helper process that starts programs. */
 const LOST_WITH_SPAWNER: StillStarting = {
   outcome: "timeout",
   reason: "The spawner process ended during the monitor.",
@@ -60,8 +61,8 @@ export class AgentCalls {
   readonly #secrets: SecretValues;
   readonly #warnedOfWatch = new Set<string>();
   /**
-   * The plugin that was last invoked for each resource that may run. Its record may lack that name, or be missing on
-   * the disk.
+   * The plugin that was last invoked for each resource that may run. The start record does not suffice: it may lack the
+   * plugin's name, or be missing on the disk.
    */
   readonly #invoked = new Map<string, string>();
 
@@ -80,7 +81,7 @@ export class AgentCalls {
     return this.#records.mayRun(resource);
   }
 
-  /** Whether that holds for a resource of this plugin. */
+  /** Whether any resource of this plugin may run here. */
   hasResources(plugin: string): boolean {
     for (const [resource, invoked] of this.#invoked) if (invoked === plugin && this.mayRun(resource)) return true;
     return this.#records.resources().some((resource) => isNative(resource) && resource.type === plugin);
@@ -99,7 +100,7 @@ export class AgentCalls {
   }
 
   plan(call: AgentCall, options?: PlanOptions): CallPlan<AgentOutcome> {
-    // Any other call could be left half done.
+    // Only a monitor may be abandoned and repeated. Any other call could be left half done.
     const isRepeatable = options?.mayDefer === true && call.verb === "monitor";
     const dispatch = this.#dispatcher.dispatch(call);
     const diagnosis = new TimeoutDiagnosis();
@@ -124,6 +125,7 @@ export class AgentCalls {
     };
   }
 
+  /** Runs the dispatcher's steps until it returns the outcome. A step asks either for secrets or for an invocation. */
   async #perform(
     call: AgentCall,
     { steps }: Dispatch,
@@ -149,17 +151,17 @@ export class AgentCalls {
       const attempt = await this.#attempt({ ...step.value, isRepeatable }, values, signal, endsMs());
       // The next operation may have begun, and a late answer must not change its record.
       if (signal.aborted) return attempt.outcome;
-      // Whatever its outcome: an agent may have taken a lost program for a negative answer.
+      // The attempt is discarded whatever its outcome: the agent may have taken a lost program for a negative answer.
       if (isRepeatable && resourceStarts.lostSpawners !== lostSpawners) return LOST_WITH_SPAWNER;
       step = steps.next(attempt);
     }
 
     this.#report(call, step.value.report);
-    // A resource may have no recurring monitor that would withdraw the error.
+    // Withdraws the error of a failed reload here, because the resource may have no recurring monitor that would.
     if (hadFailedReload && this.#records.of(id)?.failedReload === undefined)
       this.#deps.onReport?.(id, step.value.report);
 
-    // Most resources are probed once on most nodes, and never called again.
+    // Frees the caches of a stopped resource. Most resources are probed once on most nodes, and never called again.
     if (!this.#records.mayRun(id)) {
       this.#watches?.end(id);
       this.#plugins.forget(id);
@@ -174,7 +176,9 @@ export class AgentCalls {
       : outcome;
   }
 
-  /** Nobody reads the outcome of a release, so a failure is an event. */
+  /**
+   * Hands a service back to the system. Nobody reads the outcome of a release, so a failure is reported as an event.
+   */
   async #release({ resource }: AgentCall, parameters: AgentCall["parameters"], signal: AbortSignal): Promise<void> {
     await this.#scripts?.release?.(resource, parameters, signal).catch((error: unknown) => {
       const text = `${resource.id} is released, but its unit may still have Restart=no: ${oneLine(errorText(error))}`;
@@ -182,14 +186,18 @@ export class AgentCalls {
     });
   }
 
-  /** Whatever fails before the agent begins is an obstacle. */
+  /**
+   * Makes one invocation. An error before the agent has begun is no answer of the agent, and is returned as an obstacle
+   * (services/start-records/obstacles.ts).
+   */
   async #attempt(invocation: Invocation, values: Values, signal: AbortSignal, endsMs: number): Promise<Attempt> {
     const { verb, resource } = invocation.call;
     let hasBegun = false;
     const begin: Invocation["begin"] = (terms) => {
       invocation.begin(terms);
       hasBegun = true;
-      // Not earlier: a service whose agent cannot be called stays watched.
+      // The watches end only when the agent really begins, so that a service whose agent cannot be called stays
+      // watched.
       if (ENDING.has(verb)) this.#watches?.end(resource.id);
       else if (verb !== "monitor" && verb !== "notify") this.#watches?.invalidate(resource.id);
     };
@@ -207,12 +215,14 @@ export class AgentCalls {
     return invocation.mayBeBlind ? { ...attempt, hasDied: await this.#hasDied(resource.id, signal) } : attempt;
   }
 
+  /** Classifies why an agent could not be called. For the monitor of a service that may run, the host looks further. */
   async #obstacleTo({ verb, resource: { id } }: AgentCall, reason: string, signal: AbortSignal): Promise<Obstacle> {
     if (verb !== "monitor" || !this.mayRun(id)) return "agent";
     if (await this.#hasDied(id, signal)) return "dead-service";
     return (await isNodeBroken(reason, signal)) ? "broken-node" : "agent";
   }
 
+  /** Whether the host itself knows that the service has ended, from a watch or because its daemon is gone. */
   async #hasDied(id: string, signal: AbortSignal): Promise<boolean> {
     const { daemons } = this.#deps;
     if (this.#watches?.hasLost(id)) return true;
@@ -249,7 +259,9 @@ export class AgentCalls {
     return { outcome, listWatches: async () => scripts.watchesOf(resource) };
   }
 
-  /** Never rejects: without its watches, a service is still polled. */
+  /**
+   * Sets up the watches of a running service, if that is due. Never rejects: without them, the service is still polled.
+   */
   async #watch(call: AgentCall, list: (() => Promise<unknown>) | undefined, signal: AbortSignal) {
     const { id } = call.resource;
     const { daemons } = this.#deps;
@@ -283,13 +295,13 @@ export class AgentCalls {
         ? (parameters["name"] ?? resource.id.replace(":", "-"))
         : watches.flatMap((watch) => ("process" in watch ? watch.process : []));
     if (target.length === 0) return;
-    // The next monitor tries again.
+    // An unmanaged resource is left alone. The next monitor checks again.
     if (placementOf({ meta }).isUnmanaged) return this.#watches?.invalidate(resource.id);
 
     await (await import("./shutdown-order.ts")).orderAtShutdown(resource.id, target, this.#deps.childEnvironment);
   }
 
-  /** The next monitor tries again. */
+  /** Makes the next monitor set up the watches again, and warns once for each resource. */
   #retryWatch(resource: string, problem: string): void {
     this.#watches?.invalidate(resource);
     if (this.#warnedOfWatch.has(resource)) return;
@@ -303,7 +315,7 @@ export class AgentCalls {
     throw new AgentError("not-installed", text);
   }
 
-  /** A report lasts until the next monitor or stop, whatever its outcome. */
+  /** Publishes or withdraws the resource's report. Each monitor, stop and release replaces it, whatever the outcome. */
   #report({ verb, resource, meta }: AgentCall, report: Attempt["report"]): void {
     if (UNRECORDED_MONITOR in meta) return;
     if (verb === "monitor" || verb === "stop" || verb === "release") this.#deps.onReport?.(resource.id, report);

@@ -33,7 +33,9 @@ interface ValidInstance {
 /** Error codes that are worth a retry: none, an ordinary failure, a bundle still being fetched, a rate limit. */
 const TRANSIENT_CODES = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
-/** A defect of the plugin is permanent. A failure of its process or of the delivery may be transient. */
+/**
+ * Maps an error to an outcome. A defect of the plugin is permanent (`refused`). Other failures are retried (`error`).
+ */
 function failure(error: unknown, instance?: Pick<Instance, "redact">): AlertOutcome {
   const reason = oneLine(instance?.redact(errorText(error)) ?? errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";
@@ -61,7 +63,10 @@ export class AlertCalls {
   readonly #plugins: Pick<PluginPool, "load">;
   readonly #deps: InstanceDeps;
   readonly #programs: AlertPrograms;
-  /** By sink id. An instance throttles its denials, so it is kept while its settings are unchanged. */
+  /**
+   * The instance of each sink, by id. An instance throttles its denials, so it is kept while its settings are
+   * unchanged.
+   */
   readonly #instances = new Map<string, ValidInstance>();
 
   constructor(plugins: Pick<PluginPool, "load">, deps: InstanceDeps, programs: AlertPrograms) {

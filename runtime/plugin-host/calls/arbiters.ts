@@ -13,7 +13,10 @@ import { createInstance, type Instance, type InstanceDeps } from "./instance.ts"
 /** Longer tags are refused, because every replacement carries one. */
 const MAX_TAG_CHARACTERS = 1_024;
 const SUBJECT = "arbiter";
-/** The timeout covers the start of the plugin, and is below that of the request which waits for it. */
+/**
+ * The call that tries an arbiter setting. Its timeout covers the start of the plugin, and is shorter than that of the
+ * API request which waits for the result.
+ */
 const TRIAL = { id: "trial", verb: "read", timeoutMs: 10_000 } as const;
 
 export class ArbiterCalls {

@@ -35,9 +35,9 @@ export interface Reservation {
 
 interface Entry {
   readonly call: QueuedCall;
-  /** Present while it runs. */
+  /** Aborts the current attempt. Present while the call runs. */
   attempt: AbortController | undefined;
-  /** Present while it waits. */
+  /** Lets the call begin an attempt. Present while the call waits. */
   admit: ((attempt: AbortController) => void) | undefined;
 }
 
@@ -95,7 +95,10 @@ export class BmcQueue {
     }
   }
 
-  /** Resolves with an attempt that is over already if the call ends first. */
+  /**
+   * Waits for the call's turn, and returns the attempt's signal. If the call ends first, that signal is already
+   * aborted.
+   */
   #admission(entry: Entry, wanted: AbortSignal): Promise<AbortSignal> {
     return new Promise((resolve) => {
       entry.attempt = undefined;
@@ -133,7 +136,10 @@ export class BmcQueue {
   }
 }
 
-/** Resolves to undefined if the attempt was aborted, once the work has returned or the grace period is over. */
+/**
+ * Runs one attempt. If it is aborted, this resolves to undefined once the work has returned or the grace period is
+ * over.
+ */
 async function runAttempt<Result>(
   attempt: AbortSignal,
   work: (attempt: AbortSignal) => Promise<Result>,

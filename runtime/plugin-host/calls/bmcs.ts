@@ -18,13 +18,13 @@ const AGENT_ADDRESS = ["ip", "ipaddr"];
 
 type Addressed = Pick<DeviceCall, "device" | "target">;
 
-/** Devices with different ports, such as virtual BMCs on one host, are different BMCs. */
+/** Identifies a BMC by its address and port. Virtual BMCs on one host differ only in the port. */
 function bmcKey(address: string, port: string | undefined): string {
   const isStandard = port === undefined || ["623", "443"].includes(port);
   return `${address.toLowerCase().replace(/^\[(.*)\]$/, "$1")}${isStandard ? "" : ` ${port}`}`;
 }
 
-/** An agent without an address is serialized by its resource, as in Pacemaker. */
+/** The BMC of an installed fence agent. An agent without an address is serialized by its resource, as in Pacemaker. */
 function bmcsOfAgent({ id, type, parameters }: DeviceCall["device"]): readonly string[] {
   if (deviceActionLimit({ type, settings: parameters }) > 1) return [];
   const address = AGENT_ADDRESS.map((name) => parameters[name]).find((value) => value !== undefined);
@@ -42,7 +42,10 @@ function urgencyOf({ verb, want, isMonitor }: DeviceCall): Urgency {
   return want === "on" ? "power-on" : "fence";
 }
 
-/** A skipped monitor counts as passed: a device that had failed would not be monitored. */
+/**
+ * The outcome of a skipped call. A skipped monitor counts as passed, because only a device that last worked is
+ * monitored.
+ */
 function skipped({ verb }: DeviceCall): DeviceOutcome {
   if (verb === "check") return { outcome: "done" };
   return { outcome: "error", reason: "It was not read: the device is busy with other calls. Ask again.", isBusy: true };
@@ -79,7 +82,7 @@ export class Bmcs {
     if (this.#latest === uses) this.#queue.reserve(reservations);
   }
 
-  /** Empty if the plugin cannot be loaded: the call itself reports that. */
+  /** The BMCs that a call uses. Empty if the plugin cannot be loaded, which the call itself then reports. */
   async #bmcsOf(call: Addressed, signal?: AbortSignal): Promise<readonly string[]> {
     const { type } = call.device;
     if (isFenceAgent(type)) return bmcsOfAgent(call.device);

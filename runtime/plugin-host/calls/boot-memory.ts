@@ -1,5 +1,8 @@
-// A node's directory in a memory file system. Like the services, it outlasts the process and the state directory, but
-// not the boot. It has a copy of the state file of each resource that may run, the log of the node's processes, and its memory of fencing.
+// The boot memory: a node's directory in a memory file system. Like the node's services, it survives a restart of the
+// node's process and the loss of the state directory, but not a reboot.
+//
+// It holds a copy of the state file of each resource that may run, the log of the node's processes, and the node's
+// memory of fencing.
 
 import { createHash, randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
@@ -13,7 +16,10 @@ import { instanceFileName } from "../capabilities/instance-file.ts";
 import { openStateStore } from "../capabilities/state.ts";
 import { openStartRecords } from "./started.ts";
 
-/** The socket tells the nodes of a machine apart. The state directory may have moved to another disk. */
+/**
+ * The path of a node's boot memory. The control socket tells the nodes of one machine apart. The state directory
+ * cannot, because it may have moved to another disk.
+ */
 export function bootDirectory({ cluster, socket }: { cluster: string; socket: string }, node: string): string {
   const user = process.geteuid?.() ?? 0;
   const name = createHash("sha256").update(`${bootId()} ${cluster} ${node} ${socket}`).digest("hex").slice(0, 32);
@@ -31,7 +37,7 @@ export class BootMemory {
     this.#directory = directory;
   }
 
-  /** A random text that lasts for this boot. Undefined if it cannot be kept. */
+  /** Returns a random text that stays the same until the next reboot. Undefined if it cannot be stored. */
   key(): string | undefined {
     if (this.read("key") === undefined) this.write("key", randomUUID());
     return this.read("key");
@@ -41,20 +47,20 @@ export class BootMemory {
     return tryOrUndefined(() => (this.#isSafe() ? readFileSync(join(this.#directory, name), "utf8") : undefined));
   }
 
-  /** Returns false if the text cannot be kept. */
+  /** Stores a text under a name. Returns false if that fails. */
   write(name: string, text: string): boolean {
     this.#write(join(this.#directory, name), text);
     return this.read(name) === text;
   }
 
-  /** Follows a change of a state file. Never throws. */
+  /** Copies a changed state file if it has a start record, and deletes the copy otherwise. Never throws. */
   copy(instance: string, values: ReadonlyMap<string, string>): void {
     const file = fileOf(this.#directory, instance);
     if (values.has(STARTED_KEY)) this.#write(file, JSON.stringify(Object.fromEntries(values)));
     else tryOrUndefined(() => this.#isSafe() && rmSync(file, { force: true }));
   }
 
-  /** Those that may run. */
+  /** The resources that may run, according to the copies. */
   resources(): readonly string[] {
     return this.#isSafe() ? openStateStore(this.#directory).instances() : [];
   }
@@ -67,7 +73,7 @@ export class BootMemory {
     const directory = join(stateDirectory, "plugins", "state");
     const states = openStateStore(directory);
     const records = openStartRecords(states);
-    // An earlier release has made no copies.
+    // First copies the current state files, which a node of an earlier release has not done.
     for (const id of states.instances())
       if (records.mayRun(id)) this.#write(fileOf(this.#directory, id), readFileSync(fileOf(directory, id), "utf8"));
 
@@ -79,12 +85,14 @@ export class BootMemory {
     return lost;
   }
 
-  /** Whoever can write a record can have any agent called. */
+  /** Whether the directory can be trusted. Whoever can write a start record there can have any agent called. */
   #isSafe(): boolean {
     return tryOrUndefined(() => isOurs(dirname(this.#directory))) === true;
   }
 
-  /** A container may have no such directory. Its services work without it. */
+  /**
+   * Writes a file, and ignores failures: a container may lack the memory file system, and its services work without it.
+   */
   #write(file: string, text: string): void {
     tryOrUndefined(() => {
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });

@@ -14,12 +14,13 @@ import type { CallInFlight } from "../types.ts";
 /** A plugin that has not returned this long after the outcome of its call is reported as hung. */
 const HANG_REPORT_MS = 2_000;
 /**
- * With this many hung calls of a resource, the next waits for one to return. It is not refused, because a failed stop
- * gets the node fenced, and sandbox/session.ts kills a process with hung calls, which makes them return.
+ * When a resource has this many hung calls, its next call waits for one of them to return. The call is not refused,
+ * because a failed stop gets the node fenced. The wait ends, because sandbox/session.ts kills a process with hung
+ * calls.
  */
 const MAXIMUM_HUNG_CALLS = 8;
 const CLOSE_POLL_MS = 5;
-/** Shared, because creating an error captures a stack trace and every call ends. */
+/** The abort reason of every finished call. It is shared, because creating an error captures a stack trace. */
 const ENDED = new Error("The call has ended.");
 
 /** The work of a call, and the outcome for each way in which it can end. */
@@ -34,7 +35,7 @@ export interface CallPlan<Outcome> {
 }
 
 export interface PlanOptions {
-  /** The caller handles StillStarting. */
+  /** The caller accepts the outcome StillStarting, and then repeats the call. */
   readonly mayDefer: boolean;
 }
 
@@ -48,7 +49,8 @@ export type Planners = {
 /** The calls in flight. */
 export interface Calls {
   /**
-   * Never rejects, and resolves at the deadline at the latest, unless an aborted start of a process is still under way.
+   * Performs a call by its plan, and never rejects. The outcome comes by the deadline, except that it waits for a
+   * process that the aborted call was still starting.
    */
   make<Kind extends CalledKind>(
     kind: Kind,
@@ -101,7 +103,8 @@ class Call<Outcome> {
     try {
       // Always yields, so that the work begins after the step that requested it.
       await this.#hung.waitForRoom(plan.subject, this.#controller.signal);
-      // The executor has a deadline of its own, and may not have waited for the outcome of the call before.
+      // Waits for processes that an earlier, aborted call was still starting. The executor has its own deadline, so it
+      // may not have waited for that call's outcome.
       const starts = resourceStarts.abandonedStarts(plan.subject);
       if (starts !== undefined) await starts;
       this.#controller.signal.throwIfAborted();
@@ -114,7 +117,10 @@ class Call<Outcome> {
     this.#resolve(outcome, ENDED);
   }
 
-  /** Counts only time in which this node could run: a stall of the node is not the plugin's fault. */
+  /**
+   * Times the call out at its deadline. Only time in which this node could run counts: a stall is not the plugin's
+   * fault.
+   */
   #watchDeadline(deadlineMs: () => number): void {
     const leftMs = deadlineMs() - runClock.nowMs();
     if (leftMs <= 0) {

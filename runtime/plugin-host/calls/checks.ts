@@ -1,12 +1,13 @@
-// Calls the functions of agents that are no operations, and remembers those that hang.
+// Calls an agent's checks: the read-only functions, such as `preflight` and `paths`, which are not operations. It
+// remembers the checks that hang.
 
 import type { Caller, HostContext } from "../capabilities/context.ts";
 import type { LoadedAgent } from "./plugin-agents.ts";
 
 export class CheckCalls {
   /**
-   * Calls that have outlived their deadline, with their agents. Several would get the agent's process restarted, under
-   * the operations in it.
+   * The checks that have outlived their deadline, with the names of their agents. Such an agent gets no further check,
+   * because several hung calls would get its process restarted, and interrupt the operations in it.
    */
   readonly #hung = new Map<Promise<unknown>, string>();
 
@@ -14,7 +15,7 @@ export class CheckCalls {
     return [...this.#hung.values()].includes(manifest.name);
   }
 
-  /** `restrict` keeps the function from changing anything. */
+  /** Calls the function `member`. `restrict` wraps its context, so that the function can change nothing. */
   call(
     { manifest, pluginProcess }: LoadedAgent,
     member: string,

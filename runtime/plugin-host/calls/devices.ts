@@ -36,7 +36,8 @@ export function devicePlan(
     perform,
     failed: (thrown) => error(errorText(thrown)),
     timedOut: interrupted,
-    // The fencer reads the power state after an error, but must not after an interrupted `setPower`.
+    // An aborted `setPower` counts as a timeout. After an error the fencer would read the power state, which it must
+    // not do after an interrupted `setPower`.
     aborted: call.verb === "setPower" ? interrupted : error,
   };
 }

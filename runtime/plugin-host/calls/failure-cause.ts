@@ -4,14 +4,17 @@ import { oneLine } from "../../model/one-line.ts";
 import { LONGEST_TIMER_MS, unlessAborted, whenAborted, withDeadline } from "../../os/deadline.ts";
 import type { AgentCall, AgentOutcome } from "../../services/calls.ts";
 
-/** Recovery does not wait longer for a cause, as from a log file that hangs. */
+/** The longest wait for a cause, such as from a log file that hangs, because the wait delays recovery. */
 const MAX_WAIT_MS = 100;
-/** The executor ends an operation at its deadline without the call's outcome, so it is told this long before. */
+/**
+ * How long before the deadline the service is diagnosed. At the deadline itself, the executor ends the operation
+ * without waiting for the call's outcome.
+ */
 const DIAGNOSIS_LEAD_MS = 500;
-/** Room for a long path, besides the quoted output. */
+/** The longest cause. It leaves room for a long path besides the quoted output. */
 const MAX_CAUSE_CHARACTERS = 700;
 
-/** The other verbs do not fail a resource. A failed reload leaves it running. */
+/** The verbs whose failure fails the resource. A failed reload, for example, leaves it running. */
 const CHANGES_OR_READS_STATE: ReadonlySet<AgentCall["verb"]> = new Set([
   "monitor",
   "start",
@@ -37,8 +40,8 @@ function joined(reason: string | undefined, cause: string): string {
 }
 
 /**
- * "stopped" counts, because only the executor knows whether it is a failure. `endsMs`: the deadline, by
- * `performance.now()`.
+ * Appends the cause to an outcome that may be a failure. That includes "stopped", because only the executor knows
+ * whether it was expected. `endsMs` is the call's deadline, by `performance.now()`.
  */
 export async function withCause(
   { verb }: AgentCall,

@@ -1,4 +1,5 @@
-// Binds a plugin to one resource or device: its parameters, grants, tagged log and redaction.
+// Creates instances. An instance is a plugin bound to one resource or device: it has the parameters, the grants that
+// follow from them, a tagged log, and the secrets to redact.
 
 import { grantsUrl } from "../../../sdk/grants/matcher.ts";
 import { exactLine, type GrantRequest } from "../../../sdk/grants/requests.ts";
@@ -44,7 +45,7 @@ export interface InstanceDeps extends NodeAccess {
 export interface Instance {
   readonly grants: PathGrants;
   readonly params: Readonly<Record<string, unknown>>;
-  /** `endsMs`: the deadline, by `performance.now()`. */
+  /** Prepares one call of the plugin. `endsMs` is the call's deadline, by `performance.now()`. */
   readonly caller: (signal: AbortSignal, endsMs?: number, operation?: OperationParts) => Caller;
   /** The number of allowed requests with side effects. At zero, the instance has started nothing. */
   readonly sideEffects: () => number;
@@ -56,7 +57,7 @@ export function inProcessContextOf({ signal, contextOf }: Caller): InProcessCont
   return inProcessContext(contextOf(signal));
 }
 
-/** `agents/process` */
+/** The plugin's name in logs and messages, such as `agents/process`. */
 export function pluginPath(kind: PluginKind, name: string): string {
   return `${KINDS[kind].folder}/${name}`;
 }
@@ -129,8 +130,8 @@ function throttleDenials(notify: (text: string, code: PluginError["code"]) => vo
 }
 
 /**
- * `more`: built-in placeholders besides node and resource. Throws PluginError `plugin-parameters`, and AgentError for a
- * missing secret.
+ * Resolves the secrets among the parameters, and creates the instance. `more` has placeholders for permissions besides
+ * the parameters, `node` and `resource`. Throws PluginError `plugin-parameters`, or AgentError for a missing secret.
  */
 export async function createInstance(
   plugin: Manifest,

@@ -22,6 +22,7 @@ export async function followMovedSecrets(
     const record = records.of(id);
     if (was.value === undefined || was.value !== is.value || record?.parameters[name] !== started) return;
 
+    // Moves the pinned revision to the new reference. A pin of the old secret's current revision becomes the new one's.
     const { [secretKey(name, started)]: pin = was.revision, ...pins } = record.secrets ?? {};
     if (is.revision !== undefined)
       pins[secretKey(name, configured)] = pin === undefined || pin === was.revision ? is.revision : pin;

@@ -8,7 +8,10 @@ const FAULTS_OF_NODE = /\b(EIO|EROFS|EUCLEAN|ESTALE|EAGAIN|ENOMEM|EMFILE|ENFILE)
 /** Far longer than a shell needs on a busy machine, and well within a monitor's usual timeout. */
 const TRIAL_TIMEOUT_MS = 5_000;
 
-/** `reason`: why the agent did not run. A sandbox that cannot fork gives no such code, so a process is tried too. */
+/**
+ * Whether the node is broken, given the `reason` why an agent did not run. A sandbox that cannot fork reports no system
+ * code, so a shell pipeline is tried too.
+ */
 export async function isNodeBroken(reason: string, callSignal: AbortSignal): Promise<boolean> {
   if (FAULTS_OF_NODE.test(reason)) return true;
 

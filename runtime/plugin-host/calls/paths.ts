@@ -1,5 +1,5 @@
-// Checks the paths that an agent declares, and marks the files that are outside its read permission, also after their
-// links are resolved. Of data, only the location is used, and the agent does not learn it.
+// Validates the paths that an agent declares, and marks those outside its read permission, before or after their links
+// are resolved. Data paths need no permission: only their location is used, and the agent does not learn it.
 
 import * as Type from "typebox";
 import { Compile } from "typebox/compile";
@@ -15,7 +15,7 @@ import { grantedSpelling, intendedPath } from "../capabilities/files/paths.ts";
 import type { CheckedPath, PathsFinding } from "../types.ts";
 import type { Instance } from "./instance.ts";
 
-/** Of each kind. */
+/** The most paths of each kind. */
 const MAX_PATHS = 256;
 /** PATH_MAX of Linux. */
 const MAX_PATH_LENGTH = 4_096;
@@ -58,7 +58,7 @@ const declaration = Compile(
 
 const isData = (kind: CheckedPath["kind"]): boolean => kind === "data" || kind === "replicated";
 
-/** The path need not exist: its file system may be mounted on another node. */
+/** Resolves and checks one declared path. It need not exist, because its file system may be mounted on another node. */
 async function checkedPath(
   { grants, redact }: Instance,
   kind: CheckedPath["kind"],
@@ -80,7 +80,7 @@ async function checkedPath(
   };
 }
 
-/** A directory needs the permission for everything below it. */
+/** Whether the agent may read the path. For a directory, it needs the permission for everything below. */
 async function mayRead(grants: Instance["grants"], path: string, realPath: string): Promise<boolean> {
   const below = (await visibleFacts(realPath))?.type === "directory" ? "/any/file" : "";
   const allows = (name: string) => grants.allows({ kind: "read", path: name + below });

@@ -29,9 +29,9 @@ import { bindInstance, type Instance, type InstanceDeps, promotionAttribute } fr
 export interface LoadedAgent {
   readonly manifest: Manifest;
   readonly pluginProcess: Pick<PluginProcess, "call">;
-  /** For the start record. */
+  /** Identifies the code that runs, for the start record. */
   readonly code?: Invocation["code"];
-  /** Why the pinned code stands in for the plugin. */
+  /** Why the plugin cannot run, if the code that the start record pins is used instead. */
   readonly problem?: string;
 }
 
@@ -115,8 +115,9 @@ function defaultsAmong(schema: TObject, values: Values, written: Values): Values
 }
 
 /**
- * A service is monitored and stopped with the defaults of its start, also by a version of its agent that has others. A
- * recorded default that this version does not accept gives way to its own.
+ * Adds the defaults from the start record to the configured parameters. A service is thus monitored and stopped with
+ * the defaults of its start, even if its agent has since changed them. A recorded default that the current version
+ * rejects is left out.
  */
 function withRecordedDefaults(schema: TObject, written: Values, recorded: Values = {}): Values {
   return { ...withoutWritten(schema, usableParameters(schema, recorded), written), ...written };
@@ -135,7 +136,7 @@ export class PluginAgents {
     this.#deps = deps;
   }
 
-  /** Never rejects. `endsMs`: the deadline, by `performance.now()`. */
+  /** Invokes the agent, and never rejects. `endsMs` is the deadline, by `performance.now()`. */
   async run(
     invocation: Invocation,
     resolved: ResolvedParameters<string>,
@@ -231,7 +232,7 @@ function bindLeniently(make: (read: typeof readParameters) => Instance): BoundIn
   }
 }
 
-/** The parameters of the instance that differ in the configuration. None if that is invalid. */
+/** Names the parameters whose configured value differs from the instance's. Empty if the configuration is invalid. */
 async function changedNames(
   { call, defaults }: Invocation,
   { params }: Instance,
@@ -244,7 +245,7 @@ async function changedNames(
   try {
     const resolved = await resolveSecrets(configured, id, id, readSecret);
     const { values } = readParameters(schema, withRecordedDefaults(schema, resolved.given, defaults), "");
-    // The instance may have the pinned value of a secret.
+    // An unchanged reference is no change, even if the instance has an older, pinned value of the secret.
     const isKept = (name: string) => name in configured && configured[name] === call.parameters[name];
     const names = Object.keys(schema.properties).filter((name) => !isKept(name));
     return names.filter((name) => !isDeepStrictEqual(values[name], params[name])).sort();

@@ -1,7 +1,8 @@
-// Performs one preflight: the checks that need no agent code (agent, secrets, parameters), and then the agent's own. Also
-// asks an agent for its paths.
+// Performs a preflight, which checks whether a resource could start on this node. The host first checks that the agent,
+// the secrets and valid parameters exist, and then calls the agent's own check. This file also asks an agent for its
+// paths.
 //
-// Both bypass the executor and the start records. So they leave no history, and no operation ever waits for them.
+// Both calls bypass the executor and the start records, so they leave no history, and no operation waits for them.
 
 import { AgentError, isAgentError } from "../../../sdk/errors.ts";
 import type { PreflightResult } from "../../../sdk/mod.ts";
@@ -36,16 +37,18 @@ import { CheckCalls } from "./checks.ts";
 import { bindInstance, createInstance, type Instance, type InstanceDeps } from "./instance.ts";
 import type { AgentSource } from "./plugin-agents.ts";
 
-/** As for an operation without a timeout. A check that takes longer gives "unknown", which harms nothing. */
+/**
+ * The default timeout, the same as for an operation. A check that takes longer gives "unknown", which harms nothing.
+ */
 const TIMEOUT_MS = 20_000;
-/** Bounds the work for one resource. */
+/** The most paths that a preflight reports for one resource, to bound the work. */
 const MAX_PATHS = 16;
 const ABSOLUTE_PATH = /(?<![\w./:-])\/[^\s"',:;]+/g;
 
 /** Checks the agents of the built-in classes. */
 export interface ScriptChecker {
   serves(resource: PreflightCall["resource"]): boolean;
-  /** Rejects with AgentError if the agent cannot run here. */
+  /** Runs the check of a script or system service. Rejects with AgentError if the agent cannot run here. */
   preflight(
     call: Required<PreflightCall>,
     resolved: ResolvedParameters<string>,
@@ -53,14 +56,16 @@ export interface ScriptChecker {
   ): Promise<PreflightResult>;
 }
 
-/** An error means what it would mean in a start. A generic one may be the fault of the check itself. */
+/**
+ * Maps an error code to the result that it would mean for a start. A generic error may be a fault of the check itself.
+ */
 function resultOfCode(code: string, text: string): PreflightResult {
   if (code === "not-configured") return { notReady: text, cause: "local" };
   if (code === "not-installed" || code === "privileges") return { notReady: text, cause: "file" };
   return code === "arguments" ? { notReady: text } : { unknown: `The preflight has failed: ${text}` };
 }
 
-/** A denial during the check says nothing about the start, which may not need that permission. */
+/** Maps an error to a result. After a denial the result is unknown, because the start may not need that permission. */
 function resultOfError(error: unknown, wasDenied = false): PreflightResult {
   const text = error instanceof ResourceError ? error.problem : errorText(error);
   if (error instanceof PluginError && !error.isTransient) return { notReady: text, cause: "local" };
@@ -76,6 +81,7 @@ function withText(result: PreflightResult, change: (text: string) => string): Pr
     : { ...result, notReady: change(result.notReady) };
 }
 
+/** The paths on which a result depends: the missing one, or those in the parameters, also with their links resolved. */
 async function pathsOf(result: PreflightResult, { parameters }: PreflightCall): Promise<string[]> {
   const inParameters = Object.values(parameters).flatMap((value) => value.match(ABSOLUTE_PATH) ?? []);
   const missing = result !== "ready" && result.path !== undefined ? [result.path] : [];
@@ -99,7 +105,7 @@ export class PreflightCalls {
     this.#scripts = scripts;
   }
 
-  /** Never rejects, and resolves by the deadline or when `closing` fires. */
+  /** Performs a preflight. Never rejects, and resolves by the deadline or when `closing` fires. */
   async check(call: PreflightCall, closing?: AbortSignal): Promise<PreflightFinding> {
     const find = async (signal: AbortSignal): Promise<PreflightFinding> => {
       const result = withText(await this.#resultOf(call, signal), oneLine);
@@ -114,7 +120,7 @@ export class PreflightCalls {
     }
   }
 
-  /** Like `check`. Undefined if the agent declares no paths. */
+  /** Asks the agent for its paths, with the same guarantees as `check`. Undefined if the agent declares none. */
   async paths(call: PreflightCall, closing?: AbortSignal): Promise<PathsFinding | undefined> {
     const { resource, parameters } = call;
     if (!isNative(resource)) return undefined;
@@ -146,7 +152,9 @@ export class PreflightCalls {
     return await survey(call, files, (asked) => this.paths(asked, closing), closing);
   }
 
-  /** Also waits for a sandbox that is still starting, which is not the agent's time. */
+  /**
+   * The timeout that the agent advises for a check. This waits for the sandbox to start, so that time does not count.
+   */
   async #advisedTimeoutMs({ resource }: PreflightCall, member = "preflight"): Promise<number> {
     if (!isNative(resource)) return TIMEOUT_MS;
     const plugin = await this.#plugins.load("resource-agent", resource.type).catch(() => undefined);

@@ -14,13 +14,15 @@ const MAX_CAPABILITY_CALLS = 100;
 const MAXIMUM_LOG_LINES = 200;
 const MAX_TEXT_LENGTH = 1_000;
 
-/** A line of the node's log. One from `console` has no resource, and names the plugin as messages do. */
+/** A line of the node's log. A line from `console` has no resource, and its `plugin` is the name used in messages. */
 type LogLine = Omit<TracedLogLine, "afterDeeds"> & { readonly plugin?: string; readonly resource?: string };
 
 interface CallInProgress {
   readonly shown: string;
+  /** The capability calls that it has made. */
   readonly deeds: TracedCapabilityCall[];
   readonly log: TracedLogLine[];
+  /** The number of capability calls beyond the limit. */
   more: number;
 }
 
@@ -110,7 +112,7 @@ export class CallRecorder {
     });
   }
 
-  /** A line from `console` belongs to no call, and is attached to the plugin's newest. */
+  /** Adds a log line to its call. A line from `console` belongs to no call, and goes to the plugin's newest. */
   log({ level, text, plugin, resource }: LogLine): void {
     if (plugin === undefined || !this.isTracing) return;
     const call =

@@ -1,6 +1,8 @@
-// Puts the latest report of each resource into its node attribute. Every change is replicated to all nodes, and a
-// monitor may run ten times a second: so changes are coalesced here, and do not count against the agent's own limit on
-// attributes.
+// Publishes the latest report of each resource in a node attribute. A report is what a monitor returns besides the
+// state, such as a warning or figures.
+//
+// Every change is replicated to all nodes, and a monitor may run ten times a second. So changes are coalesced here, and
+// do not count against the agent's own limit on attributes.
 
 import { given } from "../../kernel/objects.ts";
 import { type Report, reportAttribute, reportText } from "../../model/records/resource-report.ts";
@@ -8,7 +10,7 @@ import { withoutOutput } from "../../model/secrets.ts";
 
 /** The minimum time between two writes of one attribute. */
 const MIN_GAP_MS = 1_000;
-/** The same, if only figures have changed: those of a busy database differ in every monitor. */
+/** The minimum time if only figures have changed, because those of a busy database differ in every monitor. */
 const FIGURES_GAP_MS = 5_000;
 /** How long the publisher remembers a resource without a report, which may have been deleted. */
 const SWEEP_MS = 60_000;
@@ -25,7 +27,7 @@ interface AttributeState {
   timer?: NodeJS.Timeout;
 }
 
-/** Every reader sees attributes, so they never quote a service's output. */
+/** Removes quotes of the service's output from a report, because every reader of the cluster can see attributes. */
 function publishable(report: Report): Report {
   const { degraded, unavailable, warning, failover } = report;
   return {
@@ -40,8 +42,8 @@ function publishable(report: Report): Report {
 }
 
 /**
- * Bad news does not wait: the availability record would count the monitor as passed, and a prediction would count on a
- * replica that is gone.
+ * Whether a report is worse than the written one, and must be written at once. Otherwise the availability record would
+ * count the monitor as passed, and a prediction would rely on a replica that is gone.
  */
 function isWorse(report: Report, written: Report): boolean {
   const lacks = (nodesOf: (one: Report) => readonly string[] | undefined): boolean =>
@@ -66,7 +68,10 @@ export class ReportPublisher {
     this.#sweptMs = nowMs();
   }
 
-  /** Undefined withdraws the instance's report. The last report is always written, at the latest after the gap. */
+  /**
+   * Sets the instance's report, or withdraws it if undefined. The write may be delayed, but the last report is never
+   * lost.
+   */
   publish(instance: string, report: Report | undefined): void {
     this.#sweep();
 
@@ -92,8 +97,8 @@ export class ReportPublisher {
   }
 
   /**
-   * An attribute survives a restart that keeps the services. Checked once for each sweep: most monitors never report,
-   * and must not pay for a lookup.
+   * Whether the attribute still exists from before a restart of the node that kept the services. This is checked only
+   * once between two sweeps: most monitors never report, and must not pay for a lookup.
    */
   #isLeftOver(name: string): boolean {
     if (this.#checked.has(name)) return false;
@@ -122,7 +127,7 @@ export class ReportPublisher {
     this.#attributes.set(name, text);
   }
 
-  /** Drops what is not written yet. */
+  /** Drops the reports that are not written yet. */
   close(): void {
     for (const { timer } of this.#states.values()) clearTimeout(timer);
   }

@@ -1,7 +1,9 @@
-// The values behind the revisions of secrets that the dispatcher chooses from. They are kept in memory only.
+// Holds the values of secrets for the calls of agents, in memory only. The dispatcher (services/start-records/) sees
+// only revisions, which name values. A start record "pins" the revisions with which its service was started.
 //
-// A member's secrets of the cluster have their own revisions. Any other value is named by an HMAC whose key is on no
-// disk, so the node's next process can tell whether it has changed, and a start record does not help to guess it.
+// On a member, a secret of the cluster has its own revisions. Any other value is named by an HMAC whose key is on no
+// disk. So the node's next process can tell whether the value has changed, but a start record does not help to guess
+// it.
 
 import { createHmac, randomUUID } from "node:crypto";
 import { given } from "../../kernel/objects.ts";
@@ -16,7 +18,7 @@ import { type StartRecords, secretKey } from "../../services/start-records/recor
 import { formatMissing, lookUpSecrets, type ResolvedParameters, withSecrets } from "../catalogue/secret-references.ts";
 import type { InstanceDeps } from "./instance.ts";
 
-/** By revision. */
+/** Values of secrets, by revision. */
 export type Values = Map<string, string>;
 
 interface Memory {
@@ -42,13 +44,13 @@ export class SecretValues {
     this.#deps = deps;
   }
 
-  /** The revisions that must not be erased. */
+  /** The revisions that must not be erased: those that a start record pins, or a running call has read. */
   needed(): Set<string> {
     const pinned = this.#records.all().flatMap(([, { secrets = {} }]) => Object.values(secrets));
     return new Set([...pinned, ...[...this.#inUse].flatMap((values) => [...values.keys()])]);
   }
 
-  /** Gives `work` a place for the values that it reads. Only the pinned ones outlast it. */
+  /** Runs `work` with a map for the values that it reads. Afterwards, only the values that the record pins are kept. */
   async during<Result>(resource: string, work: (values: Values) => Promise<Result>): Promise<Result> {
     const values: Values = new Map();
     this.#inUse.add(values);
@@ -60,6 +62,7 @@ export class SecretValues {
     }
   }
 
+  /** Reads the current and the pinned value of each secret parameter into `values`, and returns their revisions. */
   async read(resource: string, { parameters, pins }: SecretQuery, values: Values): Promise<SecretReading[]> {
     const lookups = await lookUpSecrets(parameters, resource, this.#deps.readSecret);
     const readings = lookups.map(([name, found]): SecretReading => {
@@ -80,7 +83,7 @@ export class SecretValues {
 
       const pinned = this.#valueOf(resource, pin) ?? stored.find(({ revision }) => revision === pin)?.value;
       if (pinned !== undefined) return { ...reading, pinned: hold(pinned) };
-      // An HMAC with another key says nothing about a change.
+      // The pinned value is gone. That proves a change, unless the pin is an HMAC with another key.
       return { ...reading, isPinLost: !pin.includes(".") || pin.startsWith(this.#hmac("")) };
     });
 
@@ -88,6 +91,9 @@ export class SecretValues {
     return readings;
   }
 
+  /**
+   * The parameters with the chosen revisions filled in. All known values, also former ones, are listed for redaction.
+   */
   resolve({ call: { resource, parameters }, secrets }: Invocation, values: Values): ResolvedParameters<string> {
     const chosen = Object.entries(parameters).flatMap(([name, reference]) => {
       const revision = secrets[secretKey(name, reference)];
@@ -99,12 +105,16 @@ export class SecretValues {
     return { ...resolved, secrets: [...new Set([...resolved.secrets, ...others])] };
   }
 
-  /** A start that hangs has pinned its values, but not ended. */
+  /**
+   * The value of a revision. Running calls are searched too, because a hanging start has pinned its values, but not
+   * ended.
+   */
   #valueOf(resource: string, revision: string): string | undefined {
     const kept = this.#memories.get(resource)?.pinned.get(revision);
     return kept ?? [...this.#inUse].find((values) => values.has(revision))?.get(revision);
   }
 
+  /** Keeps the values that the resource's record pins, and the last few that it pinned before. */
   #retain(resource: string): void {
     const pinned: Values = new Map();
     for (const revision of Object.values(this.#records.of(resource)?.secrets ?? {})) {
@@ -120,7 +130,7 @@ export class SecretValues {
     if (!this.#records.mayRun(resource)) this.#warnings.delete(resource);
   }
 
-  /** Its first part identifies the key. */
+  /** The revision of a value that has none. Its first part identifies the HMAC key, and its second part the value. */
   #revisionOf(value: string): string {
     return `${this.#hmac("")}.${this.#hmac(`=${value}`)}`;
   }

@@ -1,6 +1,6 @@
-// Leaves the stop of a container or guest to the cluster when the machine shuts down. It runs in a scope unit, which
-// systemd would stop at once. So a transient unit is ordered between that scope and the node. Unlike a drop-in, it needs
-// no reload of systemd, and it disappears with the scope.
+// Leaves the stop of a container or virtual machine to the cluster when the machine shuts down. Such a service runs in
+// a scope unit, which systemd would stop at once. So a transient unit is ordered between that scope and the node's
+// unit. Unlike a drop-in, a transient unit needs no reload of systemd, and it disappears with the scope.
 
 import { NODE_UNITS, ORDER_UNIT_PREFIX, orderingCycle } from "../../../sdk/systemd/ordering.ts";
 import { withDeadline } from "../../os/deadline.ts";
@@ -8,16 +8,19 @@ import { ownFacts } from "../../os/files/resource-files.ts";
 import { processFacts, procText } from "../../os/processes/proc.ts";
 import { runCommand } from "../../os/programs/run.ts";
 
-/** No operation waits for this. systemctl itself gives up after 25 s. */
+/** The timeout of the whole ordering. No operation waits for it, and systemctl itself gives up after 25 s. */
 const TIMEOUT_MS = 60_000;
 const SCOPE = /(?<=\/)(?:libpod|machine)-[^/\n]+\.scope/;
-/** The stop of a guest needs them. */
+/** The daemons that are needed to stop a virtual machine. */
 const GUEST_DAEMONS = ["libvirtd.service", "virtqemud.service", "systemd-machined.service"];
 
 /** Resolves to the output. Rejects unless the program succeeds. */
 type Run = (program: string, args: readonly string[]) => Promise<string>;
 
-/** A scope around the node itself belongs to another machine's systemd. */
+/**
+ * The scope unit of a container or virtual machine. A scope around the node itself belongs to another machine's
+ * systemd.
+ */
 function scopeOf(pid: number | undefined): string | undefined {
   const scope = pid === undefined ? undefined : SCOPE.exec(procText(`${pid}/cgroup`) ?? "")?.[0];
   return scope === undefined || procText("self/cgroup")?.includes(scope) ? undefined : scope;
@@ -50,7 +53,9 @@ async function orderScope(run: Run, resource: string, pid: number): Promise<void
   throw new Error(`That order would close a cycle: ${cycle}. Remove one of these orders.`);
 }
 
-/** `target`: processes of the resource, or the name of its Podman container. */
+/**
+ * Orders the resource's scopes at shutdown. `target` is a list of its processes, or the name of its Podman container.
+ */
 export async function orderAtShutdown(
   resource: string,
   target: readonly number[] | string,

@@ -13,7 +13,7 @@ export type ListOutcome =
   | { readonly outcome: "list"; readonly targets: readonly FenceTarget[] }
   | Extract<DeviceOutcome, { readonly reason: string }>;
 
-/** Its functions never reject, and resolve by the deadline. */
+/** The calls of a fence device. They never reject, and resolve by the deadline. */
 export interface StandaloneDevice {
   call(call: DeviceCall, signal?: AbortSignal): Promise<DeviceOutcome>;
   list(device: DeviceCall["device"], timeoutMs: number): Promise<ListOutcome>;

@@ -11,8 +11,8 @@ export function openStartRecords(states: StateStore): StartRecords {
 }
 
 /**
- * What earlier processes of the node have started in this boot, and not seen stopped. Must be read before the plugin
- * host opens.
+ * The resources that earlier processes of the node have started in this boot, and not seen stopped. Call it before the
+ * plugin host opens.
  */
 export function recordedResources(stateDirectory: string): ResourceIdentity[] {
   return openStartRecords(openStateStore(join(stateDirectory, "plugins", "state"))).resources();

@@ -15,9 +15,11 @@ import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { CallPlan, Planners } from "./calls.ts";
 import { PREFIX } from "./devices.ts";
 
-/** Longer than a sandbox takes to start on an ordinary machine, where calls are therefore not repeated. */
+/** The longest wait for a sandbox. An ordinary machine starts one sooner, so calls are not repeated there. */
 const MAX_WAIT_MS = 1_000;
-/** The outcome must arrive well before the call's deadline. */
+/**
+ * The largest share of a call's timeout that is spent waiting, so that the outcome arrives well before the deadline.
+ */
 const WAIT_SHARE = 0.25;
 /** With less time left, the call waits for its plugin until the deadline. */
 const MIN_TIMEOUT_MS = 200;
@@ -47,14 +49,16 @@ function deferred<Outcome>(
   };
 }
 
-/** Operations only: no executor would retry an operator's request. */
+/** Defers only operations. An operator's request is not deferred, because no executor would retry it. */
 function deferAgentCall(call: AgentCall, plan: CallPlan<AgentOutcome>, load: LoadAgent): CallPlan<AgentOutcome> {
   const { resource, verb, timeoutMs } = call;
   if (!isNative(resource) || verb === "action" || verb === "veto" || REQUESTED_RELOAD in call.meta) return plan;
   return deferred(plan, timeoutMs, () => load(resource));
 }
 
-/** For the start, probe and monitor of a fence device. A fence keeps its deadline: other nodes count on it. */
+/**
+ * Defers only the start, probe and monitor of a fence device. A fence keeps its deadline, on which other nodes rely.
+ */
 function deferDeviceCall(
   { device, verb, timeoutMs }: DeviceCall,
   plan: CallPlan<DeviceOutcome>,

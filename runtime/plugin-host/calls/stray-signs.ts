@@ -1,5 +1,5 @@
-// Tells, without starting a process, whether a search for a stray copy is worth one. A sign decides only when the agent
-// is asked, never what it answers.
+// Looks for a cheap sign that a service runs here, such as an active unit or a mount, without starting a process. The
+// sign decides only whether the agent is asked for a stray copy (strays.ts), never what the result is.
 
 import { join } from "node:path";
 import { unitOf } from "../../model/agent-names.ts";
@@ -10,7 +10,7 @@ import { isNative } from "../../services/executor/ocf.ts";
 import { agentName } from "../../services/start-records/records.ts";
 import type { StrayCall } from "../types.ts";
 
-/** Has a link for each service that runs. */
+/** systemd keeps a link in this directory for each service that runs. */
 const INVOCATIONS = "/run/systemd/units";
 const MAX_UNITS = 65_536;
 const UNIT_DIRECTORIES = ["/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system"];
@@ -19,17 +19,17 @@ const isLink = (path: string) => fileCall("readlink", path).then(Boolean, () => 
 
 async function signOfUnit(unit: string): Promise<boolean | undefined> {
   const links = await fileCall("list", INVOCATIONS, MAX_UNITS).catch(() => undefined);
-  // Parts are usually named after their unit, such as postfix@-.service.
+  // The parts of a service are usually named after its unit, such as postfix@-.service.
   const stem = `invocation:${unit.slice(0, unit.lastIndexOf("."))}`;
   if (links?.some(({ name }) => [".", "@", "-"].some((next) => name.startsWith(stem + next)))) return true;
   if (!unit.endsWith(".service") || links === undefined) return undefined;
 
-  // The link has the unit's main name.
+  // The link has the unit's main name, so its absence proves nothing if this name is an alias.
   const aliases = await Promise.all(UNIT_DIRECTORIES.map((directory) => isLink(join(directory, unit))));
   return aliases.includes(true) ? undefined : false;
 }
 
-/** For a plugin or a unit. Undefined if there is no sign either way. */
+/** Whether there is a sign of the service of a plugin or a unit. Undefined if there is no sign either way. */
 export async function signOfService({ resource, parameters }: StrayCall): Promise<boolean | undefined> {
   const { unitParameter = "", mountParameter = "", diskParameter = "" } = BUNDLED_TRAITS[agentName(resource)] ?? {};
   const unit = isNative(resource) ? parameters[unitParameter] : resource.type;

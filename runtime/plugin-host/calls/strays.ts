@@ -1,6 +1,7 @@
-// Asks an agent whether its service runs on this node, although the cluster has not started it.
+// Searches for a stray copy: asks an agent whether its service runs on this node, although the cluster has not started
+// it.
 //
-// Like a preflight, it bypasses the executor and the start records. So a copy is neither adopted nor stopped.
+// Like a preflight, the search bypasses the executor and the start records, so a copy is neither adopted nor stopped.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isAgentError } from "../../../sdk/errors.ts";
@@ -24,7 +25,7 @@ import { createInstance, type InstanceDeps } from "./instance.ts";
 import type { AgentSource } from "./plugin-agents.ts";
 import { signOfService } from "./stray-signs.ts";
 
-/** As for an operation without a timeout. */
+/** The default timeout, the same as for an operation. */
 const TIMEOUT_MS = 20_000;
 
 const RUNNING: StrayFinding = { state: "running" };
@@ -45,6 +46,10 @@ function isUnit({ class: name }: StrayCall["resource"]): boolean {
   return name === "systemd" || (name === "service" && ownFacts(SYSTEM_PATHS.runtimeDirectory) !== undefined);
 }
 
+/**
+ * Whether this round asks for the resource. A "light" round follows the sign, or else asks only agents that already
+ * run.
+ */
 async function isInScope(call: StrayCall, { isIdle }: StraySearchDeps): Promise<boolean> {
   const { resource, scope } = call;
   if (!isNative(resource) && !isUnit(resource)) return scope === "scripts";
@@ -62,11 +67,11 @@ async function askClass(call: StrayCall, deps: StraySearchDeps, signal: AbortSig
   const outcome = await deps.scripts.run(invocation, resolved, signal);
   if (outcome.outcome !== "exit") return UNKNOWN;
 
-  // A script also fails for a stale pid file.
+  // A failed monitor proves no copy: a script also fails for a stale pid file.
   return readingOf(outcome) === "active" ? RUNNING : ABSENT;
 }
 
-/** A failure proves no copy: it may be a leftover, such as a failed unit without processes. */
+/** Maps a monitor's result to a finding. A failure proves no copy: it may be a failed unit without processes. */
 function findingOfMonitor(answer: unknown): StrayFinding {
   const state = parseMonitorResult(answer)?.state;
   if (state === undefined || state === "unknown") return UNKNOWN;
@@ -97,7 +102,9 @@ async function askPlugin(call: StrayCall, deps: StraySearchDeps): Promise<StrayF
   return await withDeadline(timeoutMs, (signal) => unlessAborted(ask(signal), signal), deps.closing);
 }
 
-/** Never rejects. */
+/**
+ * Asks whether the resource runs here. Never rejects: an error gives "unknown", or "absent" if nothing is installed.
+ */
 export async function findStray(call: StrayCall, deps: StraySearchDeps): Promise<StrayFinding> {
   try {
     // Without a turn of the event loop, a round of many resources would block the node.

@@ -5,10 +5,10 @@ import { linkWait } from "../../os/clock.ts";
 import { createController, LONGEST_TIMER_MS, resultWithin } from "../../os/deadline.ts";
 import type { Attempt, Invocation } from "../../services/start-records/invocation.ts";
 
-/** A script that ignores SIGTERM has been killed by then. */
+/** How long an aborted invocation gets to end. A script that ignores SIGTERM has been killed by then. */
 const END_TIMEOUT_MS = 1_000;
 
-/** `endsMs`: the deadline, by `performance.now()`. */
+/** Runs an invocation within its `timeShare` of the time until `endsMs`, the call's deadline by `performance.now()`. */
 export async function withinShare(
   invocation: Invocation,
   signal: AbortSignal,
@@ -24,6 +24,7 @@ export async function withinShare(
   // Many agents derive from their timeout when to kill the service.
   const shortened = { ...call, timeoutMs, meta: { ...call.meta, timeout: `${timeoutMs}` } };
   const running = run({ ...invocation, call: shortened }, controller.signal, nowMs + timeoutMs);
+  // Waits for the share, and for any time by which deadlines were postponed meanwhile.
   for (let leftMs = timeoutMs; leftMs > 0; ) {
     const extensionMs = linkWait.postpone(0);
     const attempt = await resultWithin(leftMs, running);

@@ -1,8 +1,9 @@
-// Turns events of the machine into early monitors. An event decides nothing: only the monitor says whether a service
-// has failed.
+// Turns events of the machine, such as the exit of a process or the loss of an address, into early monitors. An event
+// decides nothing: only the monitor says whether a service has failed.
 //
-// The events of a running service back off while they keep coming, so a flapping link degrades to polling. A stop resets
-// that: the coordinator delays the starts of a crash loop, and a delayed event would show a dead service as running.
+// While the events of a service keep coming, their monitors are delayed more and more, so a flapping link degrades to
+// polling. A stop resets this backoff: the coordinator already delays the starts of a crash loop, and a delayed event
+// would show a dead service as running.
 
 import { posix } from "node:path";
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
@@ -26,7 +27,7 @@ const QUIET_MS = 60_000;
 /** What a running service has to be watched by. */
 export interface Watched {
   readonly watches: readonly Watch[];
-  /** "ended": it is recorded, but has exited. */
+  /** The service's daemon. "ended" means that it is recorded, but has exited. */
   readonly daemon?: ProcessIdentity | "ended" | undefined;
 }
 
@@ -36,7 +37,7 @@ interface Subscription {
   readonly list: string;
   /** The parts of the service that are gone. */
   readonly lost: Set<Watch>;
-  /** Those without which the agent has called it running. */
+  /** The lost parts without which the agent has still reported the service as running. */
   readonly dispensable: Set<Watch>;
   readonly daemon: Watched["daemon"];
   isOutdated: boolean;
@@ -47,7 +48,7 @@ interface Streak {
   readonly endsMs: number;
 }
 
-/** Reports each change of a condition that holds while the service is well. */
+/** Reports each change of a condition, which is true while the service is healthy. */
 function watchCondition<State>(from: Source<State>, holds: (state: State) => boolean, onEvent: () => void): Cancel {
   let before = true;
   return from((state) => {
@@ -57,7 +58,7 @@ function watchCondition<State>(from: Source<State>, holds: (state: State) => boo
   });
 }
 
-/** `isAlive` is asked after the subscription, so that no exit falls between the two. */
+/** Reports the exit of a process. `isAlive` is asked after subscribing, so that no exit falls between the two. */
 function watchProcess(pid: number, isAlive: () => boolean, onEvent: () => void): Cancel | undefined {
   const cancel = watchExit(pid, onEvent);
   if (isAlive()) return cancel;
@@ -98,7 +99,7 @@ export class Watches {
     return (typeof subscription.daemon === "object") !== hasDaemon;
   }
 
-  /** What is watched already keeps its subscription, so that a condition that stays broken is reported once. */
+  /** Watches a running service. An unchanged list keeps its subscriptions, so a lasting loss is reported only once. */
   follow(resource: string, { watches, daemon }: Watched): void {
     const onEvent = (): void => this.#report(resource);
     const before = this.#subscriptions.get(resource);
@@ -123,28 +124,34 @@ export class Watches {
         resource,
         watchProcess(daemon.pid, () => lives(daemon), onEvent),
       );
-    // It has exited since the monitor saw it. Later, an agent may well call a service running whose daemon has ended.
+    // The daemon has exited since the first monitor saw it. Later, an agent may rightly report a service without its
+    // daemon.
     else if (daemon === "ended" && before === undefined) onEvent();
   }
 
-  /** A process, unit, address or mount of the service is gone. That counts only while its agent cannot be called. */
+  /**
+   * Whether a process, unit, address or mount of the service is gone. This is used only while its agent cannot be
+   * called.
+   */
   hasLost(resource: string): boolean {
     const { lost = [], dispensable } = this.#subscriptions.get(resource) ?? {};
     return [...lost].some((watch) => !dispensable?.has(watch));
   }
 
-  /** The agent has called the service running after the end of its daemon, which may have forked. */
+  /** Whether the agent has reported the service as running after the exit of its daemon, which may have forked. */
   outlivesDaemon(resource: string): boolean {
     return this.#subscriptions.get(resource)?.daemon === "ended";
   }
 
-  /** After an operation that may have changed what there is to watch. */
+  /**
+   * Makes the next monitor renew the watches, because an operation or an event may have changed what there is to watch.
+   */
   invalidate(resource: string): void {
     const subscription = this.#subscriptions.get(resource);
     if (subscription !== undefined) subscription.isOutdated = true;
   }
 
-  /** Before a stop, whose effects are no events. */
+  /** Ends the watches of a resource. Call it before a stop, so that the stop's effects are not taken for events. */
   end(resource: string): void {
     for (const cancel of this.#subscriptions.get(resource)?.cancels ?? []) cancel?.();
     this.#daemons.get(resource)?.();

@@ -1,24 +1,24 @@
-// Selects the log lines of a plugin that are kept with its resource's output. A monitor runs for years, so its repeated
-// entries are only counted, and its others are throttled.
+// Selects the log lines of a plugin that are kept with its resource's output. A monitor runs for years, so an entry
+// that it repeats is only counted, and its other entries are limited by a quota.
 
 import { type AgentLevel, formatAgentLines } from "../../model/plugins/agent-lines.ts";
 import { epochMs } from "../../os/clock.ts";
 import { setBounded } from "../bounded-map.ts";
 
-/** Each call of these starts afresh: nothing counts as repeated, and nothing as used up. */
+/** The verbs that reset an instance's history: afterwards no entry counts as repeated, and the quotas are unused. */
 const OPERATIONS: ReadonlySet<string> = new Set([
   ...["start", "stop", "promote", "demote", "reload", "migrateTo", "migrateFrom", "action", "setPower"],
 ]);
-/** Per window and verb. Errors have a quota of the same size to themselves. */
+/** The bytes that the calls of one verb may log per window. Errors have a separate quota of the same size. */
 const OPERATION_QUOTA_BYTES = 128 * 1024;
 const RECURRING_QUOTA_BYTES = 16 * 1024;
 const WINDOW_MINUTES = 10;
-/** Far above the resources of a node. It bounds what deleted ones leave behind. */
+/** Bounds the entries that deleted resources leave behind. A node has far fewer resources. */
 const MAX_INSTANCES = 10_000;
 const QUOTED_CHARACTERS = 200;
 
 interface Entry {
-  /** The last call that has logged it. */
+  /** The number of the last call that has logged this entry. */
   call: number;
   repeats: number;
 }
@@ -26,7 +26,7 @@ interface Entry {
 /** What the calls of one verb have logged. */
 interface History {
   call: number;
-  /** By level and text: those that were written, and that each call since has repeated. */
+  /** The entries that were written, and that every call since has repeated, by level and text. */
   readonly entries: Map<string, Entry>;
   readonly quotaBytes: number;
   windowEndsMs: number;
@@ -34,9 +34,9 @@ interface History {
 }
 
 interface Instance {
-  /** Of the latest call. */
+  /** The verb of the latest call. */
   verb: string;
-  /** By verb. Undefined until it logs. */
+  /** The history of each verb. Undefined until the instance logs something. */
   histories?: Map<string, History> | undefined;
 }
 
@@ -50,7 +50,7 @@ export class AgentLog {
     this.#nowMs = nowMs;
   }
 
-  /** Announces a call. Only an instance that has had one is logged. */
+  /** Notes that a call begins. Lines of an instance that has had no call are ignored. */
   begin(name: string, verb: string): void {
     const instance = this.#instances.get(name);
     if (instance === undefined) {
@@ -70,7 +70,9 @@ export class AgentLog {
     history.call += 1;
   }
 
-  /** `text` is redacted, and may have several lines. */
+  /**
+   * Writes an entry, or only counts it if it is a repetition. `text` is already redacted, and may have several lines.
+   */
   write(name: string, level: AgentLevel, text: string): void {
     const instance = this.#instances.get(name);
     if (instance === undefined) return;
@@ -98,7 +100,9 @@ export class AgentLog {
     }
   }
 
-  /** False if the quota is used up. The entry that exceeds it is still written whole. */
+  /**
+   * Writes an entry, or returns false if the quota is used up. The entry that exceeds the quota is still written whole.
+   */
   #writeWithinQuota(name: string, history: History, level: AgentLevel, text: string): boolean {
     if (this.#nowMs() >= history.windowEndsMs) {
       history.windowEndsMs = this.#nowMs() + WINDOW_MINUTES * 60_000;

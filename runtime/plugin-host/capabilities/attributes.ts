@@ -9,7 +9,7 @@ import { type Guard, viewOrRefuse } from "./cluster.ts";
 import type { Grants } from "./grants.ts";
 import type { InstanceLimits } from "./limits.ts";
 
-/** A name becomes an XML attribute value, part of an id, and a key in objects. */
+/** Valid names. A name must be safe as an XML attribute value, as part of an id, and as a key in objects. */
 const ATTRIBUTE_NAME = /^(?!__proto__$)[A-Za-z_][\w.#-]{0,127}$/;
 /** Attributes that control nodes and resources. */
 const RESERVED_NAMES =

@@ -57,7 +57,7 @@ export interface Audit {
 
 /** Beyond this backlog, lines are dropped. */
 const MAXIMUM_BACKLOG_BYTES = 4 * 1024 * 1024;
-/** A shorter value would match anywhere. */
+/** The shortest value that is replaced by a placeholder. A shorter one would match anywhere. */
 const SHORTEST_VALUE = 2;
 
 /** Opens the file for appending. `warn` receives write errors. */
@@ -129,14 +129,14 @@ export function withPlaceholders(line: string, values: Readonly<Record<string, u
   return general;
 }
 
-/** The manifest line that allows a request. `asked`: its exact pattern, redacted. */
+/** The manifest line that allows a request. `exactPattern` is the redacted pattern that matches only this request. */
 export function proposedLine(
   request: GrantRequest,
   exactPattern: string,
   values: Readonly<Record<string, unknown>>,
 ): string {
   if (needsFlag(request)) return "true";
-  // These stars are meant as wildcards.
+  // The stars in the suffix of a path's scope are meant as wildcards, so they must not be escaped.
   const suffix = "path" in request ? scopeSuffix(request) : "";
   return withPlaceholders(exactPattern.slice(0, exactPattern.length - suffix.length), values) + suffix;
 }

@@ -7,18 +7,21 @@ import { PluginError } from "../plugin-error.ts";
 /** One use of `ctx`, redacted. */
 export interface CapabilityCall {
   readonly resource: string;
-  /** Without `ctx.`: `run`, `daemon.start`. */
+  /** The capability's name without `ctx.`: `run`, `daemon.start`. */
   readonly name: string;
   readonly args: readonly unknown[];
   readonly tookMs: number;
   readonly result?: unknown;
   /** `denied`: a permission is missing. */
   readonly failure?: { readonly denied: boolean; readonly text: string };
-  /** The plugin call ended first, which is the `failure`. */
+  /** The plugin's call ended before the capability returned, and `failure` says so. */
   readonly cutOff?: true;
 }
 
-/** A key or a proxy's password need not be a secret parameter, and a certificate fills the screen. */
+/**
+ * The members that the trace hides. A key or a proxy's password may not be a secret parameter, and a certificate is
+ * long.
+ */
 const HIDDEN_MEMBERS: ReadonlySet<string> = new Set([
   "key",
   "passphrase",

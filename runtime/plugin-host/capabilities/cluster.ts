@@ -10,7 +10,7 @@ export type Guard = <Arguments extends readonly unknown[], Result>(
   perform: (...args: Arguments) => Promise<Result>,
 ) => (...args: Arguments) => Promise<Result>;
 
-/** Throws where there is no CIB, as in a transport. */
+/** Returns the reader of the cluster's state. Throws where there is no CIB, as in a transport. */
 export function viewOrRefuse(view: ClusterReader | undefined): ClusterReader {
   if (view === undefined) throw new AgentError("unimplemented", "Cluster information is not available here.");
   return view;

@@ -74,18 +74,18 @@ export interface HostContext extends BaseContext<Readonly<Record<string, unknown
   readonly traceCall?: TraceCall | undefined;
 }
 
-/** The origin of a plugin call. Each attempt gets its own context. */
+/** What a plugin's function is called with: the call's signal, and a way to create a context for each attempt. */
 export interface Caller {
   readonly signal: AbortSignal;
   readonly contextOf: (attempt: AbortSignal) => HostContext;
-  /** It belongs to a round of checks, so no operation is likely to follow. */
+  /** The call is a check, such as a preflight, so no operation is likely to follow. */
   readonly isCheck?: boolean;
 }
 
 export interface OperationParts extends Pick<HostContext, "placement"> {
-  /** Of a recurring monitor. */
+  /** The interval of a recurring monitor. */
   readonly intervalMs?: number | undefined;
-  /** See `RunContext`. */
+  /** The call may be abandoned and repeated, as a monitor may. See `RunContext`. */
   readonly isRepeatable?: boolean | undefined;
 }
 
@@ -248,6 +248,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallP
   const deadlineMs = endsMs === undefined ? undefined : linkWait.postpone(endsMs);
   const daemon = parts.daemons.of(parts.resource, signal, redacting(parts.secrets), parts.forResource);
   const stopCall = () => deadlineMs && { endsMs: deadlineMs(), log };
+  // The copies that this call has found and may stop.
   const stoppable = new Set<string>();
   const permitted = async (program: string, args: readonly string[], options: DaemonOptions) => {
     grants.check({ kind: "daemon", program, args });
@@ -290,7 +291,7 @@ function grantedDaemon(parts: ContextParts, { signal, endsMs, placement }: CallP
   };
 }
 
-/** A stop must not fail over an invalid signal: it warns, and sends SIGTERM. */
+/** Normalizes the stop signal. An invalid one must not fail a stop, so it causes a warning, and SIGTERM is sent. */
 function withSignal(options: DaemonStop, log: Log): DaemonStop {
   if (options.signal === undefined) return options;
   const signal = stopSignal(options.signal);

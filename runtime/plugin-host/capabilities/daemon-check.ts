@@ -24,8 +24,8 @@ function privilegeProblem(program: string, options: DaemonOptions): string | und
 }
 
 /**
- * A program is executed before the node's privileges end, but an interpreter opens its script afterwards. The kernel
- * decides, so ACLs count too.
+ * Checks that the daemon's user can read its script. A binary needs no check, because it is executed before the node's
+ * privileges end, but an interpreter opens its script afterwards. The kernel is asked, so ACLs count too.
  */
 async function checkScriptAccess(
   file: string,
@@ -64,7 +64,10 @@ async function checkProgram(
     : { notReady: problem, cause: "file" };
 }
 
-/** What no resource can supply comes first, because that finding holds without the resource's dependencies. */
+/**
+ * Checks whether a daemon could start. The user comes first: no other resource can supply it, so that result holds even
+ * while the resource's dependencies are stopped here.
+ */
 export async function checkDaemonStart(
   program: string,
   options: DaemonOptions,

@@ -1,4 +1,5 @@
-// `ctx.daemon.findCopies` and `stopCopy`: processes that run a daemon's command, or occupy its addresses.
+// `ctx.daemon.findCopies` and `stopCopy`: find the processes that run a daemon's command or occupy its addresses, and
+// stop them. copies/ compares one process with the daemon's declaration.
 
 import { isIP } from "node:net";
 import { setImmediate as nextTurn, setTimeout as wait } from "node:timers/promises";
@@ -29,15 +30,15 @@ import { stopSignal } from "./signals.ts";
 
 const MAX_POLL_MS = 100;
 
-/** The strongest first. */
+/** The kinds of match, the strongest first. */
 const MATCHES = ["command", "program", "possible"] as const;
 
 interface Scan {
   readonly targets: readonly Target[];
   readonly files: Files;
-  /** At the declared addresses. */
+  /** The sockets that listen at the declared addresses. */
   readonly listeners: readonly Listener[];
-  /** At `CopyOptions.listener`. */
+  /** The sockets that listen at `CopyOptions.listener`, if that is declared. */
   readonly required: readonly Listener[] | undefined;
 }
 
@@ -45,7 +46,7 @@ function needsListener({ listener, data = [] }: DeclaredCommand): boolean {
   return listener !== undefined && data.length === 0;
 }
 
-/** What the process has in common with a command. */
+/** How a process matches one target. Undefined if it does not. */
 async function likenessOf(
   candidate: Candidate,
   held: readonly Listener[],
@@ -59,7 +60,7 @@ async function likenessOf(
   }
   if (!(await hasConfiguration(candidate, target, files))) return undefined;
 
-  // Otherwise it only tests the file, or signals the server.
+  // A process with the file but without a listening socket only tests the file, or signals the server.
   return (await heldBy(familyOf(candidate), await listeningSockets())).length > 0 ? "program" : undefined;
 }
 
@@ -67,7 +68,10 @@ function familyOf({ identity }: Candidate): number[] {
   return withDescendants([identity]).map(({ pid }) => pid);
 }
 
-/** `targets`: the commands that it matches. */
+/**
+ * The strongest match of a process, with the targets that give it. A process that only occupies an address is
+ * `address`.
+ */
 async function judge(candidate: Candidate, held: readonly Listener[], scan: Scan) {
   const { files, listeners, required } = scan;
   const served = () => heldBy(familyOf(candidate), required ?? listeners);
@@ -86,6 +90,7 @@ async function judge(candidate: Candidate, held: readonly Listener[], scan: Scan
   return isBystander ? unrelated : alike;
 }
 
+/** Why a matching process may still be another service: it has other mounts, or further configuration. */
 async function doubtOf(candidate: Candidate, targets: readonly Target[], files: Files): Promise<DaemonCopy["doubt"]> {
   if (!candidate.sharesMounts && hasOtherMounts(candidate.thread)) return "mounts";
 
@@ -105,7 +110,7 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   const likeness = await judge(candidate, held, scan);
   if (likeness === undefined) return undefined;
 
-  // No likeness is a proof while the process may have other files.
+  // A match is only `possible` while the process may have other files than the daemon.
   const proven = likeness.match === "possible" ? [] : likeness.targets;
   const doubt = await doubtOf(candidate, proven, scan.files);
   const match = doubt === undefined || likeness.match === "address" ? likeness.match : "possible";
@@ -117,12 +122,13 @@ async function copyOf(pid: number, held: readonly Listener[], scan: Scan): Promi
   return { identity: live.identity, ...given({ name, unit, doubt }), startedBy, match, ...addressesOf(held) };
 }
 
-/** No grant covers this address, so its name must not reach DNS. */
+/** Replaces a host name by the wildcard address. No grant covers this address, so its name must not reach DNS. */
 function withoutName(address: ListenAddress): ListenAddress {
   if (address.protocol === "unix" || address.host === "localhost" || isIP(address.host) !== 0) return address;
   return { ...address, host: "::" };
 }
 
+/** Scans all processes for copies of a daemon. The oldest process comes first. */
 export async function findCopies(
   search: DeclaredCommand,
   daemon: HostDaemon,
@@ -158,14 +164,16 @@ export async function findCopies(
     .sort((a, b) => (a.identity?.startTicks ?? 0) - (b.identity?.startTicks ?? 0));
   if (unheld.size === 0) return copies;
 
-  // A socket may have been closed during the scan.
+  // No visible process holds these sockets. They are listed again, because one may have been closed during the scan.
   const hidden = (await findListeners(search.addresses)).filter(({ socket }) => unheld.has(socket));
   return hidden.length === 0
     ? copies
     : [...copies, { startedBy: "unknown", match: search.needsData ? "address" : "possible", ...addressesOf(hidden) }];
 }
 
-/** Its process group is not signalled: that may be the group of the script that has started it. */
+/**
+ * Stops a copy and its descendants. Its process group is not signalled, because it may be that of the starting script.
+ */
 export async function stopCopy(
   copy: ProcessIdentity,
   options: DaemonStop,

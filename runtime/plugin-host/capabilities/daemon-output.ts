@@ -37,15 +37,15 @@ const FREE_SHARE = 0.1;
 export const KEPT_BYTES = 256 * 1024;
 const CUT_NOTE = /^\[Systole cut this file: (\d{1,15}) earlier bytes were dropped\.\]\n/;
 const MAX_NOTE_BYTES = 100;
-/** Readers wait as long as the file system hangs. */
+/** The most readers that may wait for one file. They wait for as long as its file system hangs. */
 const MAX_WAITING = 64;
 /** Poll intervals for a growing file, and for one that cannot be watched. */
 const GROWING_POLL_MS = 50;
 const IDLE_POLL_MS = 1_000;
-/** A shell opens the file within milliseconds. */
+/** The poll interval of `closeOutput`. The daemon's starting shell opens the file within milliseconds. */
 const HANDOVER_POLL_MS = 20;
 
-/** Never blocks on a FIFO. */
+/** The flags for appending. With O_NONBLOCK, a FIFO cannot block the open. */
 const APPENDING = constants.O_APPEND | constants.O_NONBLOCK;
 
 export interface Output {
@@ -56,7 +56,7 @@ export interface Output {
   readonly start: number;
 }
 
-/** The service's disk is the service's problem. */
+/** For `catch`: ignores an error of the system, because a fault of the service's disk must not fail the host's work. */
 export function ignoreSystemError(error: unknown): undefined {
   if (systemCode(error) === "") throw error;
   return undefined;
@@ -72,7 +72,7 @@ async function positionsIn({ path }: OpenFile): Promise<{ readonly first: number
   return { first: Number(dropped), shift: Number(dropped) - note.length };
 }
 
-/** Appends the line after earlier output, and resolves to the position after it. Neither may prevent a start. */
+/** Appends the separator line if there is earlier output, and resolves to the position after it. Errors are ignored. */
 async function separate(file: OpenFile, size: number, separator: string | undefined): Promise<number> {
   const appendSeparator = async (): Promise<number> => {
     if (separator === undefined) return 0;
@@ -115,7 +115,8 @@ export async function openOutput(path: string, separator?: string): Promise<Outp
 }
 
 /**
- * Closes the file once the daemon, if there is one, has it: a file of the helper is opened by the new process itself.
+ * Closes the host's copy of a log file. If the file helper holds the file, the new daemon opens it by itself, so this
+ * waits until the daemon has done so.
  */
 export async function closeOutput({ file }: Output, daemon?: Child): Promise<void> {
   if (daemon !== undefined && file.descriptor === undefined) {
@@ -134,7 +135,7 @@ export async function appendText(path: string, text: string): Promise<void> {
 
 export interface LogFile {
   readonly path: string;
-  /** Device and inode. Unknown for daemons that an earlier release has started. */
+  /** The file's device and inode. Unknown for a daemon that an earlier release has started. */
   readonly file?: string | undefined;
   readonly pid: number;
   /** The operator chose the path. */
@@ -164,12 +165,12 @@ export interface OpenLog {
   read(position: number, bytes: number): Promise<Buffer>;
 }
 
-/** By path. A reader must not see a file that is half cut. */
+/** Serializes the access to each path, so that no reader sees a file that is half truncated. */
 const turns = new KeyedQueues<string>(1);
 
 /**
- * Opens the log file and no other, whatever its name refers to by now. Undefined if it is gone. Never settles while its
- * file system hangs.
+ * Runs `use` on the daemon's own log file, even if its name refers to another file by now. Undefined if the file is
+ * gone. Never settles while its file system hangs.
  */
 export async function withLogFile<Result>(
   logFile: LogFile,
@@ -211,7 +212,7 @@ export async function truncateOutput(logFile: LogFile, freeShare = freeShareOf):
 
 async function cut({ file, first, end, read }: OpenLog): Promise<number> {
   const from = Math.max(first, end - KEPT_BYTES);
-  // Including what the daemon has written meanwhile.
+  // Reads beyond `end`, to include what the daemon has written meanwhile.
   const tail = await read(from, 2 * KEPT_BYTES);
   const lineEnd = tail.indexOf("\n") + 1;
   const skipped = lineEnd < tail.length ? lineEnd : 0;
@@ -265,7 +266,9 @@ class GuardedFile {
     this.#timer = setTimeout(() => void this.#check(), pauseMs).unref();
   }
 
-  /** False if watching is impossible: watches go by name, and the name may refer to another file now. */
+  /**
+   * Watches the file for changes. False if that is impossible: a watch goes by name, which may refer to another file.
+   */
   #watch(): boolean {
     const { path } = this.#logFile;
     this.#watcher = watchOwnFile(path, () => this.#checkIn(0));
@@ -281,7 +284,7 @@ class GuardedFile {
 export class OutputGuard {
   readonly #files = new Map<string, GuardedFile>();
 
-  /** Replaces the instance's earlier file. */
+  /** Keeps this file within its limit, in place of the instance's earlier file. */
   guard(instance: string, logFile: LogFile): void {
     this.release(instance);
     this.#files.set(instance, new GuardedFile(logFile));

@@ -1,8 +1,9 @@
 // Decides which processes belong to a daemon: the members of its control group and of the login sessions that it has
 // opened, and their descendants.
 //
-// A process outside these groups is found by the fallback (os/processes/service-search.ts). That applies to a daemon
-// without a group, and to a process that has left its group unobserved.
+// Other processes are found by what they have inherited: a token or a mark (os/processes/service-search.ts). That is
+// needed for a daemon without a group, and for a process that has left its group unobserved. See
+// os/processes/README.md.
 
 import type { ProcessIdentity } from "../../../sdk/mod.ts";
 import { succeeds, tryOrUndefined } from "../../os/best-effort.ts";
@@ -22,7 +23,9 @@ function identityOf({ pid, startTicks }: ProcessFacts, boot: string): ProcessIde
   return { pid, startTicks, bootId: boot };
 }
 
-/** The daemon of a node that has crashed before it could record the pid. Undefined if nothing of it runs. */
+/**
+ * Finds the daemon of a node that has crashed before it could record the pid. Undefined if none of its processes runs.
+ */
 export async function findUnrecorded(intention: Intention): Promise<ProcessIdentity | undefined> {
   const { group, bootId: boot } = intention;
   if (boot !== bootId()) return undefined;
@@ -46,7 +49,7 @@ export class DaemonProcesses {
     this.#record = record;
   }
 
-  /** Sorted by pid, with the daemon itself while it lives. */
+  /** Lists the daemon's processes by pid, including the daemon itself while it lives. */
   async list(): Promise<ProcessIdentity[]> {
     const { identity, token, mark } = this.#record;
     if (identity.bootId !== bootId()) return [];
@@ -56,8 +59,8 @@ export class DaemonProcesses {
   }
 
   /**
-   * Like `list`, without a search of all processes. It records what would be lost with a parent: a new login session,
-   * and the mark, which `su` resets.
+   * Like `list`, but without a search of all processes. It also saves what would be lost when a parent exits: it
+   * records new login sessions, and restores the mark, which `su` resets.
    */
   follow(others: readonly ProcessIdentity[] = []): ProcessIdentity[] {
     const { identity, mark = markOf("self") } = this.#record;
@@ -83,7 +86,9 @@ export class DaemonProcesses {
     }, pauseMs).unref();
   }
 
-  /** The kernel's answer, which also covers a process that forks faster than it can be listed. */
+  /**
+   * Whether the daemon's groups have any process. The kernel knows that even if one forks faster than it can be listed.
+   */
   get hasMembers(): boolean {
     return this.#groups().some(isPopulated);
   }

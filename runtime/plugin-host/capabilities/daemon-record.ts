@@ -16,13 +16,13 @@ const recordMembers = {
   sessions: Type.Optional(Type.Array(Type.Object({ group: Type.String(), inode: Type.Number() }))),
   /** Absent with a group, where the system allows none, and in records of feature level 1. */
   mark: Type.Optional(Type.Integer()),
-  /** A stop has signalled it. */
+  /** A stop has already signalled the daemon. */
   isStopping: Type.Optional(Type.Boolean()),
   program: Type.String(),
   logFile: Type.String(),
   /** Device and inode of the log file. */
   output: Type.Optional(Type.String()),
-  /** Where the output of this run begins in it. Earlier releases emptied their own file instead. */
+  /** The position in the log file at which the output of this run begins. Absent in the records of earlier releases. */
   outputStart: Type.Optional(Type.Integer()),
 };
 
@@ -33,7 +33,7 @@ const recordSchema = Type.Object({
 export type DaemonRecord = Static<typeof recordSchema>;
 const record = Compile(recordSchema);
 
-/** Written before the start: the daemon may run, but its pid is unknown. */
+/** The intent to start a daemon, which is recorded before the start. The daemon may run, but its pid is unknown. */
 const intentionSchema = Type.Object({ bootId: Type.String(), ...recordMembers });
 export type Intention = Static<typeof intentionSchema>;
 const intention = Compile(intentionSchema);

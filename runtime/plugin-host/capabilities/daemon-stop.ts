@@ -14,13 +14,19 @@ import { beginGracePeriod, type StopCall } from "./grace-period.ts";
 
 /** Cap of the backoff with which a stopping daemon is polled. */
 const MAX_POLL_MS = 20;
-/** About 100 ms. Only a longer stop is recorded, so that most need no further write. */
+/** After this many polls (about 100 ms), a stop is noted in the daemon's record. Most end sooner, and need no write. */
 const QUICK_STOP_POLLS = 8;
 const USER_SWITCHES = ["su", "runuser"];
-/** A thread starts within this time, unless the machine is overloaded. */
+/**
+ * The longest wait for the thread that reads the memory of processes. It starts sooner, unless the machine is
+ * overloaded.
+ */
 const READER_START_MS = 200;
 
-/** At a signal, these kill their command two seconds later. They exit by themselves when it has. */
+/**
+ * Whether the process is `su` or `runuser` with a running command. Those are never signalled, because they would kill
+ * their command two seconds later. They exit by themselves when the command has.
+ */
 function isUserSwitch(pid: number): boolean {
   return USER_SWITCHES.includes(procText(`${pid}/comm`)?.trim() ?? "") && (childrenOf(pid)?.length ?? 0) > 0;
 }
@@ -30,7 +36,9 @@ function behindSwitch(pid: number): number[] {
   return isUserSwitch(pid) ? (childrenOf(pid) ?? []).flatMap(behindSwitch) : [pid];
 }
 
-/** Signals a leader that lives, by default with its process group. Returns a test of which processes that covers. */
+/**
+ * Sends the first signal to the leader, by default with its process group. Returns a test of which processes got it.
+ */
 function signalFirst(
   leader: ProcessIdentity,
   all: readonly ProcessIdentity[],
@@ -49,7 +57,10 @@ function signalFirst(
   return (pid) => targets.has(pid);
 }
 
-/** The leader gets the signal first. Once it has exited, so does each process that has not got it yet. */
+/**
+ * Stops a daemon, and resolves when all its processes are gone. The leader gets the signal first. Once it has exited,
+ * so does each process that has not got it yet. After the grace period, all are killed.
+ */
 export async function stopDaemon(
   leader: ProcessIdentity,
   processes: DaemonProcesses,
@@ -57,15 +68,16 @@ export async function stopDaemon(
   abort: AbortSignal,
   call: StopCall | undefined,
 ): Promise<void> {
-  // The search for what the daemon leaves behind needs this thread. Until the signal, clients are still served.
+  // The search for leftover processes needs this thread. It is started before the signal, while clients are still
+  // served.
   if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
 
-  // After an interrupted stop, any file that is open may be that of a save.
+  // Files that are open before the signal do not indicate a save. After an interrupted stop, any open file may.
   const signal = readSignal(options.signal ?? "SIGTERM");
   const unsignalled = lives(leader) && !processes.isStopping ? [leader.pid] : [];
   const isGraceOver = await beginGracePeriod(options.graceMs, unsignalled, call);
 
-  // Before the signal, while the descendants still have their parents.
+  // Lists the processes before the signal, while the descendants still have their parents.
   const all = processes.follow();
   let isKilling = options.graceMs === 0;
   const isSignalled = isKilling ? () => true : signalFirst(leader, all, signal, options.to);

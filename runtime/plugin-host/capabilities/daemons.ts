@@ -65,12 +65,15 @@ export interface DaemonOutput {
   read(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
   /** The lines of the agent, if `read` lacks them because the service writes to a `logFile`. */
   readAgentLines(instance: string, request: PageRequest): Promise<OutputPage | undefined>;
-  /** Those of a clone that have output here: `db:0`. */
+  /** The numbered instances of a clone that have output here, such as `db:0`. */
   numberedInstances(resource: string): Promise<string[]>;
 }
 
 export interface Daemons {
-  /** `signal`: of the current call. `redact` is applied to quoted output. `forResource`: see `RunContext`. */
+  /**
+   * The daemon of an instance, for the call with this `signal`. `redact` is applied to quoted output. For
+   * `forResource`, see `RunContext`.
+   */
   of(instance: string, signal: AbortSignal, redact?: Redact, forResource?: string): HostDaemon;
   /** Whether this instance has a daemon that was started and not stopped. */
   has(instance: string): boolean;
@@ -86,7 +89,7 @@ export interface Daemons {
   stopAll(signal: AbortSignal): Promise<void>;
   /** Deletes the old output of instances that are not configured and have no daemon. */
   expireOutput(isConfigured: (instance: string) => boolean): Promise<void>;
-  /** Leaves the daemons running. */
+  /** Stops watching the log files. The daemons keep running. */
   close(): void;
 }
 
@@ -97,12 +100,15 @@ export interface DaemonDeps {
   readonly childEnvironment: Readonly<Record<string, string>>;
 }
 
-/** By instance: the last process that this node has started. */
+/** The last process that this node has started for each instance. */
 type Exits = Map<string, Pick<Child, "pid" | "exited">>;
 
-/** The exit event arrives after /proc shows the exit, all the later from a busy spawner. */
+/**
+ * How long to wait for the exit status. Its event arrives after /proc shows the exit, all the later from a busy
+ * spawner.
+ */
 const EXIT_EVENT_DELAY_MS = 500;
-/** The report of an exit does not wait longer for the last output. */
+/** How long the report of an exit waits for the daemon's last output. */
 const QUOTE_TIMEOUT_MS = 1_000;
 
 /**
@@ -111,14 +117,17 @@ const QUOTE_TIMEOUT_MS = 1_000;
  */
 const lastWords = new WeakMap<DaemonRecord, Promise<string>>();
 
-/** Starts that are queued or under way. They never reject. Until one has settled, a search would miss its process. */
+/**
+ * The starts that are queued or under way, as promises that never reject. A search waits for them, or it would miss
+ * one.
+ */
 const launches = new WeakMap<InstanceState, Promise<unknown>>();
 
 function processesOf(record: DaemonRecord, instance: string, { states }: DaemonDeps): DaemonProcesses {
   return new DaemonProcesses(states.of(instance), record);
 }
 
-/** Frees what has identified the processes of a daemon that is gone. */
+/** Frees the mark and the control group of a daemon that is gone. */
 function freeTracking({ mark, group }: Pick<Intention, "mark" | "group"> = {}): void {
   freeMark(mark);
   if (group !== undefined) releaseGroup(group);
@@ -149,7 +158,9 @@ async function knownDaemon(instance: string, deps: DaemonDeps): Promise<DaemonRe
   return found;
 }
 
-/** Marks what a release of feature level 1 has started. */
+/**
+ * Marks the processes of a daemon that has neither a group nor a mark, because a node of feature level 1 started it.
+ */
 async function withMark(known: DaemonRecord, instance: string, deps: DaemonDeps): Promise<DaemonRecord> {
   const mark = lives(known.identity) ? newMark() : undefined;
   if (mark === undefined) return known;
@@ -170,7 +181,7 @@ function lastOutputOf(record: DaemonRecord, instance: string, deps: DaemonDeps):
   return lastOutput(logFileOf(record, instance, deps), record.outputStart ?? 0, QUOTE_TIMEOUT_MS);
 }
 
-/** `exit` tells how the daemon has ended, and `ended` adds its last output. */
+/** Describes the end of a daemon. `exit` says how it has ended, and `ended` adds its last output. */
 async function formatExit(
   record: DaemonRecord,
   instance: string,
@@ -225,6 +236,7 @@ function outputOf(deps: DaemonDeps): DaemonOutput {
   };
 }
 
+/** The state of an instance's daemon: running, ended (with the processes that it left behind), or never started. */
 async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: Redact): Promise<DaemonState> {
   const state = deps.states.of(instance);
   const record = await knownDaemon(instance, deps);
@@ -249,7 +261,10 @@ async function listProcesses(instance: string, deps: DaemonDeps): Promise<Proces
 
 const oneAtATime = concurrencyLimit(1);
 
-/** A launch creates files in this thread, so other work gets a turn between two. */
+/**
+ * Waits for a turn of the event loop. A launch creates files in this thread, so other work must run between two
+ * launches.
+ */
 function yieldToEventLoop(): Promise<void> {
   return oneAtATime(() => new Promise((resolve) => setImmediate(resolve)));
 }
@@ -317,7 +332,7 @@ async function launch(
 export function openDaemons(deps: DaemonDeps): Daemons {
   const { states, outputFolder } = deps;
   const exits: Exits = new Map();
-  /** By instance with a daemon: that of its latest call, which knows its secrets. */
+  /** For each instance with a daemon, the redactor of its latest call, which knows its secrets. */
   const redactors = new Map<string, Redact>();
   const outputs = new OutputGuard();
   const appender = new OutputAppender(outputFolder);
@@ -326,7 +341,8 @@ export function openDaemons(deps: DaemonDeps): Daemons {
     const known = readRecord(states.of(instance));
     if (known !== undefined) outputs.guard(instance, logFileOf(known, instance, deps));
   };
-  // A transport has daemons, too, but its thread has no time for files.
+  // The log files are guarded only in the main thread. A transport has daemons too, but the network thread must not
+  // block.
   if (isMainThread) for (const instance of states.instances()) guardOutput(instance);
 
   const start = async (

@@ -21,7 +21,10 @@ export interface StopCall {
 /** Whether the daemon, which has these processes left, must be killed now. */
 export type GracePeriod = (pids: readonly number[]) => Promise<boolean>;
 
-/** Call this before the signal. Without a deadline, nothing would bound a renewal, so there is none. */
+/**
+ * Begins the grace period. Call it before the signal. A call without a deadline gets no renewals, which nothing would
+ * end.
+ */
 export async function beginGracePeriod(
   graceMs: number | undefined,
   pids: readonly number[],

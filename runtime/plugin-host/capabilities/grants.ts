@@ -1,5 +1,6 @@
-// Permission checks for plugins. Every capability calls `check` before it acts, and no other code decides. The matcher
-// is in sdk/grants/.
+// The permission check. A grant is a permission of the manifest that the operator has approved, with the instance's
+// parameters filled in. Every capability calls `check` before it acts, and no other code decides. The matcher is in
+// sdk/grants/.
 
 import { findGrant, grantedLiteralPrefix, isParameterHost, placeholders } from "../../../sdk/grants/matcher.ts";
 import { hasHiddenWildcard } from "../../../sdk/grants/normalize.ts";
@@ -17,15 +18,17 @@ import { PluginError } from "../plugin-error.ts";
 /** The permissions of one instance. */
 export interface Grants {
   /**
-   * Throws PluginError `permission-denied` with the manifest line that would allow it, or `permission-withheld` if the
-   * operator withheld that line.
+   * Returns if the request is granted. Otherwise throws PluginError: `permission-denied` with the manifest line that
+   * would allow it, or `permission-withheld` if the operator withheld that line.
    */
   check(request: GrantRequest): void;
   /** The decision of `check`, without an event or a line in the audit log. */
   allows(request: GrantRequest): boolean;
   /** Whether the operator chose this host name, through a placeholder of `net`. */
   isParameterHost(name: string): boolean;
-  /** Before the check of a connection: admits its address if an earlier call has found it for a granted name. */
+  /**
+   * Call it before checking a connection. It admits an address to which an earlier call has resolved a granted name.
+   */
   recall?(request: GrantRequest): Promise<void>;
 }
 
@@ -46,7 +49,7 @@ export interface InstanceGrants extends PathGrants {
   checkKind(kind: keyof Permissions, example?: string): void;
 }
 
-/** Bounds the cost of matching: each pattern may often be tried on long texts. */
+/** Limits on a manifest's patterns. They bound the cost of matching, because each pattern is tried on every request. */
 const MAXIMUM_PATTERNS = 256;
 const MAX_PATTERN_LENGTH = 1_024;
 
@@ -60,8 +63,9 @@ function formatPatterns(patterns: readonly string[]): string {
 }
 
 /**
- * `plugin` and `resource` begin a denial's message. `values`: parameters and built-in placeholders. `asked`: what the
- * manifest requests, of which `permissions` may be a subset. `onUse` receives every check.
+ * Creates the grants of an instance. `plugin` and `resource` begin the message of a denial. `values` fill the
+ * placeholders. `asked` is what the manifest requests, of which `permissions` is the granted part. `onUse` receives
+ * every check.
  */
 export function createGrants(
   plugin: string,

@@ -1,11 +1,11 @@
 // The name under which the files of an instance are stored.
 
-/** A file name has 255 bytes, and the longest suffix is ".json.new". */
+/** The longest name. A file name has at most 255 bytes, and the longest suffix is ".json.new". */
 const MAX_NAME_BYTES = 246;
 
 /**
- * Without a suffix; `decodeURIComponent` reverses it. Letters outside ASCII stay as they are where their encoding,
- * three times as long, would not fit.
+ * Encodes an instance's id as a file name without a suffix. `decodeURIComponent` reverses it. If the full encoding is
+ * too long, only `%` and `/` are encoded.
  */
 export function instanceFileName(instance: string): string {
   const encoded = encodeURIComponent(instance);

@@ -11,7 +11,7 @@ import type { CallGrants } from "./network/address-cache.ts";
 import { grantedTcp, grantedUnix } from "./network/tcp.ts";
 import { grantedPrograms, type ProgramDeps } from "./programs.ts";
 
-/** Each checks the grants, whether or not the manifest declares its kind. */
+/** The I/O capabilities of a call. All exist whatever the manifest declares, and each checks the grants. */
 export interface HostIo {
   readonly fs: Required<FileReader & FileWriter>;
   readonly spawn: Spawn;
@@ -22,7 +22,7 @@ export interface HostIo {
   readonly dns: Dns;
 }
 
-/** After the deadline, a capability neither starts nor returns a result. */
+/** A guard that revokes a capability when the signal fires: it then neither starts nor returns a result. */
 export function abortGuard(signal: AbortSignal): Guard {
   return (perform) =>
     async (...args) => {

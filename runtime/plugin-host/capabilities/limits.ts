@@ -5,7 +5,7 @@ import { setBounded } from "../bounded-map.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { PluginEvent } from "../types.ts";
 
-/** Per window. A normal monitor needs only a few. */
+/** The most requests of each kind per window. A normal monitor needs only a few. */
 const RATE_LIMITS = {
   attributes: { most: 100, what: "changes of node attributes and scores" },
   state: { most: 200, what: "changes of ctx.state" },
@@ -26,29 +26,33 @@ const CONCURRENCY_LIMITS = {
   processes: { most: 4, what: "searches through all processes" },
 } as const;
 
-/** Per instance, until Systole restarts. Every node stores each attribute. */
+/**
+ * The most attribute names that an instance may set until the node restarts, because every node stores each attribute.
+ */
 const MAXIMUM_ATTRIBUTE_NAMES = 64;
 /** Minimum time between two events about one limit. */
 const EVENT_INTERVAL_MS = 600_000;
-/** Beyond this, the instance that was created longest ago counts from zero when it is created again. */
+/**
+ * The most instances whose counts are kept. Beyond this, the one that was created longest ago starts from zero again.
+ */
 const MAX_INSTANCES = 1_024;
 
 export type Concurrent = keyof typeof CONCURRENCY_LIMITS;
 
 export interface InstanceLimits {
-  /** Throws PluginError `plugin-excess` at the rate limit. */
+  /** Counts one request. Throws PluginError `plugin-excess` at the rate limit. */
   count(kind: keyof typeof RATE_LIMITS): void;
   /** Counts a distinct attribute name. Throws PluginError `plugin-excess` at the limit. */
   countName(name: string): void;
-  /** Rejects with PluginError `plugin-excess`, without running `work`, at the concurrency limit. */
+  /** Counts `work` while it runs. At the concurrency limit, it rejects with PluginError `plugin-excess` instead. */
   during<Result>(kind: Concurrent, work: () => Promise<Result>): Promise<Result>;
-  /** Counts one more until the returned function is called, once. Throws like `during`. */
+  /** Takes one slot, and returns a function that frees it, to be called once. Throws at the limit, like `during`. */
   acquire(kind: Concurrent): () => void;
 }
 
 /** The limits of all instances. They outlive instances, because a fence device gets a new one for each call. */
 export interface Limits {
-  /** `plugin`: its name in messages. */
+  /** The limits of one instance. `plugin` is the plugin's name in messages. */
   of(plugin: string, resource: string): InstanceLimits;
 }
 

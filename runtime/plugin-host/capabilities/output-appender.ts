@@ -5,9 +5,9 @@ import { withResolvers } from "../../os/concurrency.ts";
 import { resultWithin } from "../../os/deadline.ts";
 import { appendOutput } from "./output-directory.ts";
 
-/** Of all instances together. */
+/** The most text that may wait to be written, for all instances together. */
 const MAX_PENDING_CHARACTERS = 1024 * 1024;
-/** A healthy disk takes a millisecond. */
+/** How long `flush` waits at most. A healthy disk takes a millisecond. */
 const MAX_WAIT_MS = 50;
 
 interface Batch {

@@ -23,14 +23,16 @@ import {
 } from "./daemon-output.ts";
 import { instanceFileName } from "./instance-file.ts";
 
-/** Long enough to find out why a resource failed before it was deleted. */
+/** How long unused output is kept: long enough to find out why a resource failed before it was deleted. */
 const EXPIRY_MS = 7 * 24 * 60 * 60_000;
 const SUFFIX = ".log";
-/** Beside a file in this directory that an operator has named, and that is therefore never deleted. */
+/**
+ * The suffix of a marker beside a log file that an operator has named in this directory. Such a file is never deleted.
+ */
 const KEEP_SUFFIX = ".keep";
 /**
- * Tells where the output is if the last start had a `logFile`. It outlasts the record of the daemon, which a stop
- * removes.
+ * The suffix of a pointer file, which says where the output is if the last start had a `logFile`. Unlike the daemon's
+ * record, it outlasts a stop.
  */
 const POINTER_SUFFIX = ".named";
 const MAX_POINTER_BYTES = 32_768;
@@ -45,12 +47,12 @@ function pointerOf(directory: string, instance: string): string {
   return join(directory, `${instanceFileName(instance)}${POINTER_SUFFIX}`);
 }
 
-/** The host's own file. It has the lines of the agent, wherever the service writes. */
+/** The log file that the host manages. It has the agent's lines, even if the service writes to another file. */
 export function managedLogFile(directory: string, instance: string): LogFile {
   return { path: managedOutput(directory, instance), pid: 0, named: false };
 }
 
-/** The log file of the last start. The host's own need not exist. */
+/** The log file of the last start. If that is the managed file, it may not exist. */
 export async function lastLogFile(directory: string, instance: string): Promise<LogFile> {
   const path = pointerOf(directory, instance);
   const content = ownFacts(path) && (await fileCall("readHead", path, MAX_POINTER_BYTES).catch(ignoreSystemError));
@@ -81,7 +83,7 @@ async function openManaged(directory: string, instance: string): Promise<Output>
   const path = managedOutput(directory, instance);
   const pointer = pointerOf(directory, instance);
   if (ownFacts(pointer) !== undefined) await fileCall("unlink", pointer).catch(ignoreSystemError);
-  // Nobody guards the file of an exported agent, nor any while the node is down.
+  // The file may have outgrown its limit: nobody guards it for an exported agent, or while the node is down.
   if ((ownFacts(path)?.size ?? 0) > MAX_MANAGED_BYTES)
     await truncateOutput({ path, pid: 0, named: false }).catch(ignoreSystemError);
 

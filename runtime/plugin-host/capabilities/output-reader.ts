@@ -10,14 +10,17 @@ import { redact } from "../catalogue/redact.ts";
 import { resolveSecrets } from "../catalogue/secret-references.ts";
 import { KEPT_BYTES, type LogFile, type OpenLog, withLogFile } from "./daemon-output.ts";
 
-/** Far more than is quoted, because it is redacted first: a secret that the cut divides would not be recognized. */
+/**
+ * How much of the last output is read. It is far more than is quoted, because it is redacted before it is shortened: a
+ * secret that a cut divides would not be recognized.
+ */
 const LAST_OUTPUT_CHARACTERS = 16_384;
 /** How far a reader can look back, or fall behind. */
 const WINDOW_BYTES = 1024 * 1024;
-/** A page is redacted in one go. A longer line is divided. */
+/** The size of a page, which is redacted in one go. A longer line is divided. */
 const PAGE_BYTES = 32 * 1024;
 const PAGE_LINES = 1_000;
-/** Long enough for the file helper to start. */
+/** The timeout for reading a page. It leaves time for the file helper process to start. */
 const PAGE_TIMEOUT_MS = 3_000;
 const NEWLINE = 0x0a;
 
@@ -34,7 +37,7 @@ export interface PageRequest {
   readonly cursor: OutputCursor | undefined;
   /** Leaves a last line that is still being written for the next page. */
   readonly holdsPartialLine: boolean;
-  /** The resource's, with secret references unresolved. */
+  /** The resource's parameters, with their secret references unresolved. */
   readonly parameters: () => Readonly<Record<string, string>>;
   /** Removes the secrets that the node knows. */
   readonly redact: (text: string) => string;
@@ -65,7 +68,7 @@ export async function lastOutput(logFile: LogFile, start: number, timeoutMs: num
     const from = Math.max(earliest, end - KEPT_BYTES);
     const text = (await read(from, end - from)).toString("utf8");
 
-    // The first line may be the rest of one of the agent.
+    // The read may have begun in the middle of one of the agent's lines, so the first line is dropped.
     const ofService = withoutAgentLines(text);
     return from > earliest && ofService !== text ? ofService.slice(text.indexOf("\n") + 1) : ofService;
   }).catch(() => undefined);
@@ -105,8 +108,8 @@ function pageLength(bytes: Buffer, takesPartialLine: boolean): number {
 }
 
 /**
- * A line that the agent has interrupted is shown with its end, also if that is on a later page: a secret that is divided
- * would not be recognized.
+ * Joins the pieces of a service's line that a line of the agent has interrupted, even across pages. A secret that is
+ * divided between the pieces would otherwise not be recognized.
  */
 async function rejoin(log: OpenLog, from: number, text: string, holdsPartialLine: boolean): Promise<string> {
   const earliest = withoutAgentLines(text) === "" ? from : Math.max(log.first, from - PAGE_BYTES);

@@ -17,7 +17,10 @@ import type { PathGrants } from "./grants.ts";
 import { StreamReader } from "./stream-reader.ts";
 import { endStream, writeTo } from "./stream-writer.ts";
 
-/** More than a pipe holds, so that all output of an exited program is kept until it is read. */
+/**
+ * How much output is buffered after a program has exited. It is more than a pipe holds, so none is lost before it is
+ * read.
+ */
 const REST_OF_OUTPUT_BYTES = 1024 * 1024;
 const BASH = "/bin/bash";
 
@@ -27,7 +30,7 @@ export interface ProgramDeps {
   readonly childEnvironment: Readonly<Record<string, string>>;
   /** The resource, if the plugin is a resource agent. */
   readonly forResource?: string | undefined;
-  /** See `RunContext`. */
+  /** The call may be abandoned and repeated, as a monitor may. See `RunContext`. */
   readonly isRepeatable?: boolean | undefined;
 }
 
@@ -37,7 +40,7 @@ export async function checkProgramOptions({ params, grants }: ProgramDeps, optio
   if (!isFreeDirectory(directory, params)) await checkPath(grants, "read", directory);
 }
 
-/** SIGTERM, and then SIGKILL, also for members of the group that outlive its leader. */
+/** Sends SIGTERM and then SIGKILL to the program's process group, including members that outlive its leader. */
 function terminate(child: Child): void {
   if (child.hasExited) return;
   terminateGroup(child);
@@ -94,8 +97,8 @@ function watch(
 }
 
 /**
- * With the node's environment, or with that of the options alone. The program is looked up in the node's PATH either
- * way.
+ * Builds a program's command line, with the node's environment, or with only that of the options if `inheritEnv` is
+ * false. The program is looked up in the node's PATH either way.
  */
 async function commandLine(
   { childEnvironment }: ProgramDeps,

@@ -1,5 +1,5 @@
-// Restricts a `ctx` for the checks of an agent: it prevents every change that the host itself would make. What a
-// program or a server does on request is the agent's duty.
+// Restricts a `ctx` for the checks of an agent, by refusing every change that the host itself would make. Programs and
+// network requests stay allowed: the agent must see to it that they change nothing.
 
 import { AgentError } from "../../../sdk/errors.ts";
 import type { FileWriter } from "../../../sdk/mod.ts";
@@ -56,8 +56,8 @@ export function readOnlyContext(context: HostContext): HostContext {
 }
 
 /**
- * For a function that notes what it sees, as a monitor may. Its state lasts for the call, and its attributes, scores and
- * rechecks are dropped. Every other change is refused.
+ * A read-only context for a function that notes what it sees, as a monitor may. What it writes to `ctx.state` lasts
+ * only for the call, and its attributes, scores and rechecks are dropped. Every other change is refused.
  */
 export function tracelessContext(context: HostContext): HostContext {
   const { state, attributes, schedule, promotionScore } = context;

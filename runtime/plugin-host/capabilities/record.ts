@@ -37,7 +37,7 @@ export function grantedRecord(
   };
 }
 
-/** A copy-on-write view of the store. */
+/** A copy-on-write view of the shared records, whose changes nobody else sees. */
 export function privateRecords({ cluster }: RecordStore): RecordStore {
   const written = new Map<string, string>();
   const record = (resource: string) => written.get(resource) ?? cluster?.record?.(resource);

@@ -3,7 +3,7 @@
 import { constants } from "node:os";
 import { STOP_SIGNALS } from "../../../sdk/parameters.ts";
 
-/** Undefined unless it is a signal that stops a program. */
+/** Parses a signal. Undefined unless it is one that stops a program. */
 export function stopSignal(written: string): (typeof STOP_SIGNALS)[number] | undefined {
   const name = written.trim().toUpperCase();
   return STOP_SIGNALS.find(

@@ -1,7 +1,11 @@
-// Persistent per-instance state on this node: one small JSON file each, written atomically. The host's keys need no
-// fsync, because a crash of the machine ends what they describe. A plugin's keys may describe its data, so they are
-// synced, but in the background: a hung disk must not delay a failover. Only a change is written, and a lazy one only
-// with the next other change, so an idle cluster leaves the disk alone.
+// The persistent state of each instance on this node: one small JSON file, written atomically. It has the plugin's
+// values (`ctx.state`) and the host's, such as the start record and the daemon's record.
+//
+// The host's values need no fsync, because a crash of the machine ends what they describe. A plugin's values may
+// describe its data, so they are synced, but in the background: a hung disk must not delay a failover.
+//
+// Only a change is written, and a lazy change only with the next other change, so an idle cluster leaves the disk
+// alone.
 
 import {
   close,
@@ -24,20 +28,20 @@ import { concurrencyLimit } from "../../os/concurrency.ts";
 import { systemCode } from "../../os/errors.ts";
 import { instanceFileName } from "./instance-file.ts";
 
-/** For all of a plugin's values of one instance. */
+/** The limit for all values that a plugin stores for one instance. */
 const STATE_LIMIT_BYTES = 64 * 1024;
 
 /** The plugin's values, and the host's under `host:` keys. */
 export interface InstanceState {
   get(key: string): string | undefined;
   /**
-   * Throws AgentError `generic` when the plugin would hold too much, or the file cannot be written. `more` is written
-   * with it.
+   * Stores a value, and those of `more` in the same write. Throws AgentError `generic` if the plugin would hold too
+   * much, or the file cannot be written.
    */
   set(key: string, value: string, more?: Readonly<Record<string, string>>): void;
   /** Like `set`, but the value may stay in memory. Absent if all values are written at once. */
   setLazily?(key: string, value: string): void;
-  /** Never throws. */
+  /** Removes the keys. Never throws. */
   remove(...keys: readonly string[]): void;
   /** Removes the plugin's keys, and keeps the host's. Only persistent states need it. */
   forgetPlugin?(): void;
@@ -70,7 +74,10 @@ function readRecord(file: string): Map<string, string> {
 const oneAtATime = concurrencyLimit(1);
 const unsynced = new Set<string>();
 
-/** One at a time, because the store shares the thread pool. */
+/**
+ * Syncs a file or directory in the background. One sync runs at a time, because the node's store shares the thread
+ * pool.
+ */
 function syncSoon(path: string): void {
   if (unsynced.has(path)) return;
   unsynced.add(path);
@@ -137,12 +144,12 @@ export function ownedState(state: InstanceState, plugin: string): InstanceState 
   };
 }
 
-/** A process exit cannot tear a write of this size. */
+/** The most bytes that are overwritten in place. The exit of a process cannot tear a write of one page. */
 const PAGE_BYTES = 4_096;
 
 /**
- * Overwrites a short file in place, padded with spaces. False on failure. After a rename, ext4 would flush the file,
- * and the next change would block.
+ * Overwrites a short file in place, padded with spaces, and returns false on failure. This avoids a rename, after which
+ * ext4 would flush the file, and the next change would block.
  */
 function overwrite(file: string, text: string): boolean {
   let descriptor: number | undefined;
@@ -176,7 +183,7 @@ class StoredState implements InstanceState {
   /** The store's states that have values, or a file to remove. */
   readonly #occupied: Set<StoredState>;
   #record: Map<string, string>;
-  /** The file differs from `#record`. */
+  /** The file differs from the values in memory. */
   #isUnsaved = false;
 
   constructor(directory: string, instance: string, options: StoreOptions, occupied: Set<StoredState>) {
@@ -216,7 +223,7 @@ class StoredState implements InstanceState {
   remove(...keys: readonly string[]): void {
     if (!keys.some((key) => this.#record.has(key))) return;
     for (const key of keys) this.#record.delete(key);
-    // An owner of nothing would keep the file for ever.
+    // If only the owner is left, it is removed too. Otherwise the file would stay for ever.
     if (this.#record.size === 1) this.#record.delete(OWNER_KEY);
     this.#isUnsaved = true;
     this.flush();
@@ -227,7 +234,7 @@ class StoredState implements InstanceState {
     if (rest.size < this.#record.size) this.#write(rest);
   }
 
-  /** Never throws. */
+  /** Writes unsaved changes, or removes the file if no value is left. Never throws. */
   flush(): void {
     if (!this.#isUnsaved) return;
     try {
@@ -278,9 +285,12 @@ class StoredState implements InstanceState {
   }
 }
 
-/** The directory is created on the first write. With `holdsLazyValues`, call `flush` before the process exits. */
+/**
+ * Opens the states in a directory, which the first write creates. With `holdsLazyValues`, call `flush` before exiting.
+ */
 export function openStateStore(directory: string, options: StoreOptions = {}): StateStore & { flush(): void } {
-  // Every resource that was ever probed has an empty state. That lasts only while a caller has it, who may yet write.
+  // Every resource that was ever probed has an empty state. An empty state is held weakly, so it lasts only while a
+  // caller that may yet write has it. `occupied` holds the others.
   const open = new Map<string, WeakRef<StoredState>>();
   const occupied = new Set<StoredState>();
   const collected = new FinalizationRegistry<string>((instance) => {

@@ -55,7 +55,7 @@ export class StreamReader implements ByteReader {
     this.#serve();
   }
 
-  /** After what is buffered, reads get the end, or this failure. */
+  /** Ends the stream. Once the buffer is empty, reads return the end, or reject with this failure. */
   finish(failure?: unknown): void {
     this.#end ??= { failure };
     this.#serve();

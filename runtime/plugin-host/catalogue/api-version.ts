@@ -4,7 +4,7 @@
 import { API_VERSION } from "../../../sdk/plugin.ts";
 import { oneLine } from "../../model/one-line.ts";
 
-/** Newest first. */
+/** The supported versions, newest first. */
 export const API_VERSIONS: readonly number[] = [API_VERSION];
 
 export function isRunnableApi(api: unknown, apis: readonly number[] = API_VERSIONS): api is number {

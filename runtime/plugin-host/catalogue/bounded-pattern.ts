@@ -12,7 +12,10 @@ interface Position {
   readonly captured: Readonly<Record<string, string>>;
 }
 
-/** Each step examines one position. Only long counted repetitions and back references need this many. */
+/**
+ * The limit is MAX_STEPS, plus a share for each character of the text. Each step examines one position. Only long
+ * counted repetitions and back references need this many.
+ */
 const MAX_STEPS = 1_000_000;
 const STEPS_PER_CHARACTER = 50;
 
@@ -103,7 +106,10 @@ class Matcher {
       : [];
   }
 
-  /** Only new positions go into the next round: reaching one in fewer rounds allows everything that more rounds do. */
+  /**
+   * Matches a quantifier. Only new positions go into the next round: reaching one sooner allows all that more rounds
+   * do.
+   */
   #repeat({ element, min, max }: AST.Quantifier, from: readonly Position[], step: 1 | -1): readonly Position[] {
     let places = from;
     for (let round = 0; round < min && places.length > 0; round += 1) places = this.#round(element, places, step);
@@ -118,7 +124,7 @@ class Matcher {
     return [...reached.values()];
   }
 
-  /** Each round forgets what the one before it captured. */
+  /** Matches one repetition, which forgets what the previous one has captured. */
   #round(element: AST.QuantifiableElement, from: readonly Position[], step: 1 | -1): readonly Position[] {
     if (!this.#keepsCaptures) return this.#element(element, from, step);
     const isOutside = ([start]: [string, string]): boolean => +start < element.start || +start >= element.end;
@@ -128,7 +134,7 @@ class Matcher {
     return this.#element(element, distinct(fresh), step);
   }
 
-  /** The place itself where the assertion holds. */
+  /** Returns the position itself if the assertion holds there, and nothing otherwise. */
   #assertion(assertion: AST.Assertion, one: Position): readonly Position[] {
     const characters = this.#characters;
     const { at } = one;
@@ -168,7 +174,7 @@ function isWord(character: string | undefined): boolean {
   return character !== undefined && /^\w$/.test(character);
 }
 
-/** Single characters are tested by V8, which takes constant time. */
+/** The test for one character. It is left to V8, which needs constant time for that. */
 const testOf = memoize((element: Single): ((character: string) => boolean) => {
   if (element.type === "Character") {
     const wanted = String.fromCodePoint(element.value);

@@ -1,5 +1,5 @@
-// Finds the bundles that cannot run: those of another engine than Podman, those that cannot be reached, and those whose
-// agents are not installed.
+// Finds the container bundles (`<bundle>` in the CIB) that cannot run: those of another engine than Podman, those that
+// cannot be reached, and those whose agents are not installed.
 
 import { childNamed } from "../../kernel/cib/element.ts";
 import type { Diagnostics } from "../../model/validate/diagnostic.ts";

@@ -48,7 +48,7 @@ export async function bundledSummary(file: string): Promise<Summary> {
   return FROM_SOURCE ? await importSummary(file) : JSON.parse(await readFile(summaryFile(file), "utf8"));
 }
 
-/** For the build. */
+/** Stores the summary beside a bundled plugin. The build calls it. */
 export async function writeSummary(file: string): Promise<void> {
   await writeFile(summaryFile(file), JSON.stringify(await importSummary(file)));
 }

@@ -8,7 +8,10 @@ import type { Manifest } from "./manifest.ts";
 import type { CheckState } from "./parameter-check.ts";
 import { describeParameters, doubledText } from "./parameters.ts";
 
-/** `owners`: the resource or alert itself, and what else has parameters for it. */
+/**
+ * Reports the deprecated names of one resource or alert. `owners` are its element, and the others with parameters for
+ * it.
+ */
 export function checkDeprecations(
   { element, place }: Found,
   owners: readonly Pick<Found, "element">[],

@@ -20,7 +20,9 @@ export type FenceAgentLookup = (type: string) => Promise<FenceAgent | string>;
 /** Parameters that the cluster reads or fills in. */
 const CLUSTER_PARAMETERS = /^(pcmk_.*|priority|provides|stonith-timeout|action|nodename)$/;
 
-/** An agent that is not installed here is no problem, as the nodes may have it. */
+/**
+ * Checks each device that uses a fence agent. An agent that is not installed here is no problem: the nodes may have it.
+ */
 export async function checkFenceAgents(cib: Element, lookup: FenceAgentLookup, checking: CheckState): Promise<void> {
   const { survey, problems, pace } = checking;
   const agents = new Map<string, FenceAgent | string>();
@@ -99,8 +101,8 @@ class ServedNodes {
 }
 
 /**
- * As with OCF agents, all findings are warnings: an agent ignores what it does not know. `plug`: the names that the
- * cluster fills in.
+ * The parameters of a fence agent, for the check. As with OCF agents, all problems are warnings, because an agent
+ * ignores what it does not know. `plug` has the names that the cluster fills in.
  */
 function usedAgent({ type, metadata: { parameters } }: FenceAgent, plug: readonly string[] = []): DeclaredParameters {
   // The library of fence-agents takes - and _ for the same.

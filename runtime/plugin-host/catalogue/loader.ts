@@ -24,7 +24,9 @@ import { defaultExport } from "./summary.ts";
 
 export type { PluginSource };
 
-/** A transport that is still loading by then, however busy the machine, is stuck in a top-level await. */
+/**
+ * The time for importing a transport. One that takes longer, however busy the machine, is stuck in a top-level await.
+ */
 const IMPORT_TIMEOUT_MS = 60_000;
 
 /** After a transient failure, a plugin can be evaluated again this much later. */
@@ -43,8 +45,8 @@ export interface FoundPlugin {
 }
 
 /**
- * Runs a plugin in the sandbox to get its manifest. With the `summary` of a bundled plugin, it need not. Rejects with
- * PluginError.
+ * Gets a plugin's manifest by running it in the sandbox. A bundled plugin comes with its `summary`, and is not run.
+ * Rejects with PluginError.
  */
 export type Evaluate = (
   source: PluginSource,
@@ -54,7 +56,7 @@ export type Evaluate = (
 export interface LoaderOptions {
   /** Paths or package names, relative to `pluginsBase`. */
   readonly plugins: readonly string[];
-  /** Likewise; these get full trust if they ask for it. */
+  /** Like `plugins`, but these get full trust if they ask for it. */
   readonly trustedPlugins?: readonly string[] | undefined;
   readonly pluginsBase: string;
   readonly bundleFolder: string;
@@ -79,7 +81,7 @@ export interface Reloaded {
 export type PluginFilter = (plugin: Pick<FoundPlugin, "kind" | "name">) => boolean;
 
 export interface Loader {
-  /** Throws PluginError: `plugin-not-found`, or the plugin's own problem. */
+  /** Finds a usable plugin. Throws PluginError: `plugin-not-found`, or the plugin's own problem. */
   find(kind: PluginKind, name: string): Promise<UsablePlugin>;
   /**
    * Every plugin, usable or refused, by kind and name. Of the release's plugins, only those that are `wanted` are
@@ -108,7 +110,7 @@ export async function importTransport({ shown, module }: PluginSource): Promise<
   throw new PluginError("plugin-import", text);
 }
 
-/** The plugin's kind and name must match its path. */
+/** Loads a plugin of the release. It is refused unless its kind and name match its path. */
 async function loadBundled(kind: PluginKind, name: string, file: string, options: LoaderOptions): Promise<FoundPlugin> {
   const shown = `plugins/${KINDS[kind].folder}/${name}`;
   const found = { origin: "bundled", file, kind, name } as const;
@@ -144,7 +146,9 @@ async function importedTransport(source: PluginSource): ReturnType<Evaluate> {
   return { manifest, trust: "in-process, trusted" };
 }
 
-/** Transports run in the network thread, wherever they were evaluated. */
+/**
+ * The trust with which a plugin runs. A transport runs in the network thread, even if it was evaluated in the sandbox.
+ */
 export function trustOf(kind: PluginKind | undefined, trust: Trust): Trust {
   return kind === "transport" && trust !== "full trust" ? "in-process, trusted" : trust;
 }
@@ -234,7 +238,7 @@ async function bundleLazily(
   return await bundlePlugin(entry, base, directory, { isTrusted, realGlobals });
 }
 
-/** Removes duplicates. An entry in both lists is trusted. */
+/** The entries of `plugins` and `trustedPlugins`, without duplicates. An entry in both lists is trusted. */
 function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOptions): ConfiguredEntry[] {
   const trusted = new Map(trustedPlugins.map((entry) => [resolve(base, entry), entry]));
   const others = [...new Set(plugins)].filter((entry) => !trusted.has(resolve(base, entry)));
@@ -244,7 +248,9 @@ function entriesOf({ plugins, trustedPlugins = [], pluginsBase: base }: LoaderOp
   ];
 }
 
-/** The path only selects an entry: only what the configuration names is loaded. */
+/**
+ * The entry of `trustedPlugins` for a path. The path only selects it: nothing is loaded that the configuration lacks.
+ */
 function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
   const real = (one: string): string => (existsSync(one) ? realpathSync(one) : one);
   const found = entriesOf(options).find(
@@ -255,7 +261,7 @@ function grantedEntry(path: string, options: LoaderOptions): ConfiguredEntry {
   throw new PluginError("plugin-trust", text);
 }
 
-/** Resources keep their type, so a plugin keeps its kind and name. */
+/** Checks that a reloaded plugin has kept its kind and name, by which resources refer to it, and returns them. */
 function replacementOf(before: FoundPlugin, { kind, name, file, problem }: FoundPlugin): Reloaded {
   if (problem !== undefined) throw problem;
   if (
@@ -301,7 +307,8 @@ export function createLoader(options: LoaderOptions): Loader {
       if (meant !== undefined) throw meant;
       const broken = others.filter((one) => one.problem !== undefined).map((one) => one.file);
       const untrusted = others.find((one) => one.problem?.code === "plugin-trust")?.problem;
-      // Its name is not known, since nothing of it has run.
+      // A plugin that was refused full trust may be the one meant. Its name is unknown, because none of its code has
+      // run.
       if (untrusted !== undefined && kind === "transport") throw untrusted;
       const brokenHint =
         broken.length === 0 ? "" : ` It may be one of those that could not be loaded: ${broken.join(", ")}.`;

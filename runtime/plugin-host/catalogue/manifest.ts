@@ -29,7 +29,7 @@ export interface Manifest extends AgentTraits {
   readonly asked?: Permissions;
   readonly strict?: true;
   readonly timeouts: Readonly<Record<string, string>>;
-  /** Of the plugin's process, all instances together. */
+  /** The memory limit of the plugin's process, which all its instances share. */
   readonly memoryLimitMiB: number;
   /** Paths of its functions, `monitor` or `promotion.promote`, sorted. */
   readonly functions: readonly string[];
@@ -46,7 +46,7 @@ export interface DeviceTraits {
   readonly bmcParameter?: string;
 }
 
-/** Enough for a plugin that holds no data of its own. */
+/** The default is enough for a plugin that holds no data of its own. */
 const DEFAULT_MEMORY_LIMIT_MIB = 128;
 const MIN_MEMORY_LIMIT_MIB = 32;
 const MAX_MEMORY_LIMIT_MIB = 4_096;
@@ -92,7 +92,8 @@ function readTimeouts(timeouts: unknown = {}): Record<string, string> {
 }
 
 /**
- * A message about a timeout for a function that does not exist. It is harmless, so only new plugins are refused for it.
+ * Finds a timeout for a function that does not exist, and returns a message. That is harmless, so only a newly added
+ * plugin is refused for it.
  */
 export function strayTimeout({ kind, name, timeouts }: Manifest): string | undefined {
   const { required, optional, groups } = KINDS[kind];
@@ -104,7 +105,7 @@ export function strayTimeout({ kind, name, timeouts }: Manifest): string | undef
   return `The ${kind} ${name} has a timeout for "${stray}", but no such function.${hint}`;
 }
 
-/** With repetitions, which `renamesOf` would hide. */
+/** The former names of all parameters, including the repetitions that `renamesOf` would hide. */
 function formerNames({ properties }: TObject): string[] {
   return Object.entries(properties).flatMap(([name, schema]) => [...renamesOf(TypeObject({ [name]: schema })).keys()]);
 }
@@ -172,7 +173,7 @@ function readContract(
   return { parameters, permissions: read };
 }
 
-/** The permissions must have been validated. */
+/** Copies permissions that have been validated. */
 function readPermissions(permissions: unknown): Permissions {
   const read: Record<string, readonly string[] | true> = {};
   for (const [kind, patterns] of Object.entries(isRecord(permissions) ? permissions : {})) {
@@ -182,7 +183,7 @@ function readPermissions(permissions: unknown): Permissions {
   return read;
 }
 
-/** Throws an error whose message is a clause. */
+/** Reads what a fence device declares about its hardware. Throws an error whose message is a clause. */
 function readDeviceTraits(spec: Record<string, unknown>, parameters: TObject): DeviceTraits {
   const durationMs = (name: string): number => {
     const written = spec[name] ?? "0";

@@ -10,7 +10,10 @@ import type { Found, Survey } from "../../model/validate/structure.ts";
 export interface CheckState {
   readonly survey: Survey;
   readonly problems: Diagnostics;
-  /** Awaited in every loop: a read-only user may send a configuration of any size. */
+  /**
+   * Yields to the event loop when due. Every loop awaits it, because a read-only user may send a configuration of any
+   * size.
+   */
   readonly pace: () => Promise<void>;
 }
 
@@ -21,7 +24,7 @@ export interface DeclaredParameters {
   readonly names: readonly string[];
   /** The name in `names` that another spelling stands for. */
   readonly canonical?: (name: string) => string;
-  /** The parameter is also, or only, for the cluster. */
+  /** Whether the parameter is meant for the cluster, and so is not checked against the agent. */
   readonly isOther: (name: string) => boolean;
   readonly complaint: (name: string, value: string) => string | undefined;
   readonly missing: (given: ReadonlySet<string>) => readonly string[];
@@ -34,8 +37,8 @@ export function ownersOf(found: Found, template: Element | undefined, survey: Su
 }
 
 /**
- * Sets can be shared and selected by rules. So each value is checked alone, and a parameter is missing only if no set
- * has it.
+ * Reports the unknown, invalid and missing parameters of a resource. Sets of parameters can be shared, and selected by
+ * rules. So each value is checked alone, and a parameter is missing only if no set has it.
  */
 export async function checkParameters(
   { place }: Found,

@@ -115,7 +115,7 @@ function objectSchema(schema: Plain, where: string, depth: number): Type.TObject
   return Type.Object(Object.fromEntries(rebuilt), optionsOf(schema, where));
 }
 
-/** Throws an error whose message is a clause. */
+/** Rebuilds the schema from untrusted data. Throws an error whose message is a clause. */
 export function rebuildParameters(schema: unknown): Type.TObject {
   if (!isRecord(schema) || schema["type"] !== "object") throw new Error("parameters must be a Type.Object({ ... })");
   return objectSchema(schema, "parameters", 0);

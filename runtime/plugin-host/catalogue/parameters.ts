@@ -118,8 +118,8 @@ function allowedValues(schema: TSchema): readonly string[] | undefined {
 }
 
 /**
- * `who` begins the error message: `web (ocf:systole:process)`. Non-strings, as in a transport's JSON, are not parsed.
- * Throws PluginError `plugin-parameters`.
+ * Parses and validates parameters, and fills in the defaults. Values that are not strings, as in a transport's JSON,
+ * are not parsed. Throws PluginError `plugin-parameters`, whose message begins with `who`: `web (ocf:systole:process)`.
  */
 export function readParameters(
   schema: TObject,
@@ -165,7 +165,7 @@ export function readUsableParameters(schema: TObject, given: Readonly<Record<str
   return readParameters(PartialType(schema), usableParameters(schema, given), "");
 }
 
-/** The known and valid ones, under their current names. */
+/** The known and valid parameters, under their current names. */
 export function usableParameters(schema: TObject, given: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const usable = Object.entries(withCurrentNames(given, renamesOf(schema))).filter(([name, value]) => {
     const property = Object.hasOwn(schema.properties, name) ? schema.properties[name] : undefined;
@@ -214,7 +214,7 @@ function valueProblems(schema: TObject, values: Readonly<Record<string, unknown>
   return found;
 }
 
-/** Each parameter is followed by its former names. */
+/** Describes the parameters of a schema. Each is followed by its former names. */
 export function describeParameters(schema: TObject): ParameterDescription[] {
   const required = requiredNames(schema);
   const renames = [...renamesOf(schema)];
@@ -250,7 +250,7 @@ const LIMITS = [
   ...["minLength", "maxLength", "pattern", "format", "minItems", "maxItems", "uniqueItems"],
 ];
 
-/** The bounds that every duration has are left out. */
+/** The limits of a parameter as text, without the bounds that every duration has. */
 function limitsOf(property: TSchema, type: string): string {
   const clauses = LIMITS.flatMap((keyword) => {
     const value = member(property, keyword);

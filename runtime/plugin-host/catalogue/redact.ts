@@ -5,7 +5,7 @@ import { asQuoted } from "../../../sdk/quoted-output.ts";
 import { memoize } from "../../kernel/objects.ts";
 import { BLOT, isDistinctive } from "../../model/secrets.ts";
 
-/** Shorter pieces of a Base64 text could be anything. */
+/** The shortest encoded form that is redacted. A shorter one could be anything. */
 const MIN_PIECE_LENGTH = 6;
 
 /**
@@ -38,7 +38,7 @@ function percentEncodings(secret: string): string[] {
   ];
 }
 
-/** Each part of a URL escapes other characters. A `#` begins a fragment, which a request leaves out. */
+/** The secret as each part of a URL escapes it. A `#` begins a fragment, which a request leaves out. */
 function inUrlParts(secret: string): string[] {
   const origin = "http://host/";
   const url = new URL(origin);
@@ -50,19 +50,19 @@ function inUrlParts(secret: string): string[] {
   );
 }
 
-/** Between the single quotes of a shell script, which a message may quote again. */
+/** The secret between the single quotes of a shell script, and as a message quotes that script. */
 function shellEncodings(secret: string): string[] {
   const quoted = secret.replaceAll("'", "'\\''");
   return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
 /**
- * A longer secret is a file, such as a private key. It does not occur in URLs, and all its encodings would take twenty
- * times its size.
+ * The longest secret whose encodings are redacted too. A longer one is a file, such as a private key. It does not occur
+ * in URLs, and all its encodings would take twenty times its size.
  */
 const MAX_ENCODED_LENGTH = 4_096;
 
-/** As `console.log` prints it within an object. */
+/** The secret as `console.log` prints it within an object. */
 function inspected(secret: string): string {
   return inspect(secret, { breakLength: Number.POSITIVE_INFINITY }).slice(1, -1);
 }
@@ -147,7 +147,7 @@ export class Redactor {
     else this.#lengths.set(prefix, (this.#lengths.get(prefix) ?? 0) | bit);
   }
 
-  /** Adjacent or overlapping secrets get one placeholder. */
+  /** Replaces each secret by a placeholder. Adjacent or overlapping secrets get one together. */
   redact(text: string): string {
     if (this.#pieces.size === 0) return text;
     let redacted = "";
@@ -182,7 +182,10 @@ export function redact(text: string, secrets: readonly string[]): string {
   return text === "" || secrets.length === 0 ? text : redactorOf(secrets).redact(text);
 }
 
-/** Unlike a closure that the caller makes, the result retains nothing but the secrets. */
+/**
+ * Returns a function that redacts these secrets. Unlike a closure of the caller, it keeps nothing else from being
+ * freed.
+ */
 export function redacting(secrets: readonly string[]): (text: string) => string {
   return (text) => redact(text, secrets);
 }

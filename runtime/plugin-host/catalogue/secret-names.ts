@@ -42,7 +42,7 @@ export async function secretNames(configuration: Element, sources: AgentSources)
   return names;
 }
 
-/** Undefined if the agent is unavailable. */
+/** The secret parameters of the agent of a resource or alert. Undefined if its plugin is unavailable. */
 async function secretsOf(user: Element, sources: AgentSources): Promise<readonly string[] | undefined> {
   for (const kind of SANDBOXED_KINDS) {
     const name = KINDS[kind].usedBy(user);

@@ -12,12 +12,12 @@ import { unlessAborted, withDeadline } from "../../os/deadline.ts";
 import { systemCode } from "../../os/errors.ts";
 import { fileCall, isForeign, ownFacts, readOwnFile, visibleFacts } from "../../os/files/resource-files.ts";
 
-/** Also accepts a path without `file:`, a likely typo. */
+/** A reference to a file or a variable. A path without `file:`, a likely typo, is accepted too. */
 const REFERENCE = /^secret:(?:(file|env):|(?=\/))(.+)$/;
 const MAX_SECRET_BYTES = 65_536;
 /**
- * A secret on a share that hangs counts as missing after this. Far less than the usual timeout of a stop, which must
- * still happen.
+ * After this time, a secret on a share that hangs counts as missing. It is far less than the usual timeout of a stop,
+ * which must still happen.
  */
 const FOREIGN_TIMEOUT_MS = 5_000;
 /** Where `cibsecret` keeps the values: RESOURCE/PARAMETER, and its MD5 sum in RESOURCE/PARAMETER.sign. */
@@ -39,8 +39,9 @@ export interface ResolvedParameters<Value> {
 }
 
 /**
- * `who` begins the error message; without it, unresolvable parameters are omitted. `owner` is the id of the resource or
- * device, if `who` is not. Throws AgentError `not-installed`: another node may have the secret.
+ * Replaces the references among the parameters by their secrets. A missing secret throws AgentError `not-installed`,
+ * because another node may have it. `who` begins that message; without `who`, such a parameter is omitted instead.
+ * `owner` is the id of the resource or device, if `who` is not.
  */
 export async function resolveSecrets<Value>(
   given: Readonly<Record<string, Value>>,
@@ -63,7 +64,7 @@ interface Sources {
   readonly pacemakerDirectory: string;
 }
 
-/** By the name of each parameter that is a reference. All at once, so that their timeouts do not add up. */
+/** Looks up each parameter that is a reference. The lookups run together, so that their timeouts do not add up. */
 export async function lookUpSecrets(
   given: Readonly<Record<string, unknown>>,
   owner: string,
@@ -144,7 +145,7 @@ async function fromPacemaker(path: string): Promise<SecretLookup> {
   return isIntact ? found : { problem: `${path} does not match the MD5 sum in ${signPath}. Correct one of the two.` };
 }
 
-/** Strips one trailing line break. */
+/** Reads a secret from a regular file, without one trailing line break. */
 async function fromFile(path: string): Promise<SecretLookup> {
   const facts = ownFacts(path) ?? (await fileCall("stat", path));
   // Opening anything else could have side effects.

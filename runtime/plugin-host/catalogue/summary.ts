@@ -7,7 +7,7 @@ import type { Summary } from "../sandbox/wire.ts";
 
 const MAXIMUM_DEPTH = 12;
 
-/** Throws on cycles and excessive depth. */
+/** Copies a value without its functions. Throws on cycles and excessive depth. */
 function plain(value: unknown, depth = 0): unknown {
   if (depth > MAXIMUM_DEPTH) throw new Error("its definition is nested too deeply");
   if (typeof value === "function" || typeof value === "symbol" || typeof value === "bigint") return undefined;
@@ -21,7 +21,7 @@ function plain(value: unknown, depth = 0): unknown {
   return Object.fromEntries(copy);
 }
 
-/** As deep as `actions.NAME.run`. */
+/** How deep functions are searched. The deepest are `actions.NAME.run`. */
 const FUNCTION_DEPTH = 3;
 
 /** Paths of the functions of a specification and of the groups in it. */
@@ -32,7 +32,7 @@ function functionsOf(group: Readonly<Record<string, unknown>>, depth = FUNCTION_
   });
 }
 
-/** Reads the specification only if the kind and API version are supported. */
+/** Summarizes a module's default export. Its specification is read only if the kind and API version are supported. */
 export function summarize(exported: unknown, kinds: readonly string[], apis: readonly number[]): Summary {
   if (!isRecord(exported) || !("kind" in exported)) return { branded: false };
   const { kind, api } = exported;

@@ -1,5 +1,5 @@
-// Checks a configuration against the available agents before it is applied. A resource with a misspelt parameter would
-// stop and start nowhere.
+// Checks a configuration against the available agents before it is applied. Otherwise a misspelt parameter would stop a
+// resource, which could then start nowhere.
 
 import { renamesOf } from "../../../sdk/parameters.ts";
 import type { AgentMetadata } from "../../formats/agent-metadata.ts";
@@ -159,7 +159,10 @@ async function checkPrimitive(
   checkClone(found, cib, manifest, problems);
 }
 
-/** A warning, so that a configuration that has it stays valid. A change that introduces it is refused (`isBlocking`). */
+/**
+ * Checks that the agent of a promotable clone can promote. The problem is a warning, so that a configuration that has
+ * it stays valid. A change that introduces it is refused (`isBlocking`).
+ */
 async function checkPromotion(
   found: Found,
   cib: Element,
@@ -207,7 +210,8 @@ function checkWatchdog({ element, place }: Found, cib: Element, problems: Diagno
 }
 
 /**
- * Missing meta attributes are a warning, because configurations from before the agent declared them must still apply.
+ * Checks a clone against what its agent requires or forbids. Missing meta attributes are only a warning, because a
+ * configuration from before the agent declared them must still apply.
  */
 function checkClone({ element, place }: Found, cib: Element, manifest: Manifest, problems: Diagnostics): void {
   const { cloneMeta, exclusive } = manifest;
@@ -239,8 +243,8 @@ function checkClone({ element, place }: Found, cib: Element, manifest: Manifest,
 }
 
 /**
- * Checks an installed OCF agent. All findings are warnings: such agents may do without "required" parameters, and
- * ignore unknown ones.
+ * Checks the use of an installed OCF agent. All problems are warnings: such agents may do without "required"
+ * parameters, and ignore unknown ones.
  */
 async function checkInstalled(
   found: Found,
@@ -259,7 +263,7 @@ async function checkInstalled(
   }
 
   const { parameters, actions } = metadata;
-  // It has no metadata.
+  // An agent without metadata cannot be checked.
   if (parameters.length === 0 && actions.length === 0) return;
 
   const used: DeclaredParameters = {
@@ -301,8 +305,8 @@ function usedPlugin(kind: SandboxedKind, { name: own, parameters }: Manifest): D
 }
 
 /**
- * An unknown operation fails at its first run, and the resource with it. `own`: the extra actions of an installed
- * agent.
+ * Reports the operations that the agent lacks. Each would fail at its first run, and the resource with it. `own` has
+ * the actions of an installed agent.
  */
 async function checkOperations(
   { element, place }: Found,

@@ -12,7 +12,7 @@ function collect(element: Element, found: Map<string, PluginReference>): void {
   for (const child of element.children) collect(child, found);
 }
 
-/** The object's identity is stable while the resources are unchanged. */
+/** The <resources> section. It stays the same object while the resources are unchanged. */
 export function resourcesOf(cib: Element): Element | undefined {
   return childNamed(childNamed(cib, "configuration"), "resources");
 }

@@ -15,12 +15,12 @@ export interface AgentEnvironmentOptions {
   readonly agentEnvironment?: Variables;
 }
 
-/** Programs differ in the case that they read. */
+/** The proxy variables that agents inherit, in any case, because programs differ in the case that they read. */
 const PROXY_VARIABLE = /^(https?|ftp|all|no)_proxy$/i;
 
 /**
- * Pacemaker's variables for its log destinations are left out: with them, the messages of a shell agent would bypass
- * the node's log.
+ * The variables that describe the cluster. Pacemaker's variables for its log destinations are left out: with them, the
+ * messages of a shell agent would bypass the node's log.
  */
 const CLUSTER_VARIABLES = {
   HA_cluster_type: "corosync",
@@ -42,7 +42,9 @@ const CALLER_VARIABLES = {
   fence: { PCMK_service: "pacemaker-fenced", OCF_OUTPUT_FORMAT: "log" },
 };
 
-/** Systole's crm_attribute, crm_node and similar tools. When run from source, those of the last build. */
+/**
+ * The directory of Systole's crm_attribute, crm_node and similar tools. When run from source, that of the last build.
+ */
 const TOOLS_DIRECTORY = releaseFile("dist/cluster-tools", "cluster-tools");
 
 /** Variables by which agents find the tools, and the tools find this node and, without Perl, their interpreter. */

@@ -14,7 +14,7 @@ import { allowedProgram } from "./allowed-programs.ts";
 
 export interface AlertPrograms {
   readonly directories: readonly string[];
-  /** Of Systole. */
+  /** Systole's version. */
   readonly version: string;
   /** The uid to use if Pacemaker's user does not exist. */
   readonly nobody: number;
@@ -105,12 +105,15 @@ function alertVariables(alert: Alert, version: string): Readonly<Record<string, 
   );
 }
 
-/** Agents write descriptions to syslog or a file as they are. Other values are data, but end at a zero byte. */
+/**
+ * Makes a value safe for a variable. A description becomes one printable line, because agents log it unchanged. In
+ * other values, only zero bytes are replaced, which would end the variable.
+ */
 function asVariable(name: string, text: string): string {
   return name === "desc" || name === "text" ? escapeControls(joinLines(text)) : text.replaceAll("\0", "\ufffd");
 }
 
-/** Without an alert, only checks that the program could run. */
+/** Runs the program for an alert. Without an alert, it only checks that the program could run. */
 export async function runAlertProgram(
   { id, path, parameters }: AlertSink,
   alert: Alert | undefined,
@@ -127,7 +130,9 @@ export async function runAlertProgram(
   await runCommand(program, [], { env }, context);
 }
 
-/** Asks the kernel as the program's user, so that the directories above it and ACLs count too. */
+/**
+ * Throws unless the program's user may execute it. The kernel is asked, so the directories above it and ACLs count too.
+ */
 async function requireExecutable(subject: string, program: string, context: RunContext): Promise<void> {
   if (context.user === undefined) return;
   const { code } = await runCommand("test", ["-x", program], { allowFailure: true }, context);

@@ -15,7 +15,7 @@ import { SYSTEM_PATHS } from "./service-common.ts";
 import { systemServices } from "./system-services.ts";
 
 export interface DirectOptions {
-  /** Those of OCF agents. */
+  /** The directories of OCF agents. */
   readonly directories: readonly string[];
   /** The node's control socket, for the tools that the agent calls. */
   readonly socket: string;

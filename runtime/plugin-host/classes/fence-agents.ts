@@ -24,9 +24,10 @@ import { cutsOff, type FenceAgent, fenceAgentRefusal, InstalledFenceAgents } fro
 
 /** Parameters for the cluster, which the agent does not get. */
 const CLUSTER_PARAMETERS = /^(pcmk_.*|priority|provides|stonith-timeout|action)$/;
+/** The exit code with which an agent's `status` reports "off". */
 const IS_OFF = 2;
 
-/** The same as the bundled devices for outlets declare. */
+/** The timing of a device that switches outlets, the same as the bundled devices for outlets declare. */
 const OUTLET_TIMING: OffTiming = { settleMs: 2_000, minOffMs: 5_000 };
 
 export class FenceAgents {
@@ -80,7 +81,8 @@ export class FenceAgents {
 
     const result = await runForPlug(target);
     const failed = (): DeviceOutcome => ({ outcome: "error", reason: formatFailure(device, action, result, secrets) });
-    // A later process of the node only reads that its key is still there.
+    // Unfencing shows in a successful "on". After a restart of the node, it shows in a reading that its key is still
+    // there.
     const showsKey = verb === "power" ? target === this.#ownPlug(device) : call.want === "on";
     if (showsKey && result.code === 0) this.#unfenced.add(device.id);
     if (verb !== "power")
@@ -115,14 +117,17 @@ export class FenceAgents {
   }
 }
 
-/** The fencer must know, because it treats a node that lost only its storage differently from one without power. */
+/**
+ * Throws unless a storage device declares unfencing. The fencer must know, because it treats a node that lost only its
+ * storage differently from one without power.
+ */
 function requireUnfencing({ id, type, parameters }: DeviceCall["device"]): void {
   if (parameters[PROVIDES] === UNFENCING) return;
   const reason = `${id}: ${type} does storage fencing, not power fencing, so it must provide unfencing: systole resource update ${id} --meta ${PROVIDES}=${UNFENCING}`;
   throw new AgentError("not-configured", reason);
 }
 
-/** The fencer has already applied `pcmk_off_action` and the like. */
+/** The agent's action for a call. The fencer has already applied `pcmk_off_action` and the like. */
 function actionOf({ device, verb, want = "off" }: DeviceCall): string {
   if (verb === "setPower") return want;
   const usual = verb === "power" ? "status" : "monitor";
@@ -130,14 +135,17 @@ function actionOf({ device, verb, want = "off" }: DeviceCall): string {
 }
 
 /**
- * An interpreter that cannot read its script also exits with 2, which would start a running node's services elsewhere.
- * So "off" must be printed too.
+ * Whether the agent has reported "off", by its exit code and its output. The code alone is not enough: an interpreter
+ * that cannot read its script also exits with 2, which would start a running node's services elsewhere.
  */
 function isOff({ code, stdout }: RunResult): boolean {
   return code === IS_OFF && /\boff\b/i.test(stdout);
 }
 
-/** The plug goes where `pcmk_host_argument` says, or where the agent takes it, unless it is configured there. */
+/**
+ * The options for the agent. The target's plug goes into the parameter that `pcmk_host_argument` names, or else the
+ * agent's usual one, unless the configuration sets that parameter.
+ */
 function optionsOf(
   parameters: Readonly<Record<string, string>>,
   target: string | undefined,
@@ -147,7 +155,7 @@ function optionsOf(
   if (target === undefined) return options;
   const declared = metadata.parameters.map(({ name }) => name);
   const argument = plugArgument(parameters, declared);
-  // An agent without a plug has only this option to learn what the map says.
+  // An agent without a plug parameter learns the mapped name only from `nodename`.
   if (argument === undefined) return { ...options, nodename: target };
   // One line only for the plug: of two, the later one would win.
   const others = Object.entries(options).filter(([name]) => !argument.aliases.includes(name));

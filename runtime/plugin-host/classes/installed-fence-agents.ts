@@ -11,7 +11,7 @@ import { firstFile, visibleFacts } from "../../os/files/resource-files.ts";
 import { type RunContext, runTool } from "../../os/programs/run.ts";
 import { allowedProgram } from "./allowed-programs.ts";
 
-/** Agents for clouds load large libraries first. */
+/** The timeout for reading metadata. It is long, because agents for clouds load large libraries first. */
 const METADATA_TIMEOUT_MS = 20_000;
 
 /** Tools and daemons with the name of an agent. They ignore stdin, so a request for metadata would start them. */
@@ -24,7 +24,7 @@ const NO_AGENTS: ReadonlySet<string> = new Set([
 
 export interface FenceAgent {
   readonly type: string;
-  /** Links are not resolved: an agent can have several names, each with its own defaults. */
+  /** The path with its links unresolved, because an agent can have several names, each with its own defaults. */
   readonly path: string;
   readonly metadata: AgentMetadata;
 }
@@ -106,7 +106,7 @@ export function cutsOff({ metadata }: FenceAgent): boolean {
 /** A message if the agent cannot confirm a fence. `statusAction`: the device's `pcmk_status_action`. */
 export function fenceAgentRefusal(agent: FenceAgent, statusAction = "status"): string | undefined {
   const { type, metadata } = agent;
-  // The second is fence_sbd under another name.
+  // An agent with the parameter `sbd_path` is fence_sbd under another name.
   const refusal = agentRefusal(type) ?? (metadata.parameters.some(isSbdPath) ? SBD_REFUSAL : undefined);
   if (refusal !== undefined) return refusal;
   const actions = metadata.actions.map(({ name }) => name);

@@ -25,7 +25,7 @@ export interface OcfName {
   readonly type: string;
 }
 
-/** Custom agents in other directories use the installed helpers. */
+/** The fallback for OCF_ROOT, so that custom agents in other directories find the installed helpers. */
 const USUAL_ROOT = "/usr/lib/ocf";
 /** File names that cannot escape their directory. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$/;
@@ -47,7 +47,7 @@ export class OcfAgents {
     this.#childEnvironment = childEnvironment;
   }
 
-  /** Rejects with AgentError if the agent may not run. `subject` begins the message. */
+  /** Finds an agent's file. Rejects with AgentError if it is missing or may not run. `subject` begins the message. */
   async find(subject: string, { provider, type }: OcfName): Promise<FoundAgent> {
     const text = `OCF agents come from ${this.#directories.join(", ") || "nowhere"} ("agentFolders" in this node's configuration).`;
     const directories = NAME.test(provider) ? this.#directories.map((one) => join(one, provider)) : [];
@@ -66,7 +66,7 @@ export class OcfAgents {
     return { path, root: (await visibleFacts(join(root, "lib"))) === undefined ? USUAL_ROOT : root };
   }
 
-  /** Undefined if the metadata is unreadable. Never rejects. */
+  /** Reads an agent's metadata. Undefined if that fails. Never rejects. */
   async metadata({ path, root }: FoundAgent): Promise<AgentMetadata | undefined> {
     const key = `${path} ${(await visibleFacts(path).catch(() => undefined))?.mtimeMs}`;
     let metadata = this.#cache.get(key);

@@ -17,16 +17,20 @@ import type { AgentClass, ScriptCommand } from "./script-agents.ts";
 /** An operation attribute that agents get without a prefix. */
 const CHECK_LEVEL = "OCF_CHECK_LEVEL";
 
-/** For the cluster, not the agent. */
+/** A meta attribute that is meant for the cluster, and that the agent does not get. */
 const EXPECTED_RESULT = "op_target_rc";
 
 const VALIDATE = "validate-all";
-/** At level 10, the validation also covers the local host. A trace would leave a file in every round. */
+/**
+ * At check level 10, the validation also covers the local host. Tracing is off, as it would leave a file in every
+ * round.
+ */
 const VALIDATION_VARIABLES = { [CHECK_LEVEL]: "10", OCF_RESKEY_trace_ra: "0" };
 
+/** The exit codes that are no failure: success, not running, and promoted. */
 const NEED_NO_REASON = new Set([0, 7, 8]);
 
-/** `sharedEnvironment`: variables that all agents get. */
+/** The class `ocf`. `sharedEnvironment` has the variables that all agents get. */
 export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record<string, string>>): AgentClass {
   return {
     async command(call): Promise<ScriptCommand> {
@@ -64,7 +68,10 @@ export function ocfScripts(agents: OcfAgents, sharedEnvironment: Readonly<Record
   };
 }
 
-/** `reload-agent` only applies new parameters. The service rereads its files at `reload`. */
+/**
+ * The OCF action for a verb. To apply new parameters, the agent's `reload-agent` is preferred. An operator's reload is
+ * always `reload`, at which the service rereads its files.
+ */
 function actionFor({ verb, meta, resource }: AgentCall, metadata: AgentMetadata | undefined): string {
   if (verb !== "reload") return actionOf(verb);
   if (!(REQUESTED_RELOAD in meta)) return (metadata && reloadAction(metadata)) ?? actionOf(verb);
@@ -74,7 +81,9 @@ function actionFor({ verb, meta, resource }: AgentCall, metadata: AgentMetadata 
   return "reload";
 }
 
-/** Agents also use the code for an invalid configuration when a file is missing, so it does not tell the cause. */
+/**
+ * Maps the exit code of `validate-all`. "Not configured" gives no cause, because agents also use it for a missing file.
+ */
 function validationResult(code: number, reason: string): PreflightResult {
   if (code === 0) return "ready";
 
@@ -89,7 +98,9 @@ function notesOf(metadata: AgentMetadata): ParameterNotes {
   return { secret, ...given({ restart: restartParameters(metadata) }) };
 }
 
-/** Zero bytes are replaced, because they would end a variable. */
+/**
+ * The variables that describe the resource and the call. Zero bytes are replaced, because they would end a variable.
+ */
 function variablesOf({
   resource,
   parameters,

@@ -4,10 +4,10 @@ import type { PreflightResult } from "../../../sdk/mod.ts";
 import type { PreflightCall } from "../types.ts";
 import type { ScriptCheck } from "./script-agents.ts";
 
-/** The exit code of `podman image exists`. */
+/** The exit code of `podman image exists` for a missing image. */
 const ABSENT = 1;
 
-/** "ready" for any other agent. */
+/** Checks that this node has the container's image. For any other agent, the result is "ready". */
 export async function checkPodmanImage(
   { resource, parameters: { image } }: Pick<PreflightCall, "resource" | "parameters">,
   run: ScriptCheck["run"],

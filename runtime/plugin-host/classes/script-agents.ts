@@ -62,7 +62,7 @@ export interface AgentClass {
   preflight(call: Required<PreflightCall>, check: ScriptCheck): Promise<PreflightResult>;
   /** Undoes what the class has set up for a service that keeps running outside the cluster. */
   release?(type: string, run: RunProgram, signal: AbortSignal): Promise<void>;
-  /** Like that of a plugin. Without it, the monitor is asked. */
+  /** Describes a stray copy, as a plugin's `strayCheck` does. Without this function, the monitor is asked. */
   strayCheck?(type: string, run: RunProgram, signal: AbortSignal): Promise<string | undefined>;
   /** What to watch while a resource of this type runs. */
   watchesOf?(type: string): readonly Watch[];
@@ -75,7 +75,7 @@ const LOGGED_CHARACTERS = 500;
 const MAX_REASON_CHARACTERS = 300;
 /** Room for the output that a procedure quotes. */
 const MAX_EXPLANATION_CHARACTERS = 900;
-/** Far more than is quoted, because it is redacted first. */
+/** How much error output is kept. It is far more than is quoted, because it is redacted before it is shortened. */
 const KEPT_ERROR_BYTES = 16_384;
 
 /** Monitor results of a healthy or cleanly stopped service. */
@@ -154,7 +154,8 @@ export class ScriptAgents implements ScriptRunner {
     parameters: AgentCall["parameters"],
     signal: AbortSignal,
   ): Promise<void> {
-    // No plugin is called for a release. One that runs a unit has the same drop-in as the class.
+    // No plugin is called for a release. A plugin that runs a unit has the same drop-in as the class `systemd`, which
+    // removes it.
     const unit = parameters[BUNDLED_TRAITS[agentName(resource)]?.unitParameter ?? ""];
     const kind = this.#classes.get(unit === undefined ? resource.class : "systemd");
     await kind?.release?.(unit ?? resource.type, this.#runner(signal), signal);
@@ -187,7 +188,7 @@ export class ScriptAgents implements ScriptRunner {
     );
   }
 
-  /** For calls that are no operations. */
+  /** Runs the programs of a release or a stray check, which are not operations. */
   #runner(signal: AbortSignal): RunProgram {
     const context = { signal, childEnvironment: this.#deps.childEnvironment };
     return (program, args) => runCommand(program, args, { allowFailure: true }, context);
@@ -229,8 +230,8 @@ export class ScriptAgents implements ScriptRunner {
 }
 
 /**
- * Few agents declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left
- * readable.
+ * The parameter values to redact from a script's output. Names that look like passwords count too, because few agents
+ * declare their secrets, and many print the command that failed. A mere flag such as `passive=1` is left readable.
  */
 function secretValues(parameters: AgentCall["parameters"], notes: ParameterNotes | undefined): string[] {
   const declared = new Set(notes?.secret);

@@ -19,7 +19,7 @@ export interface SystemPaths extends SystemdPaths {
 /** Exit codes of `status` for a dead service, with or without a pid file or lock. */
 const DEAD = new Set([1, 2, 3]);
 
-/** `environment`: variables for init scripts. A unit has its own. */
+/** The three classes of system services. `environment` is for init scripts; a unit has its own. */
 export function systemServices(
   paths: SystemPaths = SYSTEM_PATHS,
   environment: Readonly<Record<string, string>> = {},
@@ -37,7 +37,7 @@ export function systemServices(
   return { lsb, systemd, service };
 }
 
-/** The first probe of a unit loads the class. */
+/** The class `systemd`, whose code is loaded at its first use. */
 function lazySystemdUnits(paths: SystemdPaths): Required<AgentClass> {
   let loaded: Required<AgentClass> | undefined;
   const load = async () => {

@@ -24,7 +24,7 @@ export interface SystemdPaths {
   readonly runtimeDirectory: string;
 }
 
-/** Recovery does not wait longer for the output of a failed unit. */
+/** How long to wait for the journal of a failed unit. The wait delays recovery. */
 const JOURNAL_TIMEOUT_MS = 1_000;
 
 const SUCCESS: ScriptResult = { code: OCF.ok, reason: "" };
@@ -57,7 +57,9 @@ async function monitor(unit: SystemdUnit, call: UnitCall): Promise<ScriptResult>
   return { code: state.hasEnded ? OCF.notRunning : OCF.genericError, reason: state.failed };
 }
 
-/** Other errors keep their own outcome, such as a timeout. */
+/**
+ * Maps an error of the unit to an exit code. Other errors, such as a timeout, are rethrown and keep their own outcome.
+ */
 function resultOfError(error: unknown): ScriptResult {
   if (!isAgentError(error) || error.systemCode !== undefined) throw error;
   if (error.code === "unimplemented") return { code: OCF.unimplemented, reason: error.message };

@@ -5,14 +5,14 @@ import { AgentError } from "../../../sdk/mod.ts";
 import { cutConnections } from "./disconnect.ts";
 import { RESULT } from "./libraries.ts";
 
-/** The daemon returns TRY_AGAIN while a new ring forms, for seconds at most. */
+/** The pause before a retry. The daemon returns TRY_AGAIN while a new ring forms, for seconds at most. */
 const PAUSE_MS = 20;
 const MAX_ATTEMPTS = 1_500;
 
 /** A daemon that has not responded by then is hung. */
 const RESPONSE_TIMEOUT_MS = 20_000;
 
-/** Resolves to OK or one of `expected`, and rejects with AgentError otherwise. `name`: of the library function. */
+/** Calls the library function `name`. Resolves to OK or one of `expected`, and rejects with AgentError otherwise. */
 export async function callDaemon(
   name: string,
   call: (done: (error: unknown, result: number) => void) => void,

@@ -27,9 +27,11 @@ const NAME_BYTES = 128;
 const TRACK = 3;
 /** `struct votequorum_info`. */
 const INFO_BYTES = 292;
-/** Corosync sends no notification when a quorum device gives or withdraws its vote while quorum stays. */
+/**
+ * Votes are polled, because Corosync sends no notification when a quorum device changes its vote while quorum stays.
+ */
 const VOTES_POLL_MS = 5_000;
-/** With such a device. Until the next poll, a failover that needs its vote is predicted wrongly. */
+/** The poll interval with a quorum device. Until the next poll, a failover that needs its vote is predicted wrongly. */
 const DEVICE_POLL_MS = 200;
 /** Events dispatched per event loop turn. */
 const MAX_EVENTS_PER_TURN = 64;
@@ -68,7 +70,10 @@ function groupName(group: string): Uint8Array {
   return name;
 }
 
-/** Two processes on one node would each get the other's messages. `first`: the group's first event. */
+/**
+ * Throws if another process of this node is in the group, because each would get the other's messages. `first` is the
+ * group's first event.
+ */
 function refuseSecond(group: string, self: CorosyncProcess, first: CorosyncEvent): void {
   if (first.type === "lost") throw new AgentError("generic", `Cannot join the Corosync group: ${first.reason}.`);
   const other =
@@ -235,7 +240,7 @@ class Membership implements CorosyncGroup {
     if (this.#closing === undefined) this.#queue?.send(bytes);
   }
 
-  /** False if the daemon accepts no message now. */
+  /** Hands a message to the daemon. Returns false if the daemon accepts none now. */
   #put({ handle, descriptor }: Connection, bytes: Uint8Array): boolean {
     if (!this.#libraries.hasRoom(descriptor)) return false;
     const pieces = BigUint64Array.of(this.#libraries.address(bytes), BigInt(bytes.length));

@@ -12,7 +12,7 @@ const ADDRESS_BYTES = 110;
 const FAMILY_BYTES = 2;
 const SHUT_RDWR = 2;
 
-/** Includes connections that are still being established. */
+/** Shuts down all connections to the daemon, including those that are still being established. */
 export function cutConnections(): void {
   const koffi = loadKoffi();
   if ("problem" in koffi) return;

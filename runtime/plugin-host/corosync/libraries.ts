@@ -64,7 +64,7 @@ export interface Libraries {
   };
   readonly address: (bytes: Uint8Array) => bigint;
   /**
-   * Whether a send would return. Each message leaves a byte in the socket; if that is full, as with a hung daemon, the
+   * Whether a send would return. Each message leaves a byte in the socket. If that is full, as with a hung daemon, the
    * library spins.
    */
   readonly hasRoom: (descriptor: number) => boolean;
@@ -127,7 +127,7 @@ interface RingId {
   readonly seq: number | bigint;
 }
 
-/** As corosync's own tools write it. */
+/** The id of a ring, as Corosync's own tools write it. */
 function ringName({ nodeid, seq }: RingId): string {
   return `${nodeid}.${seq.toString(16)}`;
 }

@@ -15,7 +15,7 @@ const STRING = 11;
 /** More keys than any list of nodes has. */
 const MAX_KEYS = 10_000;
 
-/** Rejects with AgentError. */
+/** Reads the node list. Rejects with AgentError. */
 export async function readNodeList({ map }: Pick<Libraries, "map">): Promise<readonly CorosyncNode[]> {
   const handle = new BigUint64Array(1);
   await callDaemon("cmap_initialize", (done) => map.open.async(handle, done));
@@ -44,7 +44,7 @@ async function keysOf(map: Libraries["map"], connection: Handle): Promise<string
   return keys;
 }
 
-/** The end of the keys. */
+/** The result of `cmap_iter_next` at the end of the keys. */
 const NO_SECTIONS = 27;
 /** Skipped: a deleted key, or a value that exceeds the buffer. */
 const SKIPPED_RESULTS = [12, 7];
@@ -84,5 +84,5 @@ export function nodesOf(values: ReadonlyMap<string, string | number>): CorosyncN
   return nodes.sort((a, b) => a.id - b.id);
 }
 
-/** Of Corosync's transport knet. */
+/** The most links of Corosync's transport knet. */
 const MAX_LINKS = 8;

@@ -14,7 +14,9 @@ export class RingOrder {
   /** Undefined until the ring of the current members is known. */
   #ring: string | undefined;
 
-  /** Undefined if the ring is changing too, and is not known yet. */
+  /**
+   * Takes a change of the members. Returns the event, or undefined if the ring is changing too and is not known yet.
+   */
   members(all: Uint32Array, left: Uint32Array, joined: Uint32Array): Members | undefined {
     this.#members = Array.from({ length: all.length / FIELDS }, (_, index) => ({
       node: all[index * FIELDS] ?? 0,

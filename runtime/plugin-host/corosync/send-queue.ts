@@ -1,6 +1,6 @@
 // Queues messages in order while the Corosync daemon is congested or forms a new ring.
 
-/** About the daemon's own flow control interval. */
+/** The pause before a retry, about the daemon's own flow control interval. */
 const PAUSE_MS = 1;
 
 /** Beyond this, the oldest messages are dropped. Members request them again if they need them. */

@@ -16,7 +16,7 @@ import { signatureFile } from "./scan.ts";
 
 /** Bundling takes seconds. This only ends a process that hangs. */
 const BUNDLE_TIMEOUT_MS = 120_000;
-/** Of one drop-in, with its node_modules. */
+/** Limits for one drop-in, including its node_modules. */
 const MAX_FILES = 100_000;
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 const MAX_SIGNATURE_FILE_BYTES = 4_096;
@@ -27,7 +27,9 @@ const INPUT = /\.([cm]?[jt]s|json|tgz|tar\.gz)$|^deno\.jsonc$/;
 /** A drop-in as `plugin add` would have prepared it. */
 export interface DropInBundle {
   readonly bytes: Uint8Array;
-  /** For the lock: its name and the digest of its files. Unlike that of the bytes, it is the same in every release. */
+  /**
+   * For the lock: its name and the digest of its files. Unlike the bundle's digest, this is the same in every release.
+   */
   readonly source: string;
   readonly version?: string;
   readonly signatures: readonly string[];
@@ -35,7 +37,7 @@ export interface DropInBundle {
 
 export class DropInRefusal extends Error {
   override readonly name = "DropInRefusal";
-  /** Transient: a retry may succeed without a change that a scan would see. */
+  /** A retry may succeed, even without a change that a scan would see. */
   readonly isTransient: boolean;
 
   constructor(message: string, passing = false) {
@@ -45,8 +47,8 @@ export class DropInRefusal extends Error {
 }
 
 /**
- * `scratch`: a directory of the node that is made and removed here. Rejects with DropInRefusal, or an error of the
- * system.
+ * Bundles the drop-in at `path`. `scratch` is a directory of the node that is created and removed here. Rejects with
+ * DropInRefusal, or an error of the system.
  */
 export async function bundleDropIn(path: string, scratch: string, signal: AbortSignal): Promise<DropInBundle> {
   const digest = await digestOfFiles(path, signal);
@@ -71,7 +73,10 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
   }
 }
 
-/** Refuses files that other users can change. Links are left out: the bundler follows none that leads outside. */
+/**
+ * Hashes the files of a drop-in, and refuses those that other users can change. Links are left out, because the bundler
+ * follows none that leads outside.
+ */
 async function digestOfFiles(top: string, signal: AbortSignal): Promise<string> {
   const hash = createHash("sha256");
   const paths = [top];
@@ -89,7 +94,7 @@ async function digestOfFiles(top: string, signal: AbortSignal): Promise<string> 
       if (paths.length > MAX_FILES) throw new DropInRefusal(`It has more than ${MAX_FILES} files.`);
     } else {
       if (facts.size > MAX_FILE_BYTES) throw new DropInRefusal(`${path} has more than ${MAX_FILE_BYTES} bytes.`);
-      // Off this thread.
+      // WebCrypto hashes off the main thread.
       const content = await crypto.subtle.digest("SHA-256", await readFile(path));
       hash.update(`${relative(top, path)}\0`).update(new Uint8Array(content));
     }

@@ -33,7 +33,7 @@ const EVENT_OF_STATE = {
 } as const;
 
 export interface DropInOptions {
-  /** There are no drop-ins without it. */
+  /** The drop-in directory. Without it, there are no drop-ins. */
   readonly directory: string | undefined;
   /** A directory of the node for temporary files. */
   readonly scratch: string;
@@ -104,7 +104,7 @@ export class DropIns {
     return this.#all().filter(({ state }) => NEEDS_ATTENTION.has(state));
   }
 
-  /** Scans first, because a script may approve a file right after copying it. */
+  /** Lists the drop-ins after a new scan, because a script may approve a file right after copying it. */
   async list(): Promise<DropIn[]> {
     this.#requested ??= this.#serialize(() => {
       this.#requested = undefined;
@@ -152,7 +152,10 @@ export class DropIns {
     this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
   }
 
-  /** `settled`: skips files that changed since the last scan, as they may be half-written. Never rejects. */
+  /**
+   * Scans the directory, and evaluates new files. A `settled` scan skips those that changed since the last one, because
+   * they may be half-written. Never rejects.
+   */
   async #scan(when: "now" | "settled"): Promise<void> {
     const { directory } = this.#options;
     if (directory === undefined) return;

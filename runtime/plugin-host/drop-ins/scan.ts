@@ -27,7 +27,7 @@ export function signatureFile(path: string): string {
   return `${path}.sig`;
 }
 
-/** Sorted by path; empty where there is no directory. Never rejects. */
+/** Lists the entries of the directory, sorted by path. Empty if there is no directory. Never rejects. */
 export async function scanDirectory(directory: string): Promise<readonly DropInEntry[]> {
   let names: string[];
   let unsafe: string | undefined;
@@ -63,7 +63,9 @@ function stampOf(path: string, facts: Stats | undefined): string {
   return facts === undefined ? "" : `${path} ${facts.ino} ${facts.size} ${facts.mtimeMs} ${facts.ctimeMs}`;
 }
 
-/** One request at a time: the store needs the other I/O threads. */
+/**
+ * Computes the stamp of an entry. It makes one request at a time, because the node's store needs the other I/O threads.
+ */
 async function stampEntry(path: string, facts: Stats): Promise<DropInEntry> {
   const optional = async (file: string): Promise<string> => stampOf(file, await stat(file).catch(() => undefined));
   const stamps = [stampOf(path, facts), await optional(signatureFile(path))];

@@ -20,7 +20,7 @@ async function defaultExport(file: string): Promise<unknown> {
   return Reflect.get(await import(pathToFileURL(file).href), "default");
 }
 
-/** Each call gives a fresh module instance. */
+/** Imports a bundle. Each call gives a fresh module instance. */
 async function importBundle(source: string): Promise<unknown> {
   const directory = mkdtempSync(join(tmpdir(), "systole-kit-"));
   const file = join(directory, "bundle.mjs");

@@ -12,7 +12,7 @@ import { testModuleOf } from "./test-module.ts";
 
 let bundlesEveryPlugin = false;
 const namedPlugins = new Set<string>();
-/** By file: the kit loads a plugin many times. */
+/** The test module of each file. It is cached, because the kit loads a plugin many times. */
 const modules = new Map<string, Promise<string | undefined>>();
 
 /** Called for each registration. Settings accumulate. */
@@ -21,7 +21,9 @@ function initialize({ everyPlugin, file }: HookSettings): void {
   if (file !== undefined) namedPlugins.add(file);
 }
 
-/** Each registration adds the hooks to the chain again, but an import is mapped only once. */
+/**
+ * Marks an import as mapped. Each registration adds the hooks to the chain again, but an import is mapped only once.
+ */
 const MAPPED_CONDITION = "systole-mapped";
 
 const resolve: ResolveHook = (specifier, context, next) => {

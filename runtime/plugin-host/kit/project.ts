@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { denoSettingsFile, ImportMaps } from "../package/import-map.ts";
 import { workspaceOf } from "../package/workspace.ts";
 
-/** By the directory of the importing file. */
+/** The import maps of each project, by the directory of the importing file. */
 const importMaps = new Map<string, ImportMaps>();
 
 /** The nearest directory with a package.json or deno.json; otherwise that of the file. */

@@ -14,14 +14,14 @@ import type { MirrorCommand } from "./mirror/client.ts";
 
 const SCOPE = "__sandboxScope";
 
-/** The sandbox has these names, with another behaviour. */
+/** The globals that the sandbox has too, but with another behaviour. */
 const REPLACED = ["globalThis", "eval", "Function", "crypto"];
 
 function moduleUrl(source: string): string {
   return `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
 }
 
-/** Undefined if the test has the runtime of the sandbox already. */
+/** The command that starts the mirror (mirror/main.ts). Undefined without Deno, or if the test itself runs in Deno. */
 function mirrorCommand(): MirrorCommand | undefined {
   const program = findDeno();
   if (program === undefined || "deno" in process.versions) return undefined;

@@ -24,8 +24,8 @@ async function packageOf(file: string): Promise<PackageSource> {
 }
 
 /**
- * Undefined for a plugin with full trust, which a node does not bundle either. Throws the PluginError of a node that
- * refuses the plugin.
+ * Builds the test module for a plugin file. Undefined for a plugin with full trust, which a node does not bundle
+ * either. If a node would refuse the plugin, this throws the same PluginError.
  */
 export async function testModuleOf(file: string): Promise<string | undefined> {
   const source = withWorkspace(await packageOf(file));

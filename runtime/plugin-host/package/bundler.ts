@@ -40,6 +40,7 @@ export interface BundleOptions {
   readonly onInputs?: (files: readonly string[]) => void;
 }
 
+/** The optional parts of the standard APIs (sdk/standard/) that a package uses. */
 interface Needs {
   readonly standardApis: boolean;
   readonly dollar: boolean;
@@ -62,7 +63,10 @@ const DEFINE = {
 };
 /** Dynamic loads. Libraries use them for optional parts; in an author's own file they can only fail. */
 const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
-/** Declared at the top: see sdk/standard/real-global.ts, and `missingModule` there. */
+/**
+ * The first line of a bundle with the standard APIs. It keeps the real global object (sdk/standard/real-global.ts), and
+ * declares a `require` that always throws.
+ */
 const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{throw Object.assign(new Error("Cannot find module '"+name+"'. A plugin has only the modules that it imports by a fixed name."),{code:"MODULE_NOT_FOUND"})},{resolve:(name)=>require(name),cache:{}});`;
 
 /** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */

@@ -9,14 +9,14 @@ import { PluginError } from "../plugin-error.ts";
 import type { Refusal } from "./closed-worker.ts";
 import { isKnownClosed, markClosed } from "./known-closed.ts";
 
-/** A smaller bundle is parsed in less time than a thread takes to start. */
+/** From this size on, a bundle is checked in a worker thread. A smaller one is parsed sooner than a thread starts. */
 const LARGE_BYTES = 128 * 1024;
 
-/** Rejects with the errors of `refuseOpenBundle`. */
+/** Resolves if the bundle is closed (closed.ts). Otherwise rejects with the errors of `refuseOpenBundle`. */
 export async function checkClosed(bytes: Uint8Array, shown: string): Promise<void> {
   if (isKnownClosed(bytes)) return;
-  // Other threads check before they begin their work: the network thread its transport, a module hook its plugin.
-  // Deno runs only tests.
+  // Only a node's main thread must not stall. The network thread and a module hook check before they begin their work,
+  // and Deno runs this code only in tests.
   if (bytes.length < LARGE_BYTES || !isMainThread || "deno" in process.versions)
     return (await import("./closed.ts")).refuseOpenBundle(bytes, shown);
   const worker = startOrdinaryWorker("closed-check", { workerData: { bytes, shown } });

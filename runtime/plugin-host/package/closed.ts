@@ -12,7 +12,7 @@ import { isKnownClosed, markClosed } from "./known-closed.ts";
 import { MAX_BUNDLE_BYTES } from "./limits.ts";
 import { isTree, type ParsedModule, parseModule, type Tree } from "./parse-module.ts";
 
-/** Deeper than any real program. */
+/** The deepest syntax tree that is checked. No real program is that deep. */
 const MAX_DEPTH = 2_000;
 
 /** Comments that make a runtime load something: types, JSX runtimes, source maps. */
@@ -20,8 +20,8 @@ const LOADING_COMMENT =
   /^\/\s*<|@deno-types|@ts-types|@ts-self-types|@jsx|sourceMappingURL|sourceURL|\bimport\s*\(|@import\b/;
 
 /**
- * Throws PluginError `plugin-syntax` (no ES module, too large) or `plugin-closed` (it could load something). `shown`
- * begins the message.
+ * Returns if the bundle is closed. Otherwise throws PluginError `plugin-syntax` (no ES module, too large) or
+ * `plugin-closed` (it could load something). `shown` begins the message.
  */
 export function refuseOpenBundle(bytes: Uint8Array, shown: string): void {
   if (bytes.length > MAX_BUNDLE_BYTES) {
@@ -62,8 +62,8 @@ function lineOf(node: Tree, text: string): number {
 }
 
 /**
- * Walks the tree; bounded by its depth, as its breadth is by the size of the text. `hasOwnRequire`: an enclosing scope
- * declares `require` itself, so it is a name like any other.
+ * Finds the first problem in a syntax tree. With `hasOwnRequire`, an enclosing scope declares `require` itself, so it
+ * is a name like any other.
  */
 function problemIn(node: Tree, text: string, depth: number, hasOwnRequire: boolean): string | undefined {
   const found = problemOf(node, hasOwnRequire);
@@ -110,14 +110,16 @@ function sourceProblem(node: Tree): string | undefined {
   return `imports ${shown}; allowed are ${ALLOWED_TEXT}`;
 }
 
-/** `a.require` and `{ require: 1 }` are names of members, not the function. */
+/** Whether the child at `key` is only the name of a member, as in `a.require` and `{ require: 1 }`. */
 function isPlainName(node: Tree, key: string): boolean {
   if (node["computed"] === true) return false;
   if (node.type === "MemberExpression") return key === "property";
   return key === "key" && ["Property", "MethodDefinition", "PropertyDefinition"].includes(node.type);
 }
 
-/** As a parameter, which is how modules that were bundled before pass their own; or at the top, as the bundler does. */
+/**
+ * Whether this node declares `require`: as a parameter, as pre-bundled modules do, or at the top, as our bundler does.
+ */
 function declaresRequire(node: Tree): boolean {
   const isRequire = (one: unknown): boolean => isTree(one) && one.type === "Identifier" && one["name"] === "require";
   if (node.type !== "Program") return Array.isArray(node["params"]) && node["params"].some(isRequire);

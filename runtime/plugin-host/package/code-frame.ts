@@ -4,7 +4,7 @@ const LINES_AROUND = 2;
 /** Of longer lines, a part around the position is shown. */
 const WIDTH = 160;
 
-/** `line` and `column` count from 1. Empty if the text has no such line. */
+/** Formats the frame for `line` and `column`, which count from 1. Empty if the text has no such line. */
 export function codeFrame(text: string, line: number, column: number): string[] {
   const lines = text.replace(/\r?\n$/, "").split(/\r?\n/);
   if (line < 1 || line > lines.length) return [];

@@ -33,7 +33,7 @@ export interface EntryOptions {
   readonly realGlobals?: boolean;
 }
 
-/** `entry`: a path or package name, relative to `base`. Throws PluginError. */
+/** Bundles a plugin into `directory`. `entry` is a path or package name, relative to `base`. Throws PluginError. */
 export async function bundlePlugin(
   entry: string,
   base: string,

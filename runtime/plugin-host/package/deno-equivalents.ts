@@ -2,7 +2,7 @@
 
 import type { Loader } from "esbuild";
 
-/** By prefix of a member of `Deno`. The first match counts. */
+/** The replacement for each member of `Deno`, by prefix. The first match counts. */
 const MEMBERS: readonly (readonly [RegExp, string])[] = [
   [/^(Command|run|spawn)/, "ctx.$, ctx.run or node:child_process"],
   [/^connectTls|^startTls/, "node:tls or ctx.tcp"],
@@ -44,8 +44,8 @@ export function jsrEquivalent(specifier: string): string {
 }
 
 /**
- * A clause that begins with the line, or undefined. A file that tests for Deno before it uses it is portable, and
- * passes.
+ * Finds a use of the global `Deno`, and returns a clause that begins with its line number. A file that tests for Deno
+ * before it uses it is portable, and passes.
  */
 export async function denoUse(text: string, loader: Loader): Promise<string | undefined> {
   if (!/\bDeno\s*\./.test(text)) return undefined;

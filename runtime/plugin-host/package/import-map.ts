@@ -20,7 +20,7 @@ export function denoSettingsFile(directory: string): string | undefined {
   return ["deno.json", "deno.jsonc"].map((name) => join(directory, name)).find(existsSync);
 }
 
-/** `root`: the real path of the package. Throws PluginError `plugin-package`. */
+/** Reads a settings file, which must be inside `root`, the package's real path. Throws PluginError `plugin-package`. */
 export function readDenoSettings(file: string, root: string): Settings {
   try {
     if (!realpathSync(file).startsWith(join(root, sep)) || !statSync(file).isFile())
@@ -40,7 +40,7 @@ function normalized(specifier: string, file: string): string {
   return RELATIVE_OR_ABSOLUTE.test(specifier) ? new URL(specifier, pathToFileURL(file)).href : specifier;
 }
 
-/** Longest key first. */
+/** The entries of an import map's table, the longest key first. */
 function entriesOf(table: unknown, file: string): (readonly [string, unknown])[] {
   return Object.entries(isRecord(table) ? table : {})
     .map(([key, value]) => [normalized(key, file), value] as const)
@@ -80,8 +80,8 @@ export class ImportMaps {
   }
 
   /**
-   * The specifier to resolve instead, which is an absolute path for a file. The nearest map with an entry counts. The
-   * SDK and the imports of libraries are never mapped. Throws PluginError `plugin-package`.
+   * Maps an import, and returns the specifier to resolve instead (for a file, an absolute path). The nearest map with
+   * an entry counts. The SDK and the imports of libraries are never mapped. Throws PluginError `plugin-package`.
    */
   apply(specifier: string, importer: string): string {
     const parts = relative(this.#root, importer).split(sep);
@@ -107,7 +107,10 @@ export class ImportMaps {
       .find((target) => target !== undefined);
   }
 
-  /** `npx jsr add` installs a package of JSR into node_modules, under its own name. */
+  /**
+   * Turns a map's target into a local one. `npx jsr add` installs a package of JSR into node_modules, under its own
+   * name.
+   */
   #localTarget(target: string, importer: string): string {
     if (target.startsWith("file:")) return fileURLToPath(target);
 

@@ -1,5 +1,5 @@
-// The digests of the bundles that are known to be closed. Apart from closed.ts, so that a node with only such plugins
-// never loads the parser.
+// The digests of the bundles that are known to be closed. This is separate from closed.ts, so that a node with only
+// such plugins never loads the parser.
 
 import { createHash } from "node:crypto";
 import { setBounded } from "../bounded-map.ts";
@@ -12,8 +12,8 @@ function digestOf(bytes: Uint8Array): string {
 }
 
 /**
- * Skips the check for bytes that were checked already, such as the release's own: whoever could change those could also
- * change this code.
+ * Marks bytes as closed, so that they are not checked again. The release's own bundles are marked without a check:
+ * whoever could change them could also change this code.
  */
 export function markClosed(bytes: Uint8Array): void {
   setBounded(closed, digestOf(bytes), true, MAX_CACHED_DIGESTS);

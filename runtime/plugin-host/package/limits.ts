@@ -2,7 +2,7 @@
 
 export const MAX_BUNDLE_BYTES = 4 * 1024 * 1024;
 
-/** Of a package.json or deno.json. */
+/** The largest package.json or deno.json. */
 export const MAX_SETTINGS_BYTES = 1024 * 1024;
 
 /** Maximum time for which a new version may shadow the current one. */

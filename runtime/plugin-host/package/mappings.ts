@@ -4,8 +4,8 @@
 import { decode, encode, type SourceMapLine } from "@jridgewell/sourcemap-codec";
 
 /**
- * Begins the comment. It is no `sourceMappingURL`: no runtime reads it, and a node that does not know it sees a
- * comment.
+ * The beginning of the comment with the map. Unlike `sourceMappingURL`, no runtime reads it, and a node that does not
+ * know it sees only a comment.
  */
 const MARK = "\n//# systole-map=";
 
@@ -30,8 +30,8 @@ export interface Mapping {
 }
 
 /**
- * In the order of the bundle. Segments without a source are skipped. Decodes one segment at a time, because a whole map
- * could exceed a guest's memory limit.
+ * Decodes mappings in the order of the bundle, and skips segments without a source. It decodes one segment at a time,
+ * because a whole map could exceed a guest's memory limit.
  */
 export function* decodeMappings(mappings: string): Generator<Mapping> {
   let line = 0;
@@ -65,7 +65,7 @@ export function encodeMappings(mappings: Iterable<Mapping>): string {
   return encode(lines);
 }
 
-/** The bundle with its map. Not compressed: what zlib writes differs between machines, and a bundle must not. */
+/** Appends the map to the code. It is not compressed: zlib's output differs between machines, and a bundle must not. */
 export function appendMap(code: string, map: BundleMap): string {
   return `${code.trimEnd()}${MARK}${Buffer.from(JSON.stringify(map)).toString("base64")}\n`;
 }

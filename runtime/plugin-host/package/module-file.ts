@@ -19,13 +19,16 @@ export interface PluginSource {
   readonly fullTrust?: true;
 }
 
-/** Only for a module that `trustedPlugins` names, or named at the start of a service that still runs. */
+/**
+ * The source of a plugin with full trust. Use it only for a module that `trustedPlugins` names, or named at the start
+ * of a service that still runs.
+ */
 export function fullTrustSource(shown: string, module: string): PluginSource {
   const text = `export { default } from ${JSON.stringify(pathToFileURL(module).href)};`;
   return { shown, module, text, fullTrust: true };
 }
 
-/** Returns the path of the file. Throws PluginError `plugin-unreadable`. */
+/** Writes a module into the directory, and returns its path. Throws PluginError `plugin-unreadable`. */
 export async function writeModule(directory: string, name: string, bytes: Uint8Array): Promise<string> {
   const digest = createHash("sha512").update(bytes).digest("hex").slice(0, 16);
   const file = join(directory, `${name.replace(/[^\w.-]/g, "_")}-${digest}.mjs`);

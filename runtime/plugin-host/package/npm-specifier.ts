@@ -35,7 +35,9 @@ export function installedVersion(name: string, directory: string, folder: string
   return undefined;
 }
 
-/** A tag such as `latest` cannot be checked without the registry, and fits any version. */
+/**
+ * Whether a version is in a range. A tag such as `latest` cannot be checked without the registry, and fits any version.
+ */
 export function fitsRange(version: string, range: string | undefined): boolean {
   return range === undefined || validRange(range) === null || satisfies(version, range, { includePrerelease: true });
 }

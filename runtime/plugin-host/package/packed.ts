@@ -16,7 +16,10 @@ export const PACKED_FILES = {
 
 export const CODE_FILE = /\.[cm]?[jt]s$/;
 
-/** A project also has the bundle of its last `npm pack`, which must never stand in for its code. */
+/**
+ * Whether a package has a packed bundle and no code. A project may still have the bundle of its last `npm pack`, which
+ * must never stand in for its code.
+ */
 export function hasOnlyBundle(directory: string): boolean {
   return (
     existsSync(join(directory, PACKED_FILES.bundle)) && !readdirSync(directory).some((file) => CODE_FILE.test(file))

@@ -11,14 +11,14 @@ import { STANDARD_DIRECTORY, standardModule } from "./standard-modules.ts";
 /** The namespace of these modules, and their prefix in a source map. */
 export const PROVIDED = "systole";
 
-/** Left out unless an export is used: all of zx is eight times the size of its core. */
+/** Modules that are left out unless one of their exports is used. All of zx is eight times the size of its core. */
 const WITHOUT_SIDE_EFFECTS: ReadonlySet<string> = new Set(["zx/build/index.js", "standard/zx/extras.ts"]);
 
 export function provided(path: string): OnResolveResult {
   return { path, namespace: PROVIDED, sideEffects: !WITHOUT_SIDE_EFFECTS.has(path) };
 }
 
-/** Systole's own copy, so that one tested version runs. */
+/** The directory of Systole's own copy of zx, so that every plugin gets the one tested version. */
 export function zxDirectory(): string {
   return dirname(createRequire(import.meta.url).resolve("zx/package.json"));
 }

@@ -8,8 +8,8 @@ import { FROM_SOURCE, releaseFile } from "./release-file.ts";
 const moduleCache = new Map<string, Promise<string>>();
 
 /**
- * The text is the same in every process of a release. `source` is relative to the project's root, `built` to dist/.
- * `settings`: where those of its build differ from the SDK's.
+ * Returns a module as one text, which is the same in every process of a release. `source` is relative to the project's
+ * root, and `built` to dist/. `settings` are those of its build that differ from the SDK's.
  */
 export function releaseModule(source: string, built: string, settings: BuildOptions = {}): Promise<string> {
   const text = moduleCache.get(source) ?? (FROM_SOURCE ? fromSource(source, settings) : prebuilt(built));
@@ -26,7 +26,7 @@ export function sdkModule(): Promise<string> {
   return releaseModule("sdk/mod.ts", "sdk.mjs");
 }
 
-/** With the settings of runtime/packaging/build/main.mjs. */
+/** Builds the module, with the same settings as runtime/packaging/build/main.mjs. */
 async function fromSource(source: string, settings: BuildOptions): Promise<string> {
   const esbuild = await import("esbuild");
   const result = await esbuild.build({

@@ -19,7 +19,10 @@ const ZX: Readonly<Record<string, { readonly bound: string; readonly real: strin
   "zx/core": { bound: "standard/zx/core.ts", real: "zx/build/core.js" },
 };
 
-/** esbuild would read the map that a file names, wherever that is. The last such comment counts. */
+/**
+ * A comment that overrides a file's own `sourceMappingURL`, which esbuild would read wherever it leads. The last
+ * counts.
+ */
 const NO_SOURCE_MAP = "\n//# sourceMappingURL=none:";
 
 /** Marks a lookup of the resolver itself. */
@@ -30,7 +33,7 @@ export function isDependency(path: string): boolean {
 }
 
 export class Resolver {
-  /** The first refusal. esbuild would pass on only its text. */
+  /** The first refusal. It is kept here, because esbuild would pass on only its text. */
   refusal: PluginError | undefined;
   /** The package imports a module that needs the standard APIs. */
   usesStandardModule = false;
@@ -40,8 +43,8 @@ export class Resolver {
   readonly #addsLegacyCiphers: boolean;
 
   /**
-   * `providedAreExternal`: only the package's own code is wanted. `addsLegacyCiphers`: its `node:crypto` gets those
-   * that Deno lacks.
+   * With `providedAreExternal`, only the package's own code is bundled. With `addsLegacyCiphers`, its `node:crypto`
+   * gets the ciphers that Deno lacks.
    */
   constructor(source: PackageSource, providedAreExternal: boolean, addsLegacyCiphers = false) {
     this.#source = source;
@@ -71,7 +74,7 @@ export class Resolver {
     return { errors: [{ text: clause }] };
   }
 
-  /** The target of an import map is checked like any other import. */
+  /** Resolves an import after applying the import map. The map's target is checked like any other import. */
   async #resolveMapped(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     try {
       const path = isImportOfSystole(args) ? args.path : this.#importMaps.apply(args.path, args.importer);
@@ -91,7 +94,7 @@ export class Resolver {
   async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     const { path, importer, namespace } = args;
     if (path === "systole/sdk") return provided("sdk");
-    // A package can have a file with the entry's name.
+    // The namespace is checked too, because a package can have a file with the entry's name.
     if (isImportOfSystole(args) && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
       return provided(path.slice(PROVIDED.length + 1));
     const builtin = builtinName(path);
@@ -113,7 +116,7 @@ export class Resolver {
     return relative(this.#source.directory, file);
   }
 
-  /** Libraries try for modules that may not be installed, and catch the error. */
+  /** Whether this is a library's dynamic load. Libraries try modules that may not be installed, and catch the error. */
   #isOptional({ kind, importer }: OnResolveArgs): boolean {
     return (kind === "require-call" || kind === "dynamic-import") && isDependency(this.#shown(importer));
   }

@@ -17,7 +17,10 @@ import {
   SYSTOLE_SOURCE,
 } from "./mappings.ts";
 
-/** A longer file was generated or bundled before: its text would double the bundle, and nobody would read it. */
+/**
+ * The longest file whose text is kept. A longer one was generated: it would double the bundle, and nobody would read
+ * it.
+ */
 const MAX_TEXT_CHARACTERS = 128 * 1024;
 
 /** Levels of detail, highest first. A map is reduced until the bundle fits its size limit. */
@@ -56,7 +59,7 @@ function reduced(full: BundleMap, directory: string, detail: Detail): BundleMap 
   return { version: 3, sources: [...indexes.keys()], sourcesContent, mappings: encodeMappings(kept) };
 }
 
-/** `map`: esbuild's source map of `code`. `directory`: the plugin's. */
+/** Appends a reduced form of `map`, esbuild's source map of `code`. `directory` is the plugin's directory. */
 export function withSourceMap(code: string, map: string, directory: string): string {
   const full = parseMap(map);
   if (full === undefined) return code;

@@ -46,8 +46,8 @@ const NPM_OUTPUT_BYTES = 4 * 1024 * 1024;
 const TARBALL = /\.(tgz|tar\.gz)$/;
 
 /**
- * The caller must dispose of the result. `shown`: its name in messages. Throws PluginError `plugin-unreadable`
- * (missing) or `plugin-package` (invalid).
+ * Opens the package that `spec` names. The caller must dispose of the result. `shown` is its name in messages. Throws
+ * PluginError `plugin-unreadable` (missing) or `plugin-package` (invalid).
  */
 export async function openPackage(spec: string, base: string, shown = spec): Promise<PackageSource> {
   const path = resolve(base, spec);
@@ -98,7 +98,10 @@ function asksFullTrust({ systole }: Record<string, unknown>): boolean {
   return isRecord(systole) && systole["fullTrust"] === true;
 }
 
-/** A file needs no package.json, so one beside it that cannot be read is no error. */
+/**
+ * Whether the package.json beside a single file asks for full trust. A file needs none, so an unreadable one is no
+ * error.
+ */
 function fileRequestsFullTrust(directory: string): boolean {
   return tryOrUndefined(() => asksFullTrust(packageSettings(directory, directory))) ?? false;
 }

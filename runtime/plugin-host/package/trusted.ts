@@ -47,7 +47,7 @@ export async function trustedSource(
   return fullTrustSource(shown, module);
 }
 
-/** Of the files, and of the directories between them and the plugin's. */
+/** The first problem with the ownership of the files, or of the directories between them and the plugin's directory. */
 function firstOwnershipProblem(directory: string, files: ReadonlySet<string>): string | undefined {
   const paths = new Set([directory]);
   for (const file of files) {
@@ -109,7 +109,7 @@ function ownFilesOnly(directory: string, sdk: string, files: Set<string>): Plugi
   };
 }
 
-/** External modules get absolute paths, since the output is written elsewhere. */
+/** Resolves an import. External modules get absolute paths, because the output is written to another directory. */
 async function resolved(
   build: PluginBuild,
   { path, kind, resolveDir }: OnResolveArgs,
@@ -124,7 +124,7 @@ async function resolved(
     resolveDir,
     pluginData: OWN_LOOKUP,
   });
-  // esbuild reports it, or leaves it to the `try` around it.
+  // An unresolved import is left to esbuild, which reports it unless a `try` surrounds it.
   if (found.errors.length > 0 || found.external) return undefined;
   files.add(found.path);
   const inside = relative(directory, found.path).split(sep);
@@ -134,7 +134,7 @@ async function resolved(
   return { path: isRequired ? found.path : pathToFileURL(found.path).href, external: true };
 }
 
-/** A file keeps its own `import.meta.url` and `__dirname`: addons are found by them. */
+/** Loads a file so that it keeps its own `import.meta.url` and `__dirname`, by which it finds its addons. */
 async function loadWithOwnLocation({ esbuild }: PluginBuild, path: string): Promise<OnLoadResult> {
   const file = JSON.stringify(path);
   const directory = JSON.stringify(dirname(path));

@@ -6,7 +6,7 @@ import { isRecord } from "../../kernel/objects.ts";
 import { tryOrUndefined } from "../../os/best-effort.ts";
 import type { PackageSource } from "./source.ts";
 
-/** For commands only. A node keeps to the directory that it was given, whose owners it checks. */
+/** Extends a package to its workspace. Only commands use this: a node keeps to the directory whose owners it checks. */
 export function withWorkspace(source: PackageSource): PackageSource {
   const { directory, entry, isUnpacked, isPacked, asksFullTrust } = source;
   if (isUnpacked || isPacked || asksFullTrust) return source;
@@ -15,7 +15,7 @@ export function withWorkspace(source: PackageSource): PackageSource {
   return root === directory ? source : { ...source, directory: root, entry: relative(root, join(directory, entry)) };
 }
 
-/** The directory itself, if it is in no workspace. */
+/** The root of the workspace around a directory, or the directory itself if it is in none. */
 export function workspaceOf(directory: string): string {
   const name = settingsIn(directory)["name"];
   if (typeof name !== "string") return directory;
@@ -26,8 +26,8 @@ export function workspaceOf(directory: string): string {
 }
 
 /**
- * `npm install` links each member into the root's node_modules. Another user could do the same in a shared directory
- * such as /tmp.
+ * Whether `root` is the member's workspace: `npm install` has linked the member into its node_modules. Both must have
+ * the same owner, because another user could create such a link in a shared directory such as /tmp.
  */
 function isWorkspaceOf(root: string, member: string, name: string): boolean {
   if (settingsIn(root)["workspaces"] === undefined) return false;

@@ -1,7 +1,7 @@
-// Wraps a guest in bubblewrap as a second layer against bugs in Deno: its own namespaces, no network, and only the
-// executable and its libraries.
+// Wraps a guest (a plugin's process) in bubblewrap, as a second barrier in case Deno has a bug. The guest gets
+// namespaces of its own, has no network, and sees only its executable and the libraries.
 //
-// It is probed once, because containers often forbid it. Guests then run without it, and the log says why.
+// Containers often forbid bubblewrap, so it is tried once. If it fails, guests run without it, and the log says why.
 
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -35,7 +35,9 @@ function parentDirectories(files: readonly string[]): string[] {
   return [...directories].sort();
 }
 
-/** Only options of bubblewrap 0.4, which RHEL 8 and 9 have shipped. */
+/**
+ * The options that build the guest's file system. They must exist in bubblewrap 0.4, which RHEL 8 and 9 have shipped.
+ */
 async function commonOptions(executable: string, helpers: readonly string[]): Promise<string[]> {
   const files = [...(await librariesOf([executable, ...helpers])), ...helpers];
   return [
@@ -57,7 +59,9 @@ async function withUserNamespace(executable: string): Promise<string[]> {
   return [BUBBLEWRAP, "--unshare-all", ...(await commonOptions(executable, [])), "--", GUEST];
 }
 
-/** Root needs no user namespace, which many systems forbid. The child changes its user inside. */
+/**
+ * The command for root, which needs no user namespace (many systems forbid them). The child changes its user inside.
+ */
 async function withoutUserNamespace(executable: string, uid: number): Promise<string[]> {
   return [
     ...[BUBBLEWRAP, "--unshare-pid", "--unshare-net", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try"],
@@ -67,7 +71,10 @@ async function withoutUserNamespace(executable: string, uid: number): Promise<st
   ];
 }
 
-/** Best first. Ubuntu's AppArmor profile leaves the child no capability, so there the user changes beforehand. */
+/**
+ * The ways to run bubblewrap, best first. Root's second way changes the user beforehand, because Ubuntu's AppArmor
+ * profile leaves the child no capability to do so.
+ */
 function methodsFor(executable: string, uid: number): (() => Promise<string[]>)[] {
   if (process.getuid?.() !== 0) return [() => withUserNamespace(executable)];
   return [

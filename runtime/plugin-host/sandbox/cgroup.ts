@@ -31,17 +31,18 @@ export interface ControlGroup {
   remove(): Promise<void>;
 }
 
-/** Empty if the file cannot be read. */
+/** The whitespace-separated fields of a file. Empty if the file cannot be read. */
 function readFields(file: string): string[] {
   return tryOrUndefined(() => readFileSync(file, "utf8").split(/\s+/).filter(Boolean)) ?? [];
 }
 
+/** Whether that list of a group contains both the memory and the pids controller. */
 function bounds(directory: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
   const controllers = readFields(join(directory, list));
   return controllers.includes("memory") && controllers.includes("pids");
 }
 
-/** Never creates the file: the kernel does that with the group. */
+/** Writes a control file. It never creates the file: the kernel does that together with the group. */
 function write(directory: string, file: string, text: string): void {
   writeFileSync(join(directory, file), text, { flag: "r+" });
 }
@@ -57,7 +58,9 @@ function ownGroup(): string {
   return basename(directory) === NODE_GROUP ? dirname(directory) : directory;
 }
 
-/** The kernel refuses to remove a group that is in use. */
+/**
+ * Removes the empty sandbox groups below `parent`. Groups in use are safe, because the kernel refuses to remove them.
+ */
 function removeLeftovers(parent: string): void {
   if (!bounds(parent, "cgroup.controllers")) return;
   for (const name of readdirSync(parent)) if (SANDBOX_GROUP.test(name)) removeNow(join(parent, name));
@@ -68,9 +71,10 @@ function removeLeftovers(parent: string): void {
  * On failure, memory is only polled.
  */
 export async function prepareControlGroups(isDelegated: () => Promise<boolean>, own = ownGroup()): Promise<void> {
-  // Earlier releases made their groups at the root.
+  // A node of an earlier release may have left groups at the root.
   for (const parent of [ROOT, own]) removeLeftovers(parent);
   if (!bounds(own, "cgroup.controllers") || !(await isDelegated())) return;
+
   const leaf = join(own, NODE_GROUP);
   if (!succeeds(() => mkdirSync(leaf, { recursive: true }))) return;
   for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt += 1) {

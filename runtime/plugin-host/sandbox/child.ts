@@ -10,7 +10,7 @@ import { debuggerAddress } from "./debugging.ts";
 import type { GuestProgram } from "./program.ts";
 import { LINE_LIMIT_BYTES } from "./wire.ts";
 
-/** A well-behaved guest exits at the end of its input. */
+/** Between closing a guest's input and SIGTERM. A well-behaved guest exits at the end of its input. */
 const END_GRACE_MS = 200;
 /** Between SIGTERM and SIGKILL. */
 const KILL_GRACE_MS = 300;
@@ -20,14 +20,14 @@ const OUTPUT_QUEUE_LIMIT_BYTES = 16 * 1024 * 1024;
 const OUTPUT_PIECE_CHARACTERS = 64 * 1024;
 /** Above this backlog, datagrams for the guest are dropped. */
 const CONGESTED_BYTES = 1024 * 1024;
-/** The tail of stderr explains why a guest died. */
+/** How much of the end of stderr is kept, to explain why a guest died. */
 const STDERR_KEPT_BYTES = 2_048;
 
 const NEWLINE = 0x0a;
 
 export interface ChildListener {
   line(text: string): void;
-  /** Called once. `why`: a clause such as "ended with exit code 1: out of memory". */
+  /** The process has ended. Called once, with a clause such as "ended with exit code 1: out of memory". */
   ended(why: string): void;
 }
 
@@ -38,7 +38,7 @@ export class GuestChild {
   #pieces: Buffer[] = [];
   #piecesBytes = 0;
   #stderr = Buffer.alloc(0);
-  /** Flushed at the end of this event loop turn. */
+  /** The lines that are written to the guest at the end of this event loop turn. */
   #outgoing = "";
   #over = false;
   /** Why the host terminated it, if it did. */
@@ -54,7 +54,8 @@ export class GuestChild {
     const start = (): SpawnedProcess =>
       spawnProcess({ file, args, directory, env, user, stdio: ["pipe", "pipe", "pipe", executable ?? "ignore"] });
     try {
-      // Failover needs the plugins, so they share the node's OOM score, unless they can start processes by themselves.
+      // A sandbox inherits the node's protection from the OOM killer, because failover needs the plugins. An unconfined
+      // guest does not, because it could pass the protection on to the processes that it starts.
       this.#child = program.confinement === "sandboxed" ? start() : startUnprotected(start);
     } finally {
       if (executable !== undefined) closeSync(executable);
@@ -74,6 +75,7 @@ export class GuestChild {
       });
     });
 
+    // Looks for the debugger's address in stderr, until it has been found.
     let listening =
       program.debugging &&
       (() => {
@@ -118,7 +120,7 @@ export class GuestChild {
     else this.#child.stdout?.pause();
   }
 
-  /** `why`: a clause about what the guest did. */
+  /** Kills the guest at once. `why` is a clause that says what the guest did. */
   kill(why: string): void {
     if (this.#over) return;
     this.#killReason ??= why;

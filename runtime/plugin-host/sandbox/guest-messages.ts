@@ -21,7 +21,7 @@ const readySchema = closed({
   }),
 });
 
-/** The method's arguments are checked in host-calls.ts. */
+/** A capability request. Its arguments are checked in host-calls.ts. */
 const requestSchema = closed({
   ...version,
   id,
@@ -46,9 +46,9 @@ const logSchema = closed({
   method: Type.Literal("log"),
   params: closed({
     call: Type.Optional(id),
-    /** The resource that has caused it, in case there is no call, or that has ended. */
+    /** The resource that has caused the line. It is used if the line has no call, or the call has ended. */
     origin: Type.Optional(Type.String()),
-    /** Otherwise a line break in the text becomes a space. */
+    /** Keeps the line breaks of the text. Otherwise each becomes a space. */
     keepsLines: Type.Optional(Type.Boolean()),
     level: Type.Enum(["debug", "info", "warn", "error"]),
     text: Type.String(),
@@ -92,7 +92,7 @@ const pong = Compile(pongSchema);
 const begun = Compile(begunSchema);
 const datagram = Compile(datagramSchema);
 
-/** Undefined for an invalid line. */
+/** Parses and classifies a line from the guest. Undefined if it matches no schema. */
 export function readGuestLine(text: string): GuestLine | undefined {
   const message = tryParseJson(text);
   if (typeof message !== "object" || message === null) return undefined;

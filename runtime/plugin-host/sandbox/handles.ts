@@ -6,9 +6,11 @@ import type { ByteReader, ByteWriter, Connection, Listener, Subprocess } from ".
 import { memoize } from "../../kernel/objects.ts";
 import { whenAborted } from "../../os/deadline.ts";
 
-/** Above the sum of an instance's limits, because finished streams count until they are closed. */
+/**
+ * Handles per call. It exceeds the sum of an instance's limits, because a finished stream counts until it is closed.
+ */
 const MAXIMUM_HANDLES = 512;
-/** Each can hold a whole file in memory. */
+/** Concurrent uploads per call. Each can hold a whole file in memory. */
 const MAXIMUM_UPLOADS = 16;
 
 export interface Handle {
@@ -35,7 +37,7 @@ export class Handles {
     return table;
   });
 
-  /** Throws AgentError when the call has too many. */
+  /** Registers a handle. Throws AgentError if the id is in use, or the call has too many handles. */
   add(id: number, handle: Handle): void {
     const tooMany = (what: string): AgentError =>
       new AgentError("generic", `This call has ${what}.`, { systemCode: "EMFILE" });
@@ -50,7 +52,7 @@ export class Handles {
     this.#open.set(id, handle);
   }
 
-  /** Reserves the number first, so that nothing is opened beyond the limit. */
+  /** Opens a stream and registers its handle. The id is reserved first, so that nothing is opened beyond the limit. */
   async open<Opened>(
     id: number,
     open: () => Promise<Opened>,
@@ -64,13 +66,14 @@ export class Handles {
       handle = opened === undefined || opened === null ? undefined : asHandle(opened);
       return opened;
     } finally {
+      // If the reservation is gone, the handle was closed while the stream was being opened.
       if (this.#open.get(id) !== reserved) void handle?.close?.();
       else if (handle === undefined) this.#open.delete(id);
       else this.#open.set(id, handle);
     }
   }
 
-  /** Throws AgentError if the handle is closed or of another type. */
+  /** Returns a part of a handle. Throws AgentError if the handle is closed, or lacks that part. */
   get<Part extends keyof Handle>(id: number, part: Part): NonNullable<Handle[Part]> {
     const found = this.#open.get(id)?.[part];
     if (found === undefined) throw new AgentError("generic", "This stream is closed (EPIPE).", { systemCode: "EPIPE" });

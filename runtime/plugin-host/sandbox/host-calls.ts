@@ -9,6 +9,7 @@ import type { HostContext } from "../capabilities/context.ts";
 import { env, fromBase64, type GuestSockets, type HostMethod, method, tlsOptions, toBase64 } from "./host-method.ts";
 import { IO_METHODS } from "./stream-calls.ts";
 
+/** The permission in the manifest that each capability needs. */
 const PERMISSION_OF = {
   run: "run",
   daemon: "daemon",
@@ -22,7 +23,10 @@ const PERMISSION_OF = {
   promotionScore: "promotionScore",
 } as const;
 
-/** Throws if the capability is undeclared or withheld. `example`: a pattern for the suggested manifest line. */
+/**
+ * Returns a capability of the context. Throws if the manifest does not declare it, or the cluster withholds it.
+ * `example` is the pattern for the manifest line that the error suggests.
+ */
 function granted<Name extends keyof typeof PERMISSION_OF>(
   context: HostContext,
   name: Name,
@@ -215,7 +219,10 @@ const METHODS: readonly HostMethod[] = [
 
 const BY_NAME: ReadonlyMap<string, HostMethod> = new Map(METHODS.map((one) => [one.name, one]));
 
-/** Rejects as the capability does. Undefined for an unknown method, which is a protocol violation. */
+/**
+ * Performs a guest's request, and rejects as the capability does. Returns undefined for an unknown method, which is a
+ * protocol violation.
+ */
 export function handleRequest(
   name: string,
   context: HostContext,

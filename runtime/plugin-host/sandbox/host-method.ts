@@ -18,7 +18,7 @@ export interface GuestSockets {
   received(socket: number, bytes: Uint8Array, address: string, port: number): void;
 }
 
-/** Formats a call for the trace, if not as on the wire. */
+/** How a request and its result appear in the call trace, where that differs from their form on the wire. */
 export interface Trace {
   readonly args?: (args: readonly unknown[]) => readonly unknown[];
   readonly result?: (result: unknown) => unknown;
@@ -43,19 +43,20 @@ function invalidCall(text: string): AgentError {
   return new AgentError("generic", text, { systemCode: "EINVAL" });
 }
 
-/** The schema's properties name the arguments, in order. */
+/** Defines a host method. The properties of `schema` name its positional arguments, in order. */
 export function method<Schema extends TObject>(
   name: string,
   schema: Schema,
   perform: (context: HostContext, args: Static<Schema>, sockets: GuestSockets) => Promise<unknown>,
   trace: Trace | "hidden" = {},
 ): HostMethod {
-  // Compiled at the first call: all methods together would be a tenth of a node's start.
+  // The validator is compiled at the first call. Compiling all methods would take a tenth of a node's start time.
   let check: Validator<Record<never, never>, Schema> | undefined;
   const names = Object.keys(schema.properties);
   const warned = new Set<string>();
   const response: HostMethod["answer"] = async (context, args, sockets) => {
-    // Only objects count: `paths.map(ctx.fs.remove)` passes an index and a list.
+    // Surplus arguments are reported only if they are objects, which look like options. Others are harmless:
+    // `paths.map(ctx.fs.remove)` passes an index and a list.
     const stray = args.slice(names.length).flatMap((one) => (isRecord(one) ? Object.keys(one) : []));
     if (stray.length > 0) {
       const text = `ctx.${name} takes no options, but got ${oneLine(stray.join(", "), 200)}.`;

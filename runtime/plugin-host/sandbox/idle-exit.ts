@@ -1,13 +1,13 @@
-// Decides when the process of an agent that has nothing to do exits. Each use postpones that, so a flapping link keeps
-// it running instead of restarting it.
+// Decides when the process of an idle agent exits. Each use postpones the exit, so a flapping link keeps the process
+// running instead of restarting it again and again.
 
 import type { Timers } from "../../kernel/driver.ts";
 
-/** After an operation, or a sign that one may follow. */
+/** How long a process is kept after an operation, or after a sign that one may follow. */
 export const KEEP_MS = 30_000;
-/** After a preflight, which only another preflight follows. */
+/** How long a process is kept after a check such as a preflight, which only another check follows. */
 export const KEEP_BRIEFLY_MS = 2_000;
-/** For a process that is still needed. */
+/** How often the exit is reconsidered while the process is still needed. */
 const RECHECK_MS = 10_000;
 
 export interface IdleExitDeps {
@@ -25,7 +25,7 @@ export class IdleExit {
     this.#deps = deps;
   }
 
-  /** Never brings the exit forward. */
+  /** Keeps the process for at least this long. It never brings the exit forward. */
   keepFor(durationMs: number): void {
     const { timers } = this.#deps;
     this.#untilMs = Math.max(this.#untilMs, timers.nowMs() + durationMs);

@@ -1,5 +1,5 @@
-// Retries a plugin start that failed because the machine was busy, until the call's deadline. A refusal would mean that
-// the plugin is not installed.
+// Retries a late start, which is a start of a plugin's process that timed out because the machine was busy. It retries
+// until the call's deadline, because a refusal would be reported as "not installed".
 
 import { unlessAborted } from "../../os/deadline.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -7,7 +7,7 @@ import { GuestGone } from "./session.ts";
 
 const PAUSE_MS = 500;
 
-/** Resolves early if the signal fires. */
+/** Waits between two attempts. Resolves early if the signal fires. */
 function pause(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
@@ -24,7 +24,7 @@ function isLate(error: unknown): boolean {
   return error instanceof PluginError && error.cause instanceof GuestGone && error.cause.late;
 }
 
-/** Without a signal, it tries only once. */
+/** Calls `load` again after each late start, until the signal fires. Without a signal, it tries only once. */
 export async function retryLateStart<Result>(load: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   if (signal === undefined) return await load();
   for (;;) {

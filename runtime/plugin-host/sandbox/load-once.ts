@@ -10,7 +10,10 @@ import { GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 
 const MEMORY_LIMIT_MIB = 256;
-/** CPU time. Unlike a plugin, the module does all its work while it loads: seconds for the largest cluster. */
+/**
+ * The limit on CPU time for loading. Unlike a plugin, the module does all its work while it loads, which takes seconds
+ * for the largest cluster.
+ */
 const LOAD_LIMIT_MS = 10_000;
 /** Attempts while the machine is too busy to start it. */
 const MAXIMUM_LATE_STARTS = 5;

@@ -1,12 +1,14 @@
-// Reads a guest's private memory from /proc, and has it return what is free. Under bubblewrap, the guest is a
-// grandchild.
+// Reads a guest's private memory from /proc, and makes the guest return its free memory to the system. Under
+// bubblewrap, the guest is a grandchild of the node, so these functions cover a tree of processes.
 
 import { constants } from "node:os";
 import { childrenOf, procText, trySignal } from "../../os/processes/proc.ts";
 
 const PAGE_BYTES = 4_096;
 const MAXIMUM_GENERATIONS = 4;
-/** Later than the operations for which a process was started: a trim pauses it for some milliseconds. */
+/**
+ * Delay before a new process is trimmed. A trim pauses it for some milliseconds, so its first operations come first.
+ */
 const TRIM_AFTER_MS = 10_000;
 
 export function processTree(pid: number, generations = MAXIMUM_GENERATIONS): number[] {
@@ -25,8 +27,8 @@ export function privateBytes(pids: readonly number[]): number {
 }
 
 /**
- * At SIGUSR2, Deno returns the memory with which it has parsed the plugin. A runtime without a handler would die, and
- * is left alone.
+ * Sends SIGUSR2, at which Deno returns the memory that it used to parse the plugin. A process that does not catch the
+ * signal would die of it, and is left alone.
  */
 function trimMemory(pid: number): void {
   const caught = /^SigCgt:\s+([\da-f]+)$/m.exec(procText(`${pid}/status`) ?? "")?.[1] ?? "0";

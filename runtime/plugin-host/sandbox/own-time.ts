@@ -1,18 +1,18 @@
-// Timeouts that exclude the time a guest waits for a CPU or the disk, so that a busy machine does not make it look
-// hung. They count only its CPU time and its idle time.
+// Timeouts in a guest's "own time": the time in which it uses a CPU or is idle. Time spent waiting for a CPU or the
+// disk does not count, so that a busy machine does not make a guest look hung.
 
 import { procText, threadsOf } from "../../os/processes/proc.ts";
 import { processTree } from "./memory.ts";
 
-/** Poll interval, and the most that one poll counts: a longer gap means that this process was late itself. */
+/** The poll interval. One poll counts at most this much, because a longer gap means that the node itself was late. */
 const POLL_MS = 100;
 /** Wall-clock limit for a guest that never gets to run. */
 const MAX_WALL_CLOCK_MS = 60_000;
 /** Linux reports CPU time in hundredths of a second (USER_HZ). */
 const TICK_MS = 10;
 /**
- * CPU time of a sandbox's start on the slowest machine for which the limits are not scaled. A server needs a third of
- * it.
+ * The CPU time of a sandbox's start on the reference machine. On a slower machine, the limits are scaled up. A server
+ * needs a third of this time.
  */
 const REFERENCE_START_MS = 100;
 
@@ -23,7 +23,7 @@ export interface GuestActivity {
   readonly isIdle: boolean;
 }
 
-/** Covers all threads of a process and its descendants. Undefined without /proc. */
+/** Samples all threads of a process and its descendants. Undefined without /proc. */
 export function activityOf(pid: number): GuestActivity | undefined {
   let usedMs = 0;
   let isIdle = true;
@@ -53,13 +53,13 @@ export function slowdownOf(atStart: GuestActivity | undefined): number {
 
 export interface OwnTimeLimit {
   readonly limitMs: number;
-  /** If it returns undefined, wall-clock time counts. */
+  /** Samples the guest's activity. If it returns undefined, wall-clock time counts. */
   readonly sample: () => GuestActivity | undefined;
   /** Called once at the limit, after pending output was read. "busy machine": the guest never got its time. */
   readonly over: (why: "had its time" | "busy machine") => void;
 }
 
-/** Returns a function that cancels the limit. */
+/** Starts a timeout in the guest's own time. Returns a function that cancels it. */
 export function limitOwnTime({ limitMs, sample, over }: OwnTimeLimit): () => void {
   let before: GuestActivity | undefined;
   let ownMs = 0;

@@ -42,8 +42,8 @@ export interface RunningPlugin {
 
 export interface PluginPool {
   /**
-   * Throws PluginError: `plugin-not-found`, or the plugin's own problem. With a signal, a start on a busy machine is
-   * retried until that ends.
+   * Returns the running plugin, and starts it if necessary. Throws PluginError: `plugin-not-found`, or the plugin's own
+   * problem. A start that fails on a busy machine is retried until `signal` fires.
    */
   load(kind: SandboxedKind, name: string, signal?: AbortSignal): Promise<RunningPlugin>;
   /** Starts these plugins in the background. A failure is reported when the plugin is called. */
@@ -71,7 +71,7 @@ export interface PluginPoolOptions extends Omit<LoaderOptions, "evaluate"> {
   readonly onEvent: (event: PluginEvent) => void;
   /** Makes each process wait for a debugger. Never set on a node. */
   readonly debugging?: Debugging;
-  /** Without it, no process exits for being idle. */
+  /** Tracks the agents whose processes may exit when idle. Without it, none does. */
   readonly residency?: Residency;
 }
 
@@ -98,7 +98,10 @@ function warningReporter(onEvent: PluginPoolOptions["onEvent"]): (manifest: Mani
   };
 }
 
-/** Only sandboxed agents: a fence must not wait for a process, and code with full trust may work between its calls. */
+/**
+ * Lets the process of a sandboxed agent exit when idle. Other plugins keep theirs: a fence must not wait for a process,
+ * and code with full trust may work between its calls.
+ */
 function allowIdleExit(residency: Residency, { manifest: { kind, name }, pluginProcess }: RunningPlugin): void {
   if (kind !== "resource-agent") return;
   residency.add(pluginProcess, name);
@@ -119,6 +122,7 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
   let held = refused ? NO_SANDBOX : deno === undefined ? "Node child processes" : "Deno";
 
   let warned = false;
+  /** Throws if a sandbox is required but unavailable. Warns once if plugins run without one. */
   const allowed = (shown: string): void => {
     if (deno !== undefined) return;
     if (refused) throw new PluginError("plugin-sandbox", `${shown} is not started: ${NO_SANDBOX}.`);
@@ -129,9 +133,9 @@ function createStarter({ directory, policy, apis, log, onEvent, debugging, resid
     onEvent({ kind: "plugin", code: "not-sandboxed", text, severity: "warning" });
   };
 
-  /** Includes processes that are only being evaluated. */
+  /** All processes, including those that were started only to read a manifest. */
   const all = new Set<PluginProcess>();
-  /** The references of those that were loaded with full trust. */
+  /** The references of the plugins that were loaded with full trust. */
   const trusted = new Set<string>();
   const reportWarnings = warningReporter(onEvent);
 
@@ -218,7 +222,7 @@ class Running {
     }
   }
 
-  /** The next call gets a new process. The old one exits after its calls. */
+  /** Retires a plugin's process: it exits when its calls have ended, and the next call gets a new process. */
   retire(key: string): void {
     this.#plugins.get(key)?.then(
       ({ pluginProcess }) => this.drain.add(pluginProcess),
@@ -228,11 +232,12 @@ class Running {
   }
 }
 
-/** Starts no process until one is requested. */
+/** Opens the pool. It starts no process until one is requested. */
 export function openPluginPool(options: PluginPoolOptions): PluginPool {
   const { start, allowed, trust, confinement, closeAll } = createStarter(options);
   /** The plugins that the configuration names. */
   let inUse: ReadonlySet<string> = new Set();
+  /** The plugins that have been requested, with their state for the status. */
   const wanted = new Map<string, UsedPlugin & { readonly pluginProcess?: PluginProcess }>();
   const running = new Running();
   let closed = false;

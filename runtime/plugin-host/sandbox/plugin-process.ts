@@ -1,8 +1,8 @@
 // Supervises one plugin's process. After an unexpected exit it starts another (restarts.ts), and retries the calls that
 // had not begun or are idempotent. A process gets no calls while a ping is unanswered.
 //
-// The first process defines the manifest. A later one with a different manifest is refused. An agent's process may also
-// exit because it is idle (residency.ts).
+// The first process defines the manifest, and a later process with a different manifest is refused. An agent's process
+// may also exit because it is idle (residency.ts).
 
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,7 +29,7 @@ import { GuestFailure, GuestGone, GuestSession } from "./session.ts";
 import { watchGuest } from "./watch-guest.ts";
 import type { LoadResponse } from "./wire.ts";
 
-/** Shared, because creating an error captures a stack trace and every attempt ends. */
+/** The abort reason of every attempt. It is shared, because creating an error captures a stack trace, which is slow. */
 const ATTEMPT_ENDED = new Error("The call has ended, or its process has exited.");
 
 /**
@@ -58,7 +58,7 @@ const MAXIMUM_LATE_STARTS = 5;
 const LATE_START_PAUSE_MS = 1_000;
 
 export interface PluginProcessDeps {
-  /** Rejects with PluginError if no plugin may be started. */
+  /** Builds the command line of a guest. Rejects with PluginError if no plugin may be started. */
   readonly program: (heapMiB: number) => Promise<GuestProgram>;
   /** An empty working directory. */
   readonly directory: string;
@@ -66,7 +66,7 @@ export interface PluginProcessDeps {
   readonly startTurn: <Result>(start: () => Promise<Result>) => Promise<Result>;
   /** `text` may have several lines. `origin`: a resource for which this plugin was called. */
   readonly log: (level: LogLevel, text: string, origin?: string) => void;
-  /** The process has exited, and is being restarted. `text`: a sentence. */
+  /** Reports, in a sentence, that the process has exited and is being restarted. */
   readonly onEnded: (text: string) => void;
   readonly onClosed?: () => void;
   /** Supported plugin API versions. Default: this release's. */
@@ -77,18 +77,18 @@ export interface PluginProcessDeps {
   readonly fullTrust?: true;
 }
 
-/** The different sets of secrets that are redacted from `console` output. */
+/** How many distinct sets of secrets are remembered, to redact them from `console` output. */
 const MAX_SECRET_SETS = 1_000;
-/** Far above the resources of a node. */
+/** How many resources are remembered as callers: far more than a node runs. */
 const MAX_CALLERS = 10_000;
-/** Used until the manifest is known. */
+/** The memory limit of the first process, which runs before the manifest is known. */
 const FIRST_LIMIT_MIB = 128;
-/** A debugger retains objects too. */
+/** The memory limit under a debugger, which retains objects too. */
 const DEBUG_LIMIT_MIB = 1_024;
 
-/** The source is immutable, and is checked before its first run. */
+/** One plugin and its current process, if any. The source never changes, and is checked before its first run. */
 export class PluginProcess {
-  /** `agents/dummy`, `Plugin ./mine.ts`. */
+  /** The plugin's name in messages: `agents/dummy`, `Plugin ./mine.ts`. */
   readonly #shown: string;
   readonly #source: string;
   readonly #deps: PluginProcessDeps;
@@ -108,7 +108,7 @@ export class PluginProcess {
   #exiting: Promise<void> | undefined;
   #resuming: Promise<void> | undefined;
   readonly #secretSets = new Map<string, readonly string[]>();
-  /** The resources for which it was called. It may write to the log of no other. */
+  /** The resources for which the plugin was called. It may write to the logs of these only. */
   readonly #callers = new Map<string, true>();
   readonly #restarts = new Restarts(() => this.#restart());
   /** Resolves when a process may have become available. */
@@ -133,12 +133,12 @@ export class PluginProcess {
     return this.#session?.pid;
   }
 
-  /** False while it is restarted after an unexpected exit. */
+  /** Whether the plugin takes calls. False while its process is restarted after an unexpected exit. */
   get isReady(): boolean {
     return this.#isIdle || this.pid !== undefined;
   }
 
-  /** It has exited because it had nothing to do. The next call starts it again. */
+  /** Whether the process has exited because it had nothing to do. The next call starts it again. */
   get isIdle(): boolean {
     return this.#isIdle;
   }
@@ -157,8 +157,8 @@ export class PluginProcess {
   }
 
   /**
-   * Ends or postpones an idle exit. Rejects with PluginError, as if the plugin were not installed; the next call then
-   * tries again.
+   * Starts the process if it has exited for being idle, and keeps it for at least `keepMs`. If it cannot start, this
+   * rejects with PluginError, as if the plugin were not installed. The next call then tries again.
    */
   resume(keepMs = KEEP_MS): Promise<void> {
     if (this.#closed) return Promise.resolve();
@@ -188,6 +188,7 @@ export class PluginProcess {
     try {
       if (this.#deps.fullTrust !== true) await checkClosed(Buffer.from(this.#source), this.#shown);
       await this.#startFirst();
+      // The memory limit is fixed at a process's start, so a manifest with another limit needs a new process.
       const isFinal = this.#deps.debugComments !== undefined;
       if (!isFinal && this.#manifest !== undefined && this.#manifest.memoryLimitMiB !== this.#limitMiB) {
         this.#limitMiB = this.#manifest.memoryLimitMiB;
@@ -208,6 +209,7 @@ export class PluginProcess {
    */
   async call(member: string, args: readonly unknown[], contextAt: number, caller: Caller): Promise<unknown> {
     const { signal } = caller;
+    // The guest announces the beginning of a call that is not idempotent. Without that message, a retry is safe.
     const announce = !IDEMPOTENT.has(member);
     const keepMs = caller.isCheck ? KEEP_BRIEFLY_MS : KEEP_MS;
 
@@ -302,7 +304,7 @@ export class PluginProcess {
     }
   }
 
-  /** A busy machine is not the plugin's fault, so the start is retried. */
+  /** Starts a process when none runs, and retries a start that fails only because the machine is busy. */
   async #startFirst(): Promise<void> {
     for (let starts = 1; ; starts += 1) {
       try {

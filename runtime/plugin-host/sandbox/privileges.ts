@@ -1,7 +1,7 @@
-// Drops a guest's privileges. `setpriv` does that and sets a parent-death signal, which older versions cannot. Without
-// it, Node.js only changes the user.
+// Drops a guest's privileges with `setpriv`. Versions that support it also set a parent-death signal. Without
+// `setpriv`, Node.js only changes the user.
 //
-// The available method is probed once, and shown in status and log.
+// The available method is probed once, and shown in the status and the log.
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -30,7 +30,7 @@ export interface PrivilegeDrop {
   readonly isRoot: boolean;
 }
 
-/** Of setpriv in util-linux 2.33 and later. */
+/** An option of setpriv in util-linux 2.33 and later. */
 const PARENT_DEATH_SIGNAL = "--pdeathsig=KILL";
 
 /** Tests the options by letting setpriv start itself. */

@@ -20,7 +20,7 @@ export interface GuestLimits {
   /** The guest's user and group if the host is root. */
   readonly uid: number;
   readonly gid: number;
-  /** Of V8's heap. The host polls the total. */
+  /** The limit of V8's heap. The process's total memory is polled by the host. */
   readonly heapMiB: number;
   /** Use bubblewrap where it works. */
   readonly wall: boolean;
@@ -60,19 +60,19 @@ export const DENO_ENVIRONMENT = {
   NO_COLOR: "1",
   // Otherwise the memory of parsing a large bundle is never reused.
   MALLOC_ARENA_MAX: "1",
-  // See memory.ts.
+  // Makes Deno return free memory at SIGUSR2 (memory.ts).
   DENO_USR2_MEMORY_TRIM: "1",
 };
 
 /**
- * V8's options for a heap. Without the second, a busy plugin keeps some 60 MiB of garbage, which counts against its
- * memory limit.
+ * V8's options for a heap of this size. Without `--optimize-for-size`, a busy plugin keeps some 60 MiB of garbage,
+ * which counts against its memory limit.
  */
 export function heapOptions(heapMiB: number): string[] {
   return [`--max-old-space-size=${heapMiB}`, "--optimize-for-size"];
 }
 
-/** The guest as one closed module. */
+/** The guest's code, bundled into one module. */
 export function guestSource(): Promise<string> {
   const settings = { external: ["node:*"], target: "es2023", minify: true };
   return releaseModule("runtime/plugin-host/sandbox/guest/main.ts", "guest.mjs", settings);
@@ -90,7 +90,7 @@ function address(source: string): string {
   return `data:text/javascript;base64,${Buffer.from(source).toString("base64")}`;
 }
 
-/** `deno`: its path, or undefined to use Node.js. */
+/** Builds the command line of a guest. `deno` is the path of Deno, or undefined to use Node.js. */
 export async function guestProgram(deno: string | undefined, limits: GuestLimits): Promise<GuestProgram> {
   const source = await guestSource();
   const executable = deno ?? process.execPath;

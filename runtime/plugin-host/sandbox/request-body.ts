@@ -4,7 +4,7 @@ import { AgentError } from "../../../sdk/errors.ts";
 import type { ByteWriter } from "../../../sdk/mod.ts";
 
 interface Piece {
-  /** Undefined: the end. */
+  /** Undefined marks the end of the body. */
   readonly bytes: Uint8Array | undefined;
   resolve(): void;
   reject(error: unknown): void;

@@ -1,7 +1,7 @@
-// Which sandboxes of a node may be absent. An agent's exits while the node runs none of its resources, and starts again
-// when a resource may come. See docs/internals/optimisations.md.
+// Tracks the agents whose processes may exit when idle. An agent's process exits while the node runs none of its
+// resources, and starts again when a resource may move here. See docs/internals/optimisations.md.
 //
-// That is when a peer's heartbeats are late, the view changes, a node loses a carrier
+// A move is expected when a peer's heartbeats are late, the view changes, a node loses a carrier
 // (runtime/node/plugin-demand.ts), or a plan moves a resource here. An operation waits for the process before its start
 // record is written, so if the process cannot start, there is nothing to stop.
 
@@ -15,9 +15,9 @@ type AgentProcess = Pick<PluginProcess, "isIdle" | "resume">;
 
 export class Residency {
   readonly timers: Pick<Timers, "after" | "nowMs">;
-  /** Whether a resource of this agent may run on the node. Its stop must never depend on the start of a process. */
+  /** Whether a resource of this agent may run on the node. The process then stays, so that no stop has to start it. */
   readonly hasResources: (agent: string) => boolean;
-  /** With the name of its agent. During an update, an agent has two. */
+  /** Each process, with the name of its agent. During an update, an agent has two processes. */
   readonly #processes = new Map<AgentProcess, string>();
   #configured: ReadonlySet<string> = new Set();
 

@@ -31,32 +31,32 @@ import {
 } from "./wire.ts";
 
 /**
- * In the guest's own time (own-time.ts), from process start to handshake. No plugin runs yet, so this only catches a
- * broken sandbox.
+ * The time from the start of the process to the handshake. No plugin runs yet, so this only catches a broken sandbox.
+ * This limit and the next two count the guest's own time (own-time.ts).
  */
 const START_LIMIT_MS = 60_000;
-/** Likewise, for loading the plugin. This and the next limit grow on a slow machine (`slowdownOf`). */
+/** The time for loading the plugin. This limit and the next grow on a slow machine (`slowdownOf`). */
 const LOAD_LIMIT_MS = 2_000;
-/** Likewise, for answering a ping. A guest that does not is in an endless loop. */
+/** The time for answering a ping. A guest that misses it is taken to be in an endless loop. */
 const PING_TIMEOUT_MS = 1_000;
 /** A call that runs this long triggers a ping. */
 const LONG_CALL_MS = 2_000;
 /**
- * This many cancelled calls that do not return within a second get the guest restarted. Below the limit in calls.ts, at
- * which a stop would block.
+ * The guest is restarted if this many cancelled calls do not return within a second. The number is below the limit in
+ * calls/calls.ts, at which further calls, such as a stop, would have to wait.
  */
 const MAXIMUM_HUNG_CALLS = 6;
 /** Beyond this many pending requests, reading from the guest pauses. */
 const MAX_PENDING_REQUESTS = 1_024;
-/** The same for their size, as they are held in memory. */
+/** Reading also pauses beyond this total size of the pending requests, because they are held in memory. */
 const MAX_PENDING_CHARACTERS = 8 * 1024 * 1024;
-/** UDP sockets; streams are limited in capabilities/limits.ts. */
+/** The most UDP sockets of a guest. Streams are limited in capabilities/limits.ts. */
 const MAXIMUM_SOCKETS = 64;
-/** Per second. Further lines are only counted. */
+/** The most log lines of a guest per second. Further lines are only counted. */
 const MAXIMUM_LOG_LINES = 200;
 const LOG_WINDOW_MS = 1_000;
 const LOG_TEXT_LIMIT = 4_096;
-/** Kept of a line's indentation, for code frames and inspected objects. */
+/** How much of a log line's indentation is kept, for code frames and inspected objects. */
 const LOG_INDENT_LIMIT = 80;
 const CALL_IS_OVER = "This call is over. Its ctx, connections and programs cannot be used by another call.";
 
@@ -78,7 +78,7 @@ export class GuestGone extends Error {
 /** An error that the guest reported for a call or for loading its plugin. */
 export class GuestFailure extends Error {
   override readonly name = "GuestFailure";
-  /** Of an AgentError, or of a PluginError for a failed load; "" for any other error. */
+  /** The code of an AgentError, or of a PluginError for a failed load. It is "" for any other error. */
   readonly code: string;
 
   constructor(message: string, code: string) {
@@ -117,10 +117,11 @@ export class GuestSession {
   #lastRequestId = 0;
   #lastSocket = 0;
   #lastPing = 0;
-  /** As far as the guest has been told. */
+  /** The total of `linkWait` (os/clock.ts), by which deadlines are postponed, as last told to the guest. */
   #linkWaitMs = linkWait.totalMs;
   #pendingRequests = 0;
   #pendingCharacters = 0;
+  /** Why the guest has ended. Undefined while it runs. */
   #over: string | undefined;
   #isLate = false;
   #slowdown = 1;
@@ -128,7 +129,7 @@ export class GuestSession {
   /** Cancels the timeout of the pending ping. Undefined if none is pending. */
   #cancelPingTimeout: (() => void) | undefined;
   #stopHangLimit: (() => void) | undefined;
-  /** Runs while there are calls. */
+  /** The timer of `#watchLongCalls`. It runs only while there are calls. */
   #longCallTimer: NodeJS.Timeout | undefined;
   #logWindow = { startedMs: 0, lines: 0 };
   readonly #stopStartLimit: () => void;
@@ -202,7 +203,10 @@ export class GuestSession {
     this.#cancelPingTimeout = this.#endAfter(limitMs, `did not respond for ${limitMs} ms, as in an endless loop`);
   }
 
-  /** Pings whenever a call has lasted a whole interval: its deadline may be minutes away, and other calls wait. */
+  /**
+   * Pings the guest whenever a call has lasted a whole interval. The call's deadline may be minutes away, and an
+   * endless loop would block all other calls until then.
+   */
   #watchLongCalls(): void {
     if (this.#longCallTimer !== undefined) return;
     let [oldest] = this.#pendingCalls.keys();
@@ -256,6 +260,7 @@ export class GuestSession {
     return { id, response };
   }
 
+  /** Sends a message. If deadlines were postponed since the last one, the guest is told that first. */
   #send(message: HostMessage): void {
     const { totalMs } = linkWait;
     if (totalMs > this.#linkWaitMs) this.#write({ method: "postpone", params: { byMs: totalMs - this.#linkWaitMs } });
@@ -267,7 +272,7 @@ export class GuestSession {
     this.#child.write(JSON.stringify({ jsonrpc: "2.0", ...message }));
   }
 
-  /** Notifies the guest, and pings it. */
+  /** Tells the guest that a call is cancelled, and pings it in case the call is in an endless loop. */
   #cancel(id: number, reason: unknown): void {
     const call = this.#pendingCalls.get(id);
     if (call === undefined) return;
@@ -356,7 +361,7 @@ export class GuestSession {
     }
   }
 
-  /** This may arrive late for a finished call. */
+  /** Notes that the guest has begun a call. The message is ignored if the call has already finished. */
   #hasBegun(call: number): void {
     const expected = this.#pendingCalls.get(call);
     if (call > this.#lastCall || expected?.begun === true)
@@ -441,7 +446,7 @@ export class GuestSession {
     await open?.socket.close();
   }
 
-  /** A datagram that cannot be sent is dropped. */
+  /** Sends a datagram for the guest. It is dropped if the socket is closed, or belongs to another call. */
   #datagram(call: number, number: number, bytes: string, address: string, port: number): void {
     if (call > this.#lastCall || number > this.#lastSocket) {
       this.end("sent a datagram on an unknown socket");

@@ -46,14 +46,14 @@ const writeOptions = Optional(
 );
 const headers = Optional(List(Type.Tuple([Text(), Text()])));
 const httpOptions = closed({ method: Optional(Text()), headers, tls, socketPath: Optional(Text()), ...route });
-/** A name, or a number other than the one with which chown(2) changes nothing. */
+/** A user or group: a name, or an id other than 2^32 - 1, which chown(2) takes as "no change". */
 const account = Optional(Type.Union([Text({ maxLength: 255 }), Integer({ minimum: 0, maximum: 2 ** 32 - 2 })]));
 
 function size(base64: unknown): string | undefined {
   return typeof base64 === "string" ? `${Buffer.byteLength(base64, "base64")} bytes` : undefined;
 }
 
-/** Keeps the lines of the trace short. */
+/** Omits a result's `details` from the trace, to keep its lines short. */
 const WITHOUT_DETAILS: Trace = {
   result(result) {
     if (!isRecord(result)) return result;
@@ -62,7 +62,7 @@ const WITHOUT_DETAILS: Trace = {
   },
 };
 
-/** The author did not write the handles, which come first. */
+/** Omits the first argument from the trace. It is a handle, which the plugin's author did not write. */
 const OPENS: Trace = { args: (args) => args.slice(1) };
 
 function subprocessHandle(subprocess: Subprocess): Handle {
@@ -223,7 +223,7 @@ const PROGRAM_METHODS: readonly HostMethod[] = [
       return { pid };
     },
   ),
-  // The pid is for the trace.
+  // The `pid` argument is only there to appear in the trace.
   method("subprocess.wait", Form({ id, pid: Integer() }), ({ signal }, { id }) =>
     Handles.of(signal).get(id, "subprocess").wait(),
   ),
@@ -257,8 +257,8 @@ const NETWORK_METHODS: readonly HostMethod[] = [
       openConnection(Handles.of(signal), id, Handles.of(signal).get(listener, "listener").accept),
     { args: () => [] },
   ),
-  // A short body comes with the request. Any other is `true` here, and is written to the handle while the request is
-  // under way.
+  // A short body comes with the request. For a long or streamed body, `body` is `true`, and the guest writes the bytes
+  // to the handle while the request is under way.
   method(
     "http.request",
     Form({ id, url: Text(), options: httpOptions, body: Optional(Type.Union([Text(), Type.Literal(true)])) }),
@@ -323,8 +323,8 @@ const STREAM_METHODS: readonly HostMethod[] = [
 ];
 
 /**
- * These only wait for a stream. They cost the host nothing meanwhile, and may depend on later requests, so they are not
- * counted as pending.
+ * The methods that only wait for a stream. They are not counted as pending requests: they cost the host nothing, and
+ * may complete only after a later request has been read.
  */
 export const WAITING_METHODS: ReadonlySet<string> = new Set(["stream.read", "subprocess.wait", "listener.accept"]);
 

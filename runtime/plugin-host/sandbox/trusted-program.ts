@@ -13,7 +13,7 @@ import { type GuestProgram, guestSource, heapOptions } from "./program.ts";
 /** Moves the host's pipes off standard input and output. */
 const REDIRECT = `exec "$@" ${HOST_INPUT_DESCRIPTOR}<&0 ${HOST_OUTPUT_DESCRIPTOR}>&1 </dev/null >&2`;
 
-/** `module`: the path of the bundle. */
+/** Builds the command line for the bundle at the path `module`. */
 export async function trustedProgram(module: string, heapMiB: number, debugging?: Debugging): Promise<GuestProgram> {
   // A file, not `--eval`: the plugin's own threads and forks would inherit that option.
   const guest = await writeModule(dirname(module), "guest", Buffer.from(await guestSource()));

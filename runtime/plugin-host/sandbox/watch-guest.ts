@@ -8,18 +8,18 @@ import type { GuestSession } from "./session.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
-/** `busy`: whether a call waits for the guest. Undefined if there is no process. */
+/** Starts to enforce the limit. `busy` tells whether a call waits for the guest. Undefined if there is no process. */
 export function watchGuest(session: GuestSession, limitMiB: number, busy: () => boolean): MemoryWatch | undefined {
   const { pid } = session;
   if (pid === undefined) return undefined;
   let group: ControlGroup | undefined;
   let innermost: number | undefined;
   const processBytes = (): number => {
-    // The wrapper processes do not grow, and reading them costs half a monitor.
+    // Only the innermost process is read. Its wrappers do not grow, and reading them costs half as much as a monitor.
     const bytes = innermost === undefined ? 0 : privateBytes(processTree(innermost));
     if (bytes > 0) return bytes;
     const tree = processTree(pid);
-    // By now the guest has been started.
+    // The guest runs by the time of the first poll, so its whole tree can be moved into the cgroup.
     group ??= confine(tree, limitMiB);
     innermost = tree.at(-1);
     return privateBytes(tree);

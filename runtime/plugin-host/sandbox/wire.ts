@@ -52,16 +52,16 @@ export interface LoadResponse {
 }
 
 export interface CallRequest {
-  /** Path of the function. */
+  /** The path of the function in the specification, such as `promotion.promote`. */
   readonly member: string;
-  /** The context is inserted at `contextAt`. */
+  /** The function's arguments without the context, which is inserted at the index `contextAt`. */
   readonly arguments: readonly unknown[];
   readonly contextAt: number;
   readonly params: Readonly<Record<string, unknown>>;
   readonly node: string;
   readonly resource: string;
   readonly placement?: Placement | undefined;
-  /** Until the call's deadline; absent where there is none. */
+  /** The time until the call's deadline. Absent if the call has none. */
   readonly remainingMs?: number | undefined;
   /**
    * The guest sends `begun` right before it runs the function, so that the host knows which calls are safe to retry.
@@ -69,7 +69,7 @@ export interface CallRequest {
   readonly announce?: boolean;
 }
 
-/** `data.code`: of an AgentError, or of a PluginError for a failed load. */
+/** An error on the wire. `data.code` is the code of an AgentError, or of a PluginError for a failed load. */
 export interface WireError {
   readonly code: number;
   readonly message: string;

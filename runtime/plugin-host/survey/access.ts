@@ -17,7 +17,7 @@ export interface Account {
 
 export const ANYBODY: Account = { uid: -1, gids: [] };
 const ROOT: Account = { uid: 0, gids: [] };
-/** A lookup starts a process, so the surveys of one round share it. */
+/** How long a lookup of a user or group is cached. A lookup starts a process, so the surveys of one round share it. */
 const LOOKUP_AGE_MS = 10_000;
 
 function expiringCache<Key, Value>(find: (key: Key) => Promise<Value>, maxAgeMs: number): (key: Key) => Promise<Value> {
@@ -41,13 +41,16 @@ const groupName = expiringCache(async (gid: number) => (await findGroupNames([gi
 
 export const userOf = expiringCache(findUser, LOOKUP_AGE_MS);
 
-/** An unknown user counts as root: a directory server that is down must not make files look unreadable. */
+/**
+ * The ids of a user. An unknown one counts as root: a directory server that is down must not make files look
+ * unreadable.
+ */
 export const accountOf = expiringCache(async (name: string | undefined): Promise<Account> => {
   const [user, gids] = name === undefined ? [] : await Promise.all([userOf(name), findGroupIds(name)]);
   return user === undefined || gids === undefined ? ROOT : { uid: user.uid, gids };
 }, LOOKUP_AGE_MS);
 
-/** By name, because the ids of a package's user differ between machines. */
+/** A file's mode, owner and group. It uses names, because the ids of a package's user differ between machines. */
 export async function accessText({ mode, uid, gid }: FileFacts): Promise<string> {
   const owner = uid === 0 ? "root" : await userName(uid);
   const group = gid === 0 ? "root" : await groupName(gid);
@@ -60,7 +63,9 @@ function modeAllows({ mode, uid, gid, type }: FileFacts, account: Account, right
   return ((account.gids.includes(gid) ? mode >> 3 : mode) & right) !== 0;
 }
 
-/** For one survey, in which it looks at each directory once. The path has no links. */
+/**
+ * Returns a test of whether an account may use a path without links. It caches directories, so it serves one survey.
+ */
 export function accessChecker() {
   const factsOf = expiringCache(visibleFacts, Number.POSITIVE_INFINITY);
 

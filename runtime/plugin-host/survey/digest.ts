@@ -9,12 +9,16 @@ import { fileCall, openFile } from "../../os/files/resource-files.ts";
 import { setBounded } from "../bounded-map.ts";
 import { O_PATH } from "../capabilities/files/paths.ts";
 
-/** Hashing one takes about a millisecond of the main thread. */
+/** The size of one read. Hashing it takes about a millisecond of the main thread. */
 const CHUNK_BYTES = 512 * 1024;
-/** Of a larger file, the hash of the ends covers only the size and the first and last chunks. */
+/**
+ * Up to this size, a file is always hashed whole. Above it, the extent "ends" has only the size and the outer chunks.
+ */
 export const WHOLE_FILE_BYTES = 16 * 1024 * 1024;
 const MAX_REMEMBERED = 20_000;
-/** File times are coarse, so a second write this soon may leave them as they are. */
+/**
+ * A hash is remembered only for a file that is this old. File times are coarse, so a second write may not change them.
+ */
 const SETTLED_MS = 2_000;
 
 const remembered = new Map<string, string>();
@@ -26,7 +30,9 @@ function chunkPositions(size: number, extent: Extent): number[] {
   return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, index) => index * CHUNK_BYTES);
 }
 
-/** `facts` are those of a regular file. What it reads is taken from `budget`. Undefined if that does not suffice. */
+/**
+ * Hashes a regular file, and subtracts the bytes that it reads from `budget`. Undefined if the budget does not suffice.
+ */
 export async function contentHash(path: string, facts: Results["describe"], budget: { bytes: number }, extent: Extent) {
   const { identity, size, details } = facts;
   const version = `${identity} ${size} ${details.ctimeNs} ${extent}`;
@@ -38,7 +44,8 @@ export async function contentHash(path: string, facts: Results["describe"], budg
 
   const isSettled = epochMs() - Number(details.ctimeNs) / 1e6 > SETTLED_MS;
   const hash = createHash("sha256").update(`${size} `);
-  // The owner of the directory could put a link to a device there, and opening a watchdog arms it.
+  // The file is pinned and checked first. Its directory's owner could put a link to a watchdog there, which an open
+  // arms.
   const file = await openFile(path, O_PATH | constants.O_NOFOLLOW, true);
   try {
     const opened = await fileCall("stat", file.path);

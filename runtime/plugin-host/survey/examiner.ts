@@ -1,4 +1,5 @@
-// Examines the files and directories of one resource: their state, access and keyed digest.
+// Examines the files and directories of one resource: their state, access and keyed digest. Files that are listed but
+// not compared strictly, such as logs and backups, are "extras". See docs/internals/file-surveys.md.
 
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
@@ -16,7 +17,7 @@ import { ANYBODY, accessChecker, accessText, accountOf, EXECUTE, READ } from "./
 import { contentHash, WHOLE_FILE_BYTES } from "./digest.ts";
 
 export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
-  /** Who needs it. By default root. */
+  /** The user who needs the file. Default: root. */
   readonly user?: string | undefined;
   /** It is not listed if it is missing. */
   readonly isOptional?: boolean;
@@ -30,7 +31,9 @@ export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
   readonly namesAll?: boolean;
   /** Each node has its own content. */
   readonly isIndividual?: boolean;
-  /** The node reads what is at or below this path without links, and otherwise only what every user may read. */
+  /**
+   * At or below this path, without links, the node reads any file. Elsewhere it reads only what every user may read.
+   */
   readonly granted: string | undefined;
 }
 
@@ -42,23 +45,26 @@ export interface Examined {
 interface FoundName {
   readonly name: string;
   readonly type: FileFacts["type"];
-  /** Not even a declaration of its directory names it. */
+  /** It is a leftover or a backup, which not even a declaration of its directory names. */
   readonly isStray: boolean;
   readonly isExtra: boolean;
 }
 
 /** A directory with more files is summarised. */
 export const MAX_LISTED_FILES = 64;
-/** Files and subdirectories below one directory. */
+/** The most files and subdirectories below one directory. */
 export const MAX_TREE_ENTRIES = 2_000;
-/** Of one resource. */
+/** The most extras of one resource. */
 export const MAX_EXTRAS = 64;
 const MAX_READ_BYTES = 256 * 1024 * 1024;
-/** 96 bits. */
+/** The length of a digest in Base64, which gives 96 bits. */
 const DIGEST_CHARACTERS = 16;
-/** Reading these can have effects. */
+/** The directories in which no file is read, because reading can have effects. */
 const KERNEL_DIRECTORIES = ["/proc", "/sys"];
-/** These are extras, so that a log or a checkout neither ends the proof of a drill nor exhausts the limits. */
+/**
+ * Names of leftovers. They are extras, so that a log or a checkout neither voids a drill's proof nor exhausts the
+ * limits.
+ */
 const LEFTOVER =
   /(~|\.(sw[a-p]|bak|old|orig|tmp|log|pid|lock|(dpkg|ucf)-\w+|rpm(new|save|orig)))$|^(\.git|__pycache__|acme-challenge|lost\+found)$/;
 /** Stands for the bytes of a link's target that are no UTF-8. */
@@ -111,7 +117,7 @@ export class Examiner {
     return hmac.digest("base64url").slice(0, DIGEST_CHARACTERS);
   }
 
-  /** The path itself, and at most `room` entries below it. Never settles while its file system hangs. */
+  /** Examines the path itself, and lists at most `room` entries below it. Never settles while its file system hangs. */
   async examine(wanted: WantedFile, room: number): Promise<Examined> {
     this.#signal.throwIfAborted();
     const realPath = await followLinks(wanted.path);
@@ -190,7 +196,10 @@ export class Examiner {
     return { digest, ...(whole === undefined ? UNREAD : { fullDigest: this.digest(path, whole) }) };
   }
 
-  /** Relative names of all but the directories that it enters. It enters no other file system, and follows no link. */
+  /**
+   * Lists the entries below a directory by relative name, except the subdirectories that it enters. It enters no other
+   * file system, and follows no link.
+   */
   async #namesBelow(wanted: WantedFile, root: string): Promise<FoundName[]> {
     const skipped = new Set([...this.#request.ignored, ...this.#request.mountPoints]);
     const mounted = new Set(this.#mounts.map(({ point }) => point));
@@ -240,7 +249,8 @@ export class Examiner {
   }
 
   async #examineBelow(file: WantedFile, root: string, { name, type }: FoundName): Promise<SurveyedFile> {
-    // A mount may hang, and only a link whose name is text can be followed.
+    // A directory here is not examined, because it may be a mount that hangs. A link is followed only if its name is
+    // text.
     if (type === "directory" || (type === "symlink" && !isPrintable(name))) return unexamined(file);
 
     const realPath = type === "symlink" ? await followLinks(join(root, name)) : join(root, name);

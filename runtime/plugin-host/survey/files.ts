@@ -45,7 +45,7 @@ async function interpreterFiles(program: WantedFile, entry: SurveyedFile | undef
 /** Resolves with the fallback if the work fails or is aborted, and records the gap. */
 type Attempt = <Result>(subject: string, work: Promise<Result>, fallback: Result) => Promise<Result>;
 
-/** What is declared of a file outranks what its directory implies. */
+/** Adds files to the list. An entry for a declared file replaces one that only its directory implies. */
 function merge(listed: Map<string, SurveyedFile>, found: readonly SurveyedFile[], declared?: string): void {
   for (const file of found) {
     const known = listed.get(file.path);
@@ -58,7 +58,7 @@ function sorted(files: Iterable<SurveyedFile>): SurveyedFile[] {
   return [...files].sort((left, right) => compareText(left.path, right.path));
 }
 
-/** Adds the interpreters of scripts to `wanted`. */
+/** Examines all wanted files, and the interpreters of the scripts among them, which it appends to `wanted`. */
 async function examineAll(examiner: Examiner, wanted: WantedFile[], attempt: Attempt, gaps: string[]) {
   const entries = new Map<string, SurveyedFile>();
   const extras = new Map<string, SurveyedFile>();
@@ -84,14 +84,16 @@ async function examineAll(examiner: Examiner, wanted: WantedFile[], attempt: Att
   return { entries: sorted(entries.values()), extras: abridgedExtras(unlisted) };
 }
 
-/** The last one stands for those that do not fit. It is no gap, which would keep missing files from being faults. */
+/** Limits the extras. A last entry stands for the rest, because a gap would keep missing files from being reported. */
 function abridgedExtras(extras: readonly SurveyedFile[]): SurveyedFile[] {
   const next = extras[MAX_EXTRAS];
   if (next === undefined) return [...extras];
   return [...extras.slice(0, MAX_EXTRAS), { path: next.path, kind: next.kind, state: "unknown" }];
 }
 
-/** Resolves when the signal fires, with the remaining files as unknown. Undefined if there is nothing to compare. */
+/**
+ * Surveys the files of a resource. If the signal fires, the rest are unknown. Undefined if there is nothing to compare.
+ */
 export async function surveyFiles(
   request: FilesRequest,
   finding: PathsFinding,

@@ -13,7 +13,7 @@ import { runTool } from "../../os/programs/run.ts";
 import { followLinks } from "../capabilities/files/links.ts";
 import { userOf } from "./access.ts";
 
-/** Well within the time that a command waits for a survey. */
+/** The timeout of blkid, well within the time that a command waits for a survey. */
 const PROBE_TIMEOUT_MS = 3_000;
 /** The exit code of blkid for a device without a signature, and for one that it cannot read. */
 const NOTHING_FOUND = 2;
@@ -22,7 +22,7 @@ const DRBD_MAJOR = "147:";
 
 export interface IdentitySources {
   readonly user: string | undefined;
-  /** The paths that the service is told. */
+  /** The paths that the service's parameters and settings mention. */
   readonly mentioned: readonly string[];
   readonly images: Readonly<Record<string, string>> | undefined;
   readonly device: string | undefined;
@@ -37,7 +37,10 @@ async function userIdentities(name: string, mountPoints: readonly string[], sign
   return [{ ...identity, id: `${user.uid}` }, { kind: "group", name, id: `${user.group.id}` } as const];
 }
 
-/** Empty if the device can be read, and has no file system. It probes, because udev knows only this node's writes. */
+/**
+ * The UUID of the file system on a device: empty if a readable device has none, and undefined if that is not known. It
+ * probes the device, because udev knows only of this node's writes.
+ */
 async function fileSystemId(path: string, signal: AbortSignal): Promise<string | undefined> {
   const options = { allowFailure: true, timeoutMs: PROBE_TIMEOUT_MS };
   const { code, stdout } = await runTool(["blkid", "-p", "-s", "UUID", "-o", "value", path], options, { signal });
@@ -47,7 +50,10 @@ async function fileSystemId(path: string, signal: AbortSignal): Promise<string |
   return "";
 }
 
-/** None for a directory, and for DRBD: an open device would obstruct a promotion, and it pairs its disks itself. */
+/**
+ * The id of a device. A directory has none, and DRBD is skipped: an open device would obstruct a promotion, and DRBD
+ * pairs its disks itself.
+ */
 async function deviceIdentities(name: string, { mountPoints, ignored }: FilesRequest, signal: AbortSignal) {
   const path = await followLinks(name);
   if (isAnyWithin([name, path], [...mountPoints, ...ignored])) return [];
@@ -58,7 +64,7 @@ async function deviceIdentities(name: string, { mountPoints, ignored }: FilesReq
   return [{ id: type === "file" || type === "block-device" ? await fileSystemId(path, signal) : undefined }];
 }
 
-/** Never rejects: what the node cannot tell by the deadline has no id. */
+/** Finds the ids of a resource's user, images and device. Never rejects: what is unknown by the deadline has no id. */
 export async function surveyIdentities(
   { user, mentioned, images = {}, device = "" }: IdentitySources,
   request: FilesRequest,

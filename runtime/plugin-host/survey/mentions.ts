@@ -10,13 +10,16 @@ import { followLinks } from "../capabilities/files/links.ts";
 import type { WantedFile } from "./examiner.ts";
 
 const ABSOLUTE_PATH = /(?<![\w./})-])\/[^\s"',:;()<>\\]+/g;
-/** With a dot or a slash, unlike most words. */
+/** A word that looks like a relative path: unlike most words, it has a dot or a slash. */
 const RELATIVE_PATH = /(?<![^\s"'=:,])[\w*.-]+[./][\w*./-]+/g;
 const SETTINGS = /^\/etc\/|\.(conf|cfg|ini|ya?ml|toml)$/;
-/** Generated files, such as the cluster's own drop-in, and those that describe the machine. */
+/**
+ * Files that belong to the node, not to a service: generated ones, such as the cluster's drop-in, and the machine's
+ * own.
+ */
 export const OF_THE_NODE =
   /^\/((var\/)?run\/|etc\/(host(name|s)|mailname|machine-id|resolv\.conf|passwd|group|shadow|[fm]s?tab)$)/;
-/** In an application's own directory, and in a language that imports its neighbours. */
+/** A script in an application's own directory, in a language that imports its neighbours. */
 const APPLICATION_SCRIPT = /(?<!\/s?bin)\/[^/]+\.(py|[cm]?[jt]s|rb|php|lua)$/;
 const MAX_SCANNED_BYTES = 256 * 1024;
 const MAX_MENTIONED_PATHS = 64;
@@ -39,10 +42,12 @@ type Origin = "mentioned" | "guessed" | "neighbour";
 export class Mentions {
   /** Why files may have been overlooked. */
   readonly gaps: string[] = [];
-  /** In the texts that were read, whether or not they are inputs. */
+  /** All absolute paths in the texts that were read, whether or not they are inputs. */
   readonly allPaths = new Set<string>();
   readonly #origins = new Map<string, Origin>();
-  /** Those that release 0.3.0 does not find. It knows no relative path, no pattern, and no other file system. */
+  /**
+   * The paths that a node of release 0.3.0 does not find: it follows no relative path, pattern or other file system.
+   */
   readonly #inferred = new Set<string>();
   readonly #mountPoints: readonly string[];
   readonly #mounts = mountTable();
@@ -52,7 +57,7 @@ export class Mentions {
     this.#mountPoints = mountPoints;
   }
 
-  /** All are optional, because a path in a text need not be an input. */
+  /** The files that were found. All are optional, because a path in a text need not be an input. */
   files(user?: string): WantedFile[] {
     return [...this.#origins].map(([path, origin]) => ({
       path,
@@ -74,7 +79,7 @@ export class Mentions {
     }
   }
 
-  /** Without comments. Empty for anything but a text file on this node's own storage. */
+  /** Reads a file without its comments. Empty for anything but a text file on this node's own storage. */
   async read(path: string): Promise<string> {
     const realPath = await this.#located(path, "file");
     if (realPath === undefined) return "";
@@ -141,7 +146,10 @@ export class Mentions {
     else this.gaps.push(`Its settings refer to more than ${MAX_MENTIONED_PATHS} paths.`);
   }
 
-  /** The path without links, if it has that type. For storage that moves or is shared, the list has a mark already. */
+  /**
+   * The path without links, if it has that type. Storage that moves or is shared is skipped: the survey marks it
+   * already.
+   */
   async #located(path: string, type: "file" | "directory"): Promise<string | undefined> {
     const isSkipped = (name: string) => isAnyWithin([name], this.#mountPoints) || isOnSharedStorage(name, this.#mounts);
     if (isSkipped(path) || (await visibleFacts(path))?.type !== type) return undefined;
@@ -150,7 +158,7 @@ export class Mentions {
     return isSkipped(realPath) ? undefined : realPath;
   }
 
-  /** None in a large directory, of which each node would list another part. */
+  /** The files in a directory. A large one gives none, because each node would list a different part of it. */
   async #filesIn(directory: string): Promise<string[]> {
     if ((await this.#located(directory, "directory")) === undefined) return [];
 

@@ -8,10 +8,12 @@ import { followLinks } from "../capabilities/files/links.ts";
 import type { PathsFinding } from "../types.ts";
 import { ANYBODY, accessChecker, EXECUTE, READ } from "./access.ts";
 
-/** For a file system that hangs. The survey may have spent its own time on it already. */
+/**
+ * The timeout for a file system that hangs. It is short, because the survey may have waited for the same one already.
+ */
 const LOOKUP_TIMEOUT_MS = 3_000;
 
-/** The outermost first, and without the root. */
+/** The directories above a path, the outermost first, and without the root. */
 function directoriesAbove(path: string): string[] {
   return [...path.matchAll(/(?<=.)\//g)].map(({ index }) => path.slice(0, index));
 }
@@ -29,7 +31,7 @@ export async function findPrivateDirectories(
   const data = paths.flatMap(({ kind, path, realPath }) => (kind === "replicated" ? [path, realPath] : []));
 
   const isPrivate = async (directory: string): Promise<boolean> => {
-    // Its name on the disk is another one.
+    // A name with escaped bytes cannot be looked up, so the directory counts as private.
     if (directory.includes("\\x") && (await visibleFacts(directory)) === undefined) return true;
 
     const path = await followLinks(directory);

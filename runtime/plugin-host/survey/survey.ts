@@ -1,4 +1,5 @@
-// Surveys a resource on this node: finds the storage of each of its data paths, and lists its files.
+// Surveys a resource on this node: finds the storage of each of its data paths, and lists its files. The surveys of two
+// nodes are compared to tell whether one could take over from the other (docs/internals/file-surveys.md).
 
 import { Check } from "typebox/schema";
 import { given } from "../../kernel/objects.ts";
@@ -19,7 +20,7 @@ import { followTrustedLinks } from "../capabilities/files/links.ts";
 import type { CheckedPath, PathsFinding, PluginHost } from "../types.ts";
 import { surveyFiles } from "./files.ts";
 
-/** For a file system that hangs. As long as an agent has for its paths. */
+/** The timeout for a file system that hangs, the same as an agent has to declare its paths. */
 const TIMEOUT_MS = 20_000;
 const INVALID_PATH = "A path is too long, or has a control character.";
 const MAX_FAILURE_CHARACTERS = 200;
@@ -32,7 +33,7 @@ async function locate(paths: readonly Omit<CheckedPath, "kind">[]): Promise<Data
   return locations;
 }
 
-/** The data of a file system resource is the disk, image or directory that it mounts. A share has no path. */
+/** Surveys a file system resource, whose data is the disk, image or directory that it mounts. A share has no path. */
 async function surveyMount({ directory, device = "" }: NonNullable<SurveyCall["mount"]>): Promise<Survey> {
   // A call that hangs on a mount would keep it busy.
   const resolve = (path: string) => (mountPoints().has(path) ? path : followTrustedLinks(path, () => true));

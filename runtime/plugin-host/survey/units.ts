@@ -26,7 +26,7 @@ const COMMAND = /^(Exec\w+)=\{ path=(.*?) ; argv\[\]=(.*) ; ignore_errors=(yes|n
 const ENVIRONMENT_FILE = /^EnvironmentFiles=([^*?\n]*) \(ignore_errors=(yes|no)/gm;
 const SEARCH_PATH = /\bPATH=\S+/g;
 const ENVIRONMENT_PATTERN = /(?<=^EnvironmentFiles=)\S*[*?]\S*/gm;
-/** systemctl does not show these. */
+/** The files of a unit's credentials, which systemctl does not show. */
 const CREDENTIAL = /(?<=^LoadCredential(Encrypted)?=[^:\n]*:)\/\S+/gm;
 const HAS_OWN_ROOT = /^(Root(Directory|Image)|Bind(ReadOnly)?Paths)=./m;
 
@@ -34,7 +34,7 @@ export interface ServiceFiles {
   readonly files: readonly WantedFile[];
   /** Why files may be missing from the list. */
   readonly gaps: readonly string[];
-  /** Absent for root, and if systemd chooses the uid. */
+  /** The unit's user. Absent for root, and if systemd chooses the uid. */
   readonly user?: string | undefined;
   /** All paths in its commands and settings, also those of its data. */
   readonly mentioned?: readonly string[];
@@ -48,7 +48,7 @@ export function showUnit(unit: string, signal: AbortSignal): Promise<RunResult> 
   return runCommand("systemctl", showArguments(unit), {}, { signal, childEnvironment: {} });
 }
 
-/** None if the unit sees other files than the node does. */
+/** The commands of a unit. Empty if the unit has its own root or mounts, and so sees other files than the node. */
 function commandsOf(shown: RunResult) {
   if (HAS_OWN_ROOT.test(shown.stdout)) return [];
   return [...shown.stdout.matchAll(COMMAND)].map(([, phase = "", path = "", line = "", mayFail]) => ({
@@ -80,7 +80,7 @@ export async function unitFiles(shown: RunResult, mountPoints: readonly string[]
   const programs: WantedFile[] = [];
   for (const { phase, path: name, isOptional } of commands) {
     const path = await findInstalled(name);
-    // The other commands often keep root's privileges.
+    // Only ExecStart is checked for the unit's user. The other commands often keep root's privileges.
     if (path)
       programs.push({ path, kind: "program", isOptional, granted: "/", ...(phase === "ExecStart" && { user }) });
     else gaps.push(`${name} is not in the node's PATH.`);
@@ -162,7 +162,7 @@ async function checkAccounts(shown: RunResult): Promise<PreflightResult> {
   return "ready";
 }
 
-/** `shown`: the output for `showArguments`. */
+/** Checks that a unit's programs, environment files and accounts exist. `shown` is the output for `showArguments`. */
 export async function checkUnitFiles(shown: RunResult): Promise<PreflightResult> {
   const unit = unitProperty(shown, "Id");
   const commands = commandsOf(shown).filter(({ phase }) => phase.startsWith("ExecStart"));

@@ -1,8 +1,8 @@
-// Reconciles this node with the cluster's plugin lock: fetches and verifies bundles, starts those in use, and stops
-// removed ones. A plugin is in use once it is called or the CIB names it, since a failover may need it on any node.
+// Reconciles this node with the cluster's plugin lock, whose plugins are called "agreed". It fetches and verifies their
+// bundles, starts those in use, and stops removed ones. A plugin is in use once it is called or the CIB names it.
 //
-// A new version gets calls only after it has observed the same as the current one. If it cannot be activated, the
-// previous version stays while the lock names it: an update may fail, but it stops no resource.
+// A new version gets calls only after it has observed the same as the current one (comparison.ts). If it cannot be
+// activated, the previous version stays while the lock names it: an update may fail, but it stops no resource.
 
 import type { PluginKind } from "../../../sdk/mod.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -39,7 +39,9 @@ import type { PluginTrust, ProofRequest } from "./types.ts";
 
 /** Retry delay for a missing bundle, or a version that failed the comparison. */
 const RETRY_MS = 3_000;
-/** Longer for a fence device, because each comparison reads its BMCs. */
+/**
+ * The retry delay for a fence device that failed the comparison. It is longer, because each comparison reads the BMCs.
+ */
 const RETRY_DEVICE_MS = 60_000;
 
 export interface AgreedOptions extends CandidateOptions {
@@ -57,9 +59,9 @@ export interface AgreedOptions extends CandidateOptions {
 interface ActiveVersion {
   readonly version: PluginVersion;
   readonly source: PluginSource;
-  /** With the requested permissions. */
+  /** The manifest, with the permissions that it requests. */
   readonly manifest: Manifest;
-  /** With the granted permissions. */
+  /** The manifest, with only the granted permissions. */
   readonly granted: Manifest;
   /** Undefined while it is unused on this node. */
   readonly pluginProcess: PluginProcess | undefined;
@@ -71,7 +73,7 @@ interface LockedState {
   problem: PluginError | undefined;
   /** Serializes all work on this plugin. */
   work: Promise<void>;
-  /** It has never run here, so resources may have been started by a plugin of the node's own file. */
+  /** The plugin has never run here, so a local plugin of the same name may have started its resources. */
   isNew: boolean;
   retry?: NodeJS.Timeout;
 }
@@ -166,14 +168,14 @@ export class AgreedPlugins implements PluginTrust {
     return this.#plugins.get(keyOf(kind, name))?.locked;
   }
 
-  /** Whether the plugin of that name in the node's configuration file takes priority. */
+  /** Whether a local plugin of that name, from the node's configuration file, takes priority. */
   async yields(named: { readonly kind: string; readonly name: string }): Promise<boolean> {
     const agreed = this.#plugins.get(keyOf(named.kind, named.name));
     const own = await this.#options.own.find(named);
     return own !== undefined && (own.trust === "full trust" || agreed?.isNew === true);
   }
 
-  /** Undefined if the lock has no such plugin, or it yields. Throws PluginError. */
+  /** The running plugin. Undefined if the lock lacks it, or a local plugin takes priority. Throws PluginError. */
   load(kind: PluginKind, name: string, signal?: AbortSignal): Promise<RunningPlugin | undefined> {
     const agreed = this.#plugins.get(keyOf(kind, name));
     if (agreed === undefined) return Promise.resolve(undefined);
@@ -212,7 +214,7 @@ export class AgreedPlugins implements PluginTrust {
     });
   }
 
-  /** Their current states, without waiting. */
+  /** The current states of the agreed plugins that are in use. */
   used(): readonly UsedPlugin[] {
     const wanted = [...this.#plugins].filter(([key]) => this.#wanted.has(key));
     return wanted.map(([, { locked, present, problem }]): UsedPlugin => {
@@ -338,6 +340,7 @@ export class AgreedPlugins implements PluginTrust {
       });
   }
 
+  /** Activates the lock's current version. If that fails, it keeps the previous version, or else ends the plugin. */
   async #reconcile(agreed: LockedState): Promise<void> {
     if (this.#closed || this.#plugins.get(keyOf(agreed.locked.kind, agreed.locked.name)) !== agreed) return;
 
@@ -369,7 +372,7 @@ export class AgreedPlugins implements PluginTrust {
     else this.#emit(isFetching(problem) ? "warning" : "error", problem.code, problem.message, locked.name);
   }
 
-  /** Resolves to the error if the version cannot be activated. */
+  /** Activates a version, and resolves to the error if that fails. */
   async #tryActivate(agreed: LockedState, version: PluginVersion): Promise<PluginError | undefined> {
     try {
       await this.#activate(agreed, version);
@@ -379,6 +382,7 @@ export class AgreedPlugins implements PluginTrust {
     }
   }
 
+  /** Checks a version, starts it, compares it with the present one, and then switches to it. */
   async #activate(agreed: LockedState, version: PluginVersion): Promise<void> {
     const { locked, present } = agreed;
     const shown = displayName(locked);

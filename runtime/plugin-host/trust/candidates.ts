@@ -1,5 +1,5 @@
-// Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed
-// again.
+// Fetches, evaluates and tests candidates: the versions of plugins that are not active yet. Each process that is
+// started for that is closed again.
 
 import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
@@ -38,7 +38,7 @@ export interface Baseline {
   readonly pluginProcess: RunningPlugin["pluginProcess"] | undefined;
 }
 
-/** Throws PluginError unless the bundle is closed. */
+/** Turns a bundle into a source to run. Throws PluginError unless it is closed: self-contained (package/closed.ts). */
 export async function closedSource(shown: string, bytes: Uint8Array): Promise<PluginSource> {
   await checkClosed(bytes, shown);
   return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
@@ -47,7 +47,7 @@ export async function closedSource(shown: string, bytes: Uint8Array): Promise<Pl
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
-  /** By digest. */
+  /** The manifests that were read, by digest. */
   readonly #manifests = new Map<string, Manifest>();
 
   /** `known` records each version that passed. */
@@ -63,7 +63,7 @@ export class Candidates {
     return manifest;
   }
 
-  /** Of a bundle that was offered, or that the lock names. Throws PluginError. */
+  /** The manifest of a bundle that was offered, or that the lock names. Throws PluginError. */
   async manifestOf(sha512: string): Promise<Manifest> {
     const known = this.#manifests.get(sha512);
     if (known !== undefined) return known;
@@ -80,7 +80,7 @@ export class Candidates {
     return describePlugin({ origin: "agreed", file: sha512, kind, name, trust: this.#options.trust, manifest });
   }
 
-  /** From this node's store, or another node's. Throws PluginError. */
+  /** The bytes of a bundle, from this node's store or else from another node. Throws PluginError. */
   async bytesOf(shown: string, version: Pick<PluginVersion, "sha512">): Promise<Uint8Array> {
     const { store, fetch, nodeName } = this.#options;
     const here = store.read(version.sha512);
@@ -135,7 +135,7 @@ export class Candidates {
     }
   }
 
-  /** The same for a version that was started. */
+  /** Tests a candidate that already runs: it must accept the parameters in use, and observe the same as `before`. */
   async test(
     before: Baseline | undefined,
     candidate: RunningPlugin,

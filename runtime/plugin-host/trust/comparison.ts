@@ -1,5 +1,7 @@
 // Compares two versions of a plugin. Both monitor each recently monitored resource, or read the power state of each
-// target of a device, and must agree. State and attribute changes of these calls are discarded.
+// target of a device, and they must agree. What these calls write to state and attributes is discarded.
+//
+// A shadow run repeats the comparison for a time that the operator chooses.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -36,11 +38,12 @@ const RETRY_MS = 100;
 const DEVICE_TIMEOUT_MS = 10_000;
 /** No device call of a round begins after this time, because the requesting node waits for a bounded time. */
 const DEVICE_ROUND_MS = 15_000;
-/** Per device and round. */
+/** The most calls of one device in a round. */
 const MAX_DEVICE_CALLS = 32;
-/** However long the shadow run is: BMCs are slow, and allow few sessions. */
+/** The most rounds for a device, however long the shadow run is. BMCs are slow, and allow few sessions. */
 const MAX_DEVICE_ROUNDS = 4;
 
+/** A call that both versions make. */
 type Probe =
   | { readonly kind: "resource-agent"; readonly subject: string; readonly call: AgentCall }
   | { readonly kind: "fence-device"; readonly subject: string; readonly call: DeviceCall };
@@ -64,7 +67,7 @@ export class Comparison {
   readonly #monitors: ReadonlyMap<string, AgentCall>;
   readonly #cib: () => Element;
 
-  /** `monitors`: the last call of each resource. */
+  /** `monitors` has the last monitor call of each resource. */
   constructor(options: ProbeOptions, monitors: ReadonlyMap<string, AgentCall>, cib: () => Element) {
     this.#options = options;
     this.#monitors = monitors;
@@ -84,7 +87,7 @@ export class Comparison {
     }
   }
 
-  /** The resources that are configured or still run, by id. */
+  /** Compares the monitors of the resources that are configured or still run. The results are sorted by id. */
   async #monitor(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
     const { kind, name } = present.manifest;
     if (kind !== "resource-agent") return [];
@@ -103,7 +106,7 @@ export class Comparison {
     return compared.sort((a, b) => (a.subject < b.subject ? -1 : 1));
   }
 
-  /** The devices that this node may use, each with one call at a time. */
+  /** Compares the readings of the devices that this node may use. Each device gets one call at a time. */
   async #readDevices(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
     const endMs = performance.now() + DEVICE_ROUND_MS;
     const hasCheck = [present, candidate].some(({ manifest }) => manifest.functions.includes("check"));
@@ -129,7 +132,8 @@ export class Comparison {
     const { signal } = this.#options;
     for (let probes = 1; ; probes += 1) {
       const first = this.#observe(probe, present);
-      // Not every driver says which BMC it talks to, so the queue alone does not keep the two apart.
+      // A device is read by one version after the other. The queue alone cannot ensure that: not every plugin names its
+      // BMC.
       if (probe.kind === "fence-device") await first;
       const [before, after] = await Promise.all([first, this.#observe(probe, candidate, true)]);
       const agree = agrees(before, after);
@@ -166,8 +170,8 @@ export class Comparison {
 }
 
 /**
- * A new version is tested with its own defaults. If it does not find the service with those, the next start would be
- * that of another service.
+ * Makes the new version use its own defaults instead of the recorded ones. If it does not find the service with those,
+ * its next start would be that of another service.
  */
 function dropRecordedDefaults(states: StateStore, resource: string): void {
   const records = openStartRecords(states);
@@ -176,7 +180,8 @@ function dropRecordedDefaults(states: StateStore, resource: string): void {
 }
 
 /**
- * For each device that `self` may use: a power reading per target, and its check. Each node begins with its successor.
+ * The calls for each device that `self` may use: a power reading of each target, and the check. Each node begins with
+ * the next node in the list.
  */
 function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolean): Probe[][] {
   const nodes = nodeNames(cib);

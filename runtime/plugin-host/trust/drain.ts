@@ -3,7 +3,7 @@
 import { poll } from "../../os/poll.ts";
 import type { PluginProcess } from "../sandbox/plugin-process.ts";
 
-/** Minimum delay, so that a caller that has just obtained the process finds it alive. */
+/** The minimum time before a process is closed, so that a caller that has just obtained it finds it alive. */
 const MIN_DRAIN_MS = 1_000;
 /** Maximum delay, even if a call is still running. */
 const MAX_DRAIN_MS = 600_000;

@@ -15,7 +15,7 @@ import { describePermissions } from "../capabilities/grants.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** As `systole plugin update` shows them. */
+/** The length at which `systole plugin update` shows a digest. */
 const SHOWN_DIGEST_CHARACTERS = 23;
 
 export function displayName({ kind, name }: LockedPlugin): string {
@@ -57,7 +57,7 @@ export function checkManifestMatches(
     throw refusal("it asks for other permissions than were agreed on");
 }
 
-/** Adds the digest if the version number is unchanged. */
+/** Describes an update for an event. It adds the digest if the version number is unchanged. */
 export function formatUpdate(before: PluginVersion, now: PluginVersion, node: string): string {
   const name = versionLabel(now);
   if (name !== versionLabel(before)) return `as ${name} on ${node} now, instead of ${versionLabel(before)}`;

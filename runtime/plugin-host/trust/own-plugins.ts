@@ -1,5 +1,6 @@
-// Resolves name conflicts between the lock and the node's configuration file. A local plugin with full trust keeps its
-// name. Any other is replaced as in an update, once the cluster's version has passed the comparison.
+// The local plugins, which the node's configuration file names, and their name conflicts with the cluster's lock. A
+// local plugin with full trust keeps its name. Any other is replaced as in an update, once the cluster's version has
+// passed the comparison.
 
 import type { FoundPlugin } from "../catalogue/loader.ts";
 import { PluginError } from "../plugin-error.ts";
@@ -25,7 +26,7 @@ export class OwnPlugins {
     return all.find((one) => one.kind === kind && one.name === name && one.problem === undefined);
   }
 
-  /** A message if no cluster plugin can have this kind and name here. */
+  /** Why no plugin of the cluster can have this kind and name here. Undefined if one can. */
   async objection(named: Named): Promise<string | undefined> {
     const own = await this.find(named);
     if (own?.trust !== "full trust") return undefined;
@@ -38,7 +39,7 @@ export class OwnPlugins {
     if (objection !== undefined) throw new PluginError("plugin-duplicate", objection);
   }
 
-  /** Its process, to compare a successor with. */
+  /** Starts the local plugin of that name, to compare a successor with it. */
   async running(named: Named): Promise<RunningPlugin | undefined> {
     const { kind } = (await this.find(named)) ?? {};
     return kind === undefined || kind === "transport" ? undefined : await this.#pool.load(kind, named.name);

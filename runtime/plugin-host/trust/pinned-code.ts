@@ -1,4 +1,5 @@
-// Keeps the code of the agents that start records name, and runs it when the node no longer has their plugin.
+// Keeps the code with which each running resource was started, and which its start record pins. That code monitors and
+// stops the resource if the node no longer has its plugin.
 
 import { existsSync, readFileSync } from "node:fs";
 import { tryOrUndefined } from "../../os/best-effort.ts";
@@ -22,7 +23,7 @@ export class PinnedCode implements AgentSource {
   readonly #store: BundleStore;
   readonly #bundled = bundledFiles("resource-agent");
   readonly #digests = new WeakMap<PluginSource, string>();
-  /** By digest and grants. */
+  /** The processes of pinned code, by digest and grants. */
   readonly #running = new Map<string, Promise<RunningPlugin>>();
 
   constructor(plugins: Pick<PluginPool, "load" | "start">, store: BundleStore) {
@@ -30,6 +31,7 @@ export class PinnedCode implements AgentSource {
     this.#store = store;
   }
 
+  /** Loads the agent, and stores its code. If the agent cannot be loaded, the `pinned` code is started instead. */
   async load(kind: "resource-agent", name: string, signal?: AbortSignal, pinned?: Code): Promise<LoadedAgent> {
     try {
       const plugin = await this.#plugins.load(kind, name, signal);

@@ -1,5 +1,5 @@
-// Tries a new version of a plugin. It must accept the parameters in use (parameter-fit.ts), and observe the same as
-// the present one (comparison.ts).
+// Tests a new version of a plugin before an update. It must accept the parameters in use (parameter-fit.ts), and
+// observe the same as the present version (comparison.ts).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -14,7 +14,7 @@ import type { ProbeOptions } from "./comparison.ts";
 import { configuredUses, parameterMismatch, type Use } from "./parameter-fit.ts";
 import { mismatchProof } from "./proof.ts";
 
-/** Resources whose last monitor call is kept. */
+/** The most resources whose last monitor call is kept. */
 const MAX_ENTRIES = 1_024;
 
 /** Tracks the uses of plugins on this node, and repeats their observations with any version. */
@@ -66,8 +66,8 @@ export class Probes {
   }
 
   /**
-   * An agent's start records. Those of resources that were deleted while this node was down are skipped, since nothing
-   * monitors them.
+   * The uses of an agent according to the start records. Resources that were deleted while this node was down are
+   * skipped, because nothing monitors them.
    */
   #started(name: string, configured: readonly Use[]): Use[] {
     const { states } = this.#options.deps;

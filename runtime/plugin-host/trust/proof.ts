@@ -1,15 +1,15 @@
-// Formats the verdict on a new plugin version. It claims no more than was compared.
+// Formats the proof, which is the verdict on a new plugin version. Its text claims no more than was compared.
 
 import type { PluginProof, ProbeComparison } from "../../model/plugins/schema.ts";
 
 /** Results of a successful observation. */
 export const OBSERVED_STATES: ReadonlySet<string> = new Set(["running", "promoted", "stopped", "on", "off", "answers"]);
-/** The BMC was needed for a fence. */
+/** The result of an observation that was skipped, because a fence needed the BMC. */
 export const BUSY = "busy";
-/** The time or count limit was reached first. */
+/** The result of an observation that was not made, because the round had reached its limit of time or calls. */
 export const NOT_READ = "not read";
 
-/** Entries of a list in a verdict, which has to fit into a message between nodes. */
+/** The most entries that a verdict lists, because it has to fit into a message between nodes. */
 const LISTED = 5;
 
 function listed(entries: readonly string[], separator = ", "): string {
@@ -20,7 +20,7 @@ function listed(entries: readonly string[], separator = ", "): string {
 const subjects = (comparisons: readonly ProbeComparison[]): string =>
   listed([...new Set(comparisons.map(({ subject }) => subject))]);
 
-/** `misfits`: sentences, at least one. */
+/** The verdict on a version that refuses parameters in use. `misfits` has a sentence for each, and at least one. */
 export function mismatchProof(misfits: readonly string[]): PluginProof {
   const text = `that version does not accept parameters that are in use. ${listed(misfits, " ")} Use a version that accepts them, for example by a default, or correct the configuration and restart what runs.`;
   return { good: false, text, comparisons: [] };

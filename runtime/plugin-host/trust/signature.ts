@@ -21,12 +21,12 @@ export interface SignatureRules {
   readonly keys: readonly TrustedKey[];
 }
 
-/** The prefix keeps a signature of anything else from being valid here. */
+/** The text that is signed. Its prefix keeps a signature of anything else from being valid here. */
 function signedText(sha512: string): Buffer {
   return Buffer.from(`systole plugin ${sha512}`);
 }
 
-/** Of a public key, over its DER form. */
+/** The fingerprint of a public key, computed over its DER form. */
 export function fingerprintOf(key: KeyObject): string {
   const der = key.export({ type: "spki", format: "der" });
   return `SHA256:${createHash("sha256").update(der).digest("base64").replace(/=+$/, "")}`;
@@ -86,7 +86,9 @@ export interface SignatureFinding {
   readonly problem?: PluginError;
 }
 
-/** `shown` begins the messages. */
+/**
+ * Checks the signatures of a bundle against the trusted keys and the policy. `shown` is the plugin's name in messages.
+ */
 export function verifySignatures(
   shown: string,
   sha512: string,

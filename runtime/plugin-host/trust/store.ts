@@ -8,14 +8,14 @@ import { digestOf } from "../package/digest.ts";
 import { MAX_BUNDLE_BYTES } from "../package/limits.ts";
 import { PluginError } from "../plugin-error.ts";
 
-/** The newest unreferenced bundles are kept, in case they return. */
+/** How many of the newest unreferenced bundles are kept, in case they are needed again. */
 const KEPT_UNREFERENCED = 8;
 
 export interface BundleStore {
   pathOf(sha512: string): string;
   /** Undefined if the bundle is missing or corrupt. Throws PluginError `plugin-unreadable` on a disk error. */
   read(sha512: string): Uint8Array | undefined;
-  /** Returns the digest. Throws PluginError `plugin-unreadable`. */
+  /** Stores a bundle, and returns its digest. Throws PluginError `plugin-unreadable`. */
   write(bytes: Uint8Array): string;
   /** Removes unreferenced bundles, except the newest few. */
   prune(named: ReadonlySet<string>): void;

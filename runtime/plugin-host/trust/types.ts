@@ -15,9 +15,9 @@ export interface ProofRequest {
   readonly signatures: readonly string[];
   readonly shadowMs: number;
   /**
-   * Default: an update. `add` compares only with a same-named plugin in the node's file. `rollback` tests only
-   * parameters, as the current version may be wrong. `active` tests nothing, and tells whether the node has switched to
-   * this version.
+   * What to test. By default, it is an update. `add` compares only with a local plugin of the same name. `rollback`
+   * tests only the parameters, because the current version may be wrong. `active` tests nothing, and tells whether the
+   * node has switched to this version.
    */
   readonly purpose?: "add" | "rollback" | "active";
 }
@@ -32,7 +32,7 @@ export interface PluginTrust {
     manifestOf(sha512: string): Promise<Manifest>;
     describe(sha512: string): Promise<PluginDescription>;
   };
-  /** Undefined if this node lacks the bundle. Throws PluginError on a disk error. */
+  /** The bytes of a bundle. Undefined if this node lacks it. Throws PluginError on a disk error. */
   bundle(sha512: string): Uint8Array | undefined;
   /** Verifies every plugin of the lock. */
   verify(): Promise<readonly PluginVerification[]>;

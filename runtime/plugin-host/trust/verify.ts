@@ -19,7 +19,7 @@ export interface VerifyDeps {
 
 export interface RunState {
   readonly sha512: string | undefined;
-  /** It is ready, but unused on this node. */
+  /** The plugin is ready, but unused on this node. */
   readonly isIdle: boolean;
   /** Why the lock's version does not run. */
   readonly problem: PluginError | undefined;

@@ -35,7 +35,10 @@ export function openAgreed(
   });
 }
 
-/** Locked plugins take priority, because they are the same on every node. See own-plugins.ts for the exceptions. */
+/**
+ * The pool with the agreed plugins added. They take priority, because they are the same on every node. own-plugins.ts
+ * has the exceptions.
+ */
 export function withAgreed(
   pool: PluginPool,
   agreed: AgreedPlugins,

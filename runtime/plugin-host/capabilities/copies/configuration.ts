@@ -1,4 +1,5 @@
-// Reads the configuration files on the command line of a process: whether it has the declared one, and further ones.
+// Finds the configuration files on the command line of a candidate process. It tells whether the process uses the
+// declared file, and whether it uses further ones.
 
 import { basename, isAbsolute, join, resolve } from "node:path";
 import { isInputPath } from "../../../../sdk/daemon/paths.ts";
@@ -7,10 +8,10 @@ import { isWithin } from "../../../os/processes/file-view.ts";
 import { argumentsOf, type Candidate } from "./evidence.ts";
 import { type Files, splitOptions, type Target } from "./target.ts";
 
-/** A larger directory counts as unreadable. */
+/** The most files in a configuration directory. A larger directory counts as unreadable. */
 const MAX_FRAGMENTS = 10_000;
 
-/** The value of a short option may follow it without a space. */
+/** The values of an option among the arguments. The value of a short option may follow it without a space. */
 function valuesOf(words: readonly string[], option: string | undefined): string[] {
   return words.flatMap((word, index) => {
     if (word === option) return words[index + 1] ?? [];
@@ -26,7 +27,7 @@ function absolute(path: string | undefined, base: string | undefined): string | 
 /** The directory against which the server has resolved a relative file; undefined if that is not known. */
 function baseOf({ origin, hasLeftOrigin }: Candidate, words: readonly string[], target: Target): string | undefined {
   const { prefixOption, directoryOption } = target.configuredBy ?? {};
-  // Only shells keep PWD up to date, so it counts only together with the address.
+  // PWD may be stale, because only shells update it. It is trusted only if a required listener confirms the match.
   const start = hasLeftOrigin && target.listener === undefined ? undefined : origin;
   if (prefixOption !== undefined) return absolute(valuesOf(words, prefixOption).at(-1), start);
 
@@ -38,8 +39,8 @@ function isFragment(name: string, extension: string | undefined): boolean {
 }
 
 /**
- * The files and directories that `configuredBy` finds, each undefined if it cannot be resolved. A title counts only if
- * it repeats the command.
+ * The files and directories that `configuredBy` finds on the command line, each undefined if it cannot be resolved. If
+ * the process has replaced its arguments by a title, the title counts only if it repeats the command.
  */
 async function configuredPaths(candidate: Candidate, target: Target, files: Files): Promise<(string | undefined)[]> {
   const { configuredBy, names } = target;
@@ -58,7 +59,7 @@ async function configuredPaths(candidate: Candidate, target: Target, files: File
   return (extension === undefined ? named.slice(-1) : [...named, ...operands]).map((file) => absolute(file, base));
 }
 
-/** Whether it has the first declared path, as `configuredBy` describes it. */
+/** Whether the process is configured by the first declared path, in the way that `configuredBy` describes. */
 export async function hasConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
   const { configuredBy, paths: [path] = [] } = target;
   if (path === undefined) return false;
@@ -72,7 +73,7 @@ export async function hasConfiguration(candidate: Candidate, target: Target, fil
 /** The arguments that look like input files, or follow the option of a declared configuration file. */
 async function inputPaths(candidate: Candidate, target: Target, files: Files): Promise<string[]> {
   const { words, paths = [], data = [], isOpaque } = target;
-  // Such a wrapper may have added them itself.
+  // An opaque wrapper may have added the arguments itself.
   if (isOpaque) return [];
 
   const found = splitOptions((await argumentsOf(candidate, target, files)) ?? candidate.words);
@@ -86,7 +87,7 @@ async function inputPaths(candidate: Candidate, target: Target, files: Files): P
     .map(pathOf);
 }
 
-/** Whether it was given configuration that the declared command would not load. */
+/** Whether the process was given configuration that the declared command would not load. */
 export async function hasFurtherConfiguration(candidate: Candidate, target: Target, files: Files): Promise<boolean> {
   const { configuredBy, paths = [], programs, words } = target;
   const declared = await Promise.all(paths.map((path) => files.identify(path)));

@@ -1,4 +1,5 @@
-// Collects what a process has in common with a daemon. rule.ts draws the conclusion.
+// Collects the evidence of what a candidate process has in common with a target, which is a daemon's declared command
+// (target.ts). rule.ts draws the conclusion.
 
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
@@ -21,9 +22,10 @@ const WRITE_FLAGS = /^flags:\s+\d*[12]$/m;
 /** The length to which the kernel cuts the name of a process. */
 const NAME_CHARACTERS = 15;
 
+/** A process that may be a copy of the daemon, with what /proc says about it. */
 export type Candidate = Awaited<ReturnType<typeof candidateOf>>;
 
-/** An upgrade deletes the executable. That of another user's process is visible only to root. */
+/** The path of the executable, even if an upgrade has deleted it. Only root can see that of another user's process. */
 function executableOf(thread: number): string | undefined {
   return procLink(`${thread}/exe`)?.replace(/ \(deleted\)$/, "");
 }
@@ -32,7 +34,7 @@ function hasOwnNamespace(thread: number, kind: string): boolean {
   return ![undefined, procLink(`self/ns/${kind}`)].includes(procLink(`${thread}/ns/${kind}`));
 }
 
-/** Rules out most processes without reading their command lines. */
+/** Whether the process may run the target. This rules out most processes without reading their command lines. */
 export function mayRun(pid: number, { names, isScript, isOpaque }: Target): boolean {
   const name = basename(executableOf(pid) ?? "");
   return name === "" || isOpaque || (isScript ? isInterpreter(name) : names.includes(name));
@@ -52,12 +54,13 @@ export async function candidateOf(identity: ProcessIdentity, command: readonly s
   const view = root === "/" && !hasOwnNamespace(thread, "mnt") ? files.view : fileViewOf(thread);
   const inRoot = (link: string) => join("/", link.slice(root.length));
 
-  // One that has changed to its root directory still has its first directory in PWD.
+  // A process that has changed to its root directory still has its origin, the directory of its start, in PWD.
   const current = procLink(`${thread}/cwd`) ?? jail;
   const directory = inRoot(current);
   const hasLeftOrigin = current === jail;
   const origin = hasLeftOrigin ? variable("PWD") : directory;
 
+  // Some servers replace their arguments by a title, such as "nginx: master process".
   const [title = "", ...rest] = command;
   const hasTitle = title.includes(" ") && title !== executable && rest.every((word) => word === "");
   return {
@@ -66,7 +69,7 @@ export async function candidateOf(identity: ProcessIdentity, command: readonly s
     thread,
     title,
     hasTitle,
-    /** A title overwrites the environment too, and is cut at its end. */
+    /** Whether the title may be incomplete. A title overwrites the environment too, and is cut at its end. */
     isTitleCut: hasTitle && environment.at(-2) !== "",
     words: hasTitle ? title.trim().split(/\s+/).slice(1) : rest,
     executable: executable && inRoot(executable),
@@ -95,7 +98,8 @@ export async function argumentsOf(
   }
   if (executable === undefined) return title === target.program ? words : undefined;
 
-  // After a link was switched to a new release, only the path by which it was called still leads to the program.
+  // After a link was switched to a new release, only the path by which the process was called still leads to the
+  // program.
   const spellings = [executable, ...(title.startsWith("/") && basename(title) === basename(executable) ? [title] : [])];
   if (!(await Promise.all(spellings.map(identify))).some((file) => target.programs.includes(file))) return undefined;
   if (!target.names.some((name) => RUNTIME.test(name))) return words;
@@ -119,6 +123,7 @@ function hasNameInAncestry(pid: number, { names }: Target): boolean {
   return names.some((name) => shown.includes(name.slice(0, NAME_CHARACTERS)));
 }
 
+/** Compares the program and the arguments of a process with the target's. */
 function commandEvidence(
   { pid, title, hasTitle, executable = "", isInContainer }: Candidate,
   found: readonly Argument[],
@@ -157,6 +162,7 @@ function isSetApart(candidate: Candidate, { user, names }: Target): boolean {
   return isInOtherUnit || (user === undefined && uidOf(candidate) !== process.getuid?.());
 }
 
+/** Compares the environment, the user and the working directory of a process with the declared ones. */
 async function settingsOf(candidate: Candidate, target: Target, files: Files): Promise<Evidence["settings"]> {
   const { env = {}, directory, user } = target;
   const uid = uidOf(candidate);
@@ -167,13 +173,13 @@ async function settingsOf(candidate: Candidate, target: Target, files: Files): P
 
   const hasDirectory =
     directory === undefined || (await candidate.identify(candidate.directory)) === (await files.identify(directory));
-  // Unless its command names a file, it may take its code or its configuration from there.
+  // If the command names no file, the process may take its code or its configuration from its working directory.
   if (!hasDirectory && directory !== "/" && target.words.every(({ file }) => file === undefined)) return "other";
   if (differing.length > 0) return "unset";
   return hasUser && hasDirectory ? "same" : "partial";
 }
 
-/** Whether the declared paths name the same files for it as for the node. */
+/** Whether the declared paths name the same files for the process as for the node. */
 async function sharesPaths({ identify }: Candidate, { paths = [], words }: Target, files: Files): Promise<boolean> {
   const named = words.map(({ word }) => word).filter((word) => word.startsWith("/"));
   for (const path of ["/", ...paths, ...named])
@@ -181,6 +187,7 @@ async function sharesPaths({ identify }: Candidate, { paths = [], words }: Targe
   return true;
 }
 
+/** Whether the arguments of a process name a declared path, or another file in its place. */
 function filesOf(candidate: Candidate, found: readonly Argument[], declared: readonly string[], { words }: Target) {
   const isDeclared = ({ file }: Argument) => file !== undefined && declared.includes(file);
   const mayMean = (path: string, { word }: Argument) =>
@@ -196,7 +203,7 @@ function filesOf(candidate: Candidate, found: readonly Argument[], declared: rea
   return declared.length === 0 ? "undeclared" : "unknown";
 }
 
-/** Output that a shell has redirected there does not count. */
+/** Whether the process has a file of the declared data open for writing. Redirected standard output does not count. */
 async function writesData({ thread, identifyLink }: Candidate, { data = [], paths = [] }: Target, files: Files) {
   const declared = await Promise.all(data.filter((path) => paths.includes(path)).map((path) => files.identify(path)));
   if (declared.length === 0) return false;
@@ -210,7 +217,10 @@ async function writesData({ thread, identifyLink }: Candidate, { data = [], path
   );
 }
 
-/** A worker or a background save has closed the sockets of the server that has forked it. */
+/**
+ * Whether the process, its descendants or the server that has forked it listen on any socket. The server counts,
+ * because a worker or a background save closes the sockets that it has inherited.
+ */
 async function listensAnywhere({ identity, pid, thread }: Candidate): Promise<boolean> {
   const servers = ancestryOf(pid).filter((ancestor) => executableOf(ancestor) === executableOf(thread));
   const descendants = withDescendants([identity]).map((descendant) => descendant.pid);
@@ -227,7 +237,10 @@ function addressOf(held: readonly Listener[], { addresses, listener }: Target): 
   return addresses.length === 0 && listener === undefined ? "undeclared" : "absent";
 }
 
-/** `held`: its sockets at the daemon's addresses. `served`: with those of its descendants. */
+/**
+ * Collects the evidence about a process, or returns undefined if it runs something else. `held` are its sockets at the
+ * daemon's addresses, and `served` adds those of its descendants.
+ */
 export async function evidenceOf(
   candidate: Candidate,
   held: readonly Listener[],

@@ -14,13 +14,14 @@ export function withDescendants(roots: readonly ProcessIdentity[]): ProcessIdent
   return processTrees(live.map(({ pid }) => pid)).map(({ pid, startTicks }) => ({ ...first, pid, startTicks }));
 }
 
-/** The systemd service in which it runs as a child of systemd, unless this process runs there too. */
+/** The systemd service in which a child of systemd runs. Undefined if the node itself runs in that service. */
 export function serviceUnitOf(pid: number): string | undefined {
   const unitOf = (process: number | "self") => /\/([^/\n]+\.service)$/m.exec(procText(`${process}/cgroup`) ?? "")?.[1];
   const unit = processFacts(pid)?.parent === 1 ? unitOf(pid) : undefined;
   return unit === unitOf("self") ? undefined : unit;
 }
 
+/** Those of the sockets that any of these processes has open. */
 export async function heldBy<Held extends { socket: string }>(pids: readonly number[], sockets: readonly Held[]) {
   const links = new Set<string>();
   for (const pid of sockets.length === 0 ? [] : pids)

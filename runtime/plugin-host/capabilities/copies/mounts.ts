@@ -1,4 +1,5 @@
-// Compares the mounts of a process with the node's. Nobody knows which files it reads, so any difference counts.
+// Compares the mounts of a process with the node's. It is not known which files the process reads, so any difference
+// counts.
 //
 // Source: systemd.exec(5), for what the sandbox of a unit mounts.
 
@@ -7,11 +8,13 @@ import { type Mount, mountTable, parseMounts } from "../../../os/files/mounts.ts
 import { type FileView, fileViewOf, isWithin } from "../../../os/processes/file-view.ts";
 import { procText } from "../../../os/processes/proc.ts";
 
-/** The kernel and systemd fill these. */
+/** Directories that the kernel and systemd fill. */
 const SYSTEM_DIRECTORY = /^\/(proc|sys|dev|run\/(systemd|credentials))(\/|$)/;
-/** `PrivateTmp` replaces these. */
+/** Directories that `PrivateTmp` replaces. */
 const TEMPORARY_DIRECTORY = /^(\/var)?\/tmp$/;
-/** A unit mounts files of these elsewhere: the log socket in a chroot, or an empty directory for `ProtectHome`. */
+/**
+ * Directories whose files a unit mounts elsewhere: the log socket in a chroot, or an empty directory for `ProtectHome`.
+ */
 const SYSTEM_SOURCES = ["/dev", "/run/systemd"];
 
 function isSandbox({ point, device, root }: Mount, nodeView: FileView): boolean {

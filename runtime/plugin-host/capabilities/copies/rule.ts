@@ -1,21 +1,27 @@
-// Decides from the evidence whether a process is a copy of a daemon. docs/plugins/daemon-agents.md has the same table.
+// Decides from the evidence whether a process is a copy of a daemon, that is, whether it runs the same service.
+// docs/plugins/daemon-agents.md has the same rules as a table.
 
 import type { DaemonCopy } from "../../../../sdk/mod.ts";
 
+/** How a process compares with the declaration of a daemon. evidence.ts collects it. */
 export interface Evidence {
-  /** `similar`: it has the declared script or arguments, but the rest is unproven. `unknown`: it cannot be ruled out. */
+  /**
+   * Whether the process runs the declared program. `similar`: it has the declared script or arguments, but the rest is
+   * unproven. `unknown`: it cannot be ruled out.
+   */
   readonly program: "same" | "similar" | "unknown" | "other";
+  /** Whether it has exactly the declared arguments. */
   readonly hasArguments: boolean;
   /**
-   * Of `env`, `directory` and `user`. `partial`: it runs as root or in another directory, as after a start by hand.
-   * `unset`: it lacks a variable. `other`: another value or user.
+   * How its `env`, `directory` and `user` compare. `partial`: it runs as root or in another directory, as after a start
+   * by hand. `unset`: it lacks a declared variable. `other`: it has another value or user.
    */
   readonly settings: "same" | "partial" | "unset" | "other";
-  /** Whether it names a declared path or works in it, or has another file in its place. */
+  /** `same`: it names a declared path, or works in one. `other`: it has another file in the place of a declared one. */
   readonly files: "same" | "other" | "unknown" | "undeclared";
   /**
-   * `wider`: a wildcard, which may be meant for other addresses. `narrower`: the declared one is a wildcard. `other`: it
-   * listens only elsewhere.
+   * Where it listens. `wider`: on a wildcard, which may be meant for other addresses. `narrower`: on one address, where
+   * a wildcard is declared. `other`: only elsewhere. `absent`: not at a declared address.
    */
   readonly address: "same" | "wider" | "narrower" | "other" | "absent" | "undeclared";
   /** It has a file of the data open for writing, or works in a declared path and hides its arguments. */
@@ -27,7 +33,10 @@ export interface Evidence {
   readonly isSetApart: boolean;
 }
 
-/** Undefined if it is something else. */
+/**
+ * How strongly the evidence says that the process is a copy. `command`: it runs the declared command. `program`: it
+ * provides the service with another command. `possible`: it cannot be ruled out. Undefined if it is something else.
+ */
 export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "address"> | undefined {
   const { program, hasArguments, settings, files, address, usesData } = evidence;
   if (program === "other" || files === "other") return undefined;
@@ -37,16 +46,17 @@ export function matchOf(evidence: Evidence): Exclude<DaemonCopy["match"], "addre
   const hasCommand = program === "same" && hasArguments && settings !== "other";
   const isIdentical = hasCommand && settings === "same";
   const usesFiles = files === "same" || usesData;
+  // The declared command, at the declared address.
   if (hasCommand && address === "same") return "command";
   if (isIdentical && overlaps) return "command";
 
-  // Without the address, an equal command may take its data from its user or from an undeclared variable.
+  // The declared command without the address needs more: it may take its data from its user, or an undeclared variable.
   const { sharesOnlyDirectory, hasDeclaredData, isSetApart } = evidence;
   const hasOwnFiles = usesData || (files === "same" && !(sharesOnlyDirectory && isSetApart));
   if (isIdentical && address === "undeclared" && !hasDeclaredData && !isSetApart) return "command";
   if (hasCommand && settings !== "unset" && hasOwnFiles && address !== "other") return "command";
 
-  // Another command needs the address: a second instance, a backup or a check may use the same files.
+  // Another command needs the address, because a second instance, a backup or a check may use the same files.
   if (listens && (program === "unknown" ? usesData : usesFiles)) return "program";
   if (program === "same" && address === "same" && files === "undeclared" && settings !== "other") return "program";
 

@@ -1,4 +1,5 @@
-// Resolves the declarations of a daemon into the files and commands by which its copies are recognised.
+// Resolves the declaration of a daemon into targets: the commands and files by which its copies are recognised. A
+// wrapper script gives one target for itself, and one for the command that it executes.
 
 import { basename, dirname, resolve } from "node:path";
 import { isInterpreter } from "../../../../sdk/grants/interpreters.ts";
@@ -12,11 +13,11 @@ import { placesOf } from "../../../os/programs/find-program.ts";
 import { interpreterOf } from "../../../os/programs/interpreter.ts";
 import { followLinks } from "../files/links.ts";
 
-/** Each runs unrelated services, which its arguments name. */
+/** Interpreters and virtual machines. Each runs unrelated services, which only its arguments tell apart. */
 export const RUNTIME =
   /^((python|perl|ruby|php|lua|tclsh)[\d.]*|node(js)?|deno|bun|java|dotnet|mono(-sgen)?|beam(\.smp)?)$/;
 const CONTAINER_TOOL = /^(docker|podman)$/;
-/** Well below the timeout of a monitor. */
+/** After this time, a file system counts as hung. It is well below the timeout of a monitor. */
 const HUNG_MS = 3_000;
 const MAX_WRAPPERS = 4;
 const MAX_SCRIPT_BYTES = 16_384;
@@ -32,6 +33,7 @@ export class Files {
   readonly view = fileViewOf("self");
   #hasHung = false;
 
+  /** Runs a lookup. Undefined if it fails or hangs. After a hang, paths that could hang again are skipped. */
   async attempt<Result>(path: string, lookUp: (path: string) => Promise<Result>): Promise<Result | undefined> {
     const settled = async () => ({ result: await lookUp(path).catch(() => undefined) });
     if (!isForeign(path)) return (await settled()).result;
@@ -50,7 +52,7 @@ export class Files {
     return (await this.attempt(path, followLinks)) ?? path;
   }
 
-  /** Equal for the same file. Links are followed where the view shares them with the node. */
+  /** Returns a text that is equal for the same file. Links are followed where `view` shares them with the node. */
   async identify(path: string, view: FileView = this.view): Promise<string> {
     const real = view(path) === this.view(path) ? await this.realPath(path) : path;
     return view(real) ?? `${view === this.view ? "node" : "chroot"} ${real}`;
@@ -67,15 +69,15 @@ export interface Argument {
 export interface Target extends DeclaredCommand {
   /** The identity of the program. If it is not installed, each that it could have. */
   readonly programs: readonly string[];
-  /** Before and after links are resolved. */
+  /** The program's file names, before and after links are resolved. */
   readonly names: readonly string[];
   /** The identity of the directory from which the program is called. */
   readonly home: string;
   readonly words: readonly Argument[];
   readonly isScript: boolean;
-  /** Its arguments say which service it runs. */
+  /** The program is a runtime or a wrapper, so only its arguments say which service it runs. */
   readonly isGeneric: boolean;
-  /** It may turn into any program. */
+  /** The program is a wrapper whose command is unknown, so it may turn into any program. */
   readonly isOpaque: boolean;
 }
 
@@ -90,6 +92,7 @@ async function argumentOf(word: string, directory: string, files: Files): Promis
   return { word, file: isFile ? await files.identify(path) : undefined };
 }
 
+/** The command that a shell script or a launcher executes. Undefined if this is neither, or the command is unknown. */
 async function unwrap(command: Invocation, file: string, interpreter: string | undefined, files: Files) {
   const read = async (script: string) =>
     String((await files.attempt(script, (path) => fileCall("readRange", path, 0, MAX_SCRIPT_BYTES))) ?? "");
@@ -102,7 +105,7 @@ async function unwrap(command: Invocation, file: string, interpreter: string | u
   return behindScript(await read(resolve(command.directory ?? "/", first)), { ...command, args });
 }
 
-/** The command, and then those behind its wrappers. */
+/** The target for the command, followed by those for the commands behind its wrappers. */
 export async function resolveTargets(command: DeclaredCommand, files: Files, depth = 0): Promise<Target[]> {
   const { program, args, directory = "/", env } = command;
   const possible = placesOf({ program, directory, path: environmentFor({}, env)["PATH"] });

@@ -21,12 +21,14 @@ import {
   withPinnedFile,
 } from "./paths.ts";
 
-/** Each entry is matched on the node's main thread. */
+/** The most entries that a listing returns. Each is matched against the grants on the node's main thread. */
 const MAXIMUM_ENTRIES = 10_000;
-/** Including those that the grants hide. */
+/** The most entries that are read, including those that the grants hide. */
 const MAXIMUM_READ_ENTRIES = 100_000;
 
-/** Undefined for a missing file; any other failure is an AgentError or a denial. */
+/**
+ * Resolves to the result of `work`, or to undefined for a missing file. Any other failure is an AgentError or a denial.
+ */
 async function unlessMissing<Result>(action: string, path: string, work: Promise<Result>): Promise<Result | undefined> {
   try {
     return await work.catch(ifMissing);
@@ -35,7 +37,7 @@ async function unlessMissing<Result>(action: string, path: string, work: Promise
   }
 }
 
-/** An unreadable entry is listed only if it leads to something readable. */
+/** Whether the plugin may see an entry: if it may read it, or if the entry leads to something that it may read. */
 function isVisible(grants: PathGrants, path: string, type: FileType): boolean {
   const mayLead = type === "directory" || type === "symlink";
   return grants.allows(mayLead ? { kind: "read", path, scope: "visible" } : { kind: "read", path });
@@ -126,7 +128,7 @@ export async function makeDirectory(
   }
 }
 
-/** A missing file or directory is no error. */
+/** Removes a file or an empty directory. A missing one is no error. */
 export async function removePath(grants: PathGrants, path: string, call: "unlink" | "rmdir"): Promise<void> {
   const held = await holdPath(grants, { kind: "write", path });
   if (held !== undefined) await withHeldPath(held, ({ file }) => unlessMissing("remove", path, fileCall(call, file)));

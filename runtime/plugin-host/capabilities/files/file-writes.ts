@@ -23,13 +23,13 @@ const NOT_REPLACEABLE: ReadonlySet<string> = new Set([
   "ENOTSUP",
   "EBUSY",
 ]);
-/** The name of the temporary file must not exceed 255 bytes. */
+/** How much of a file's name goes into the name of its temporary file, which must not exceed 255 bytes. */
 const NAME_PREFIX_CHARACTERS = 64;
 const PERMISSION_BITS = 0o777;
 /** Sticky and writable by all, as /tmp. */
 const SHARED_DIRECTORY_BITS = 0o1002;
 
-/** A device, FIFO or socket is never replaced. Returns the status of the existing file. */
+/** Throws for a device, FIFO, socket or directory, which is never replaced. Returns the status of the existing file. */
 export async function checkReplaceable({ file }: HeldPath, path: string): Promise<FileFacts | undefined> {
   const status = await fileCall("lstat", file).catch(ifMissing);
   if (status !== undefined && status.type !== "symlink") checkRegular(status, path);
@@ -72,7 +72,10 @@ export async function replaceFile(held: HeldPath, path: string, bytes: Uint8Arra
   }
 }
 
-/** Like Linux's fs.protected_regular: any user can plant a file in /tmp to read what is written to it. */
+/**
+ * Refuses another user's file in a directory like /tmp, where anybody can plant a file to read what is written to it.
+ * Linux's fs.protected_regular does the same.
+ */
 async function checkOwnerInSharedDirectory(
   { directory: folder }: HeldPath,
   { uid }: FileFacts,
@@ -88,7 +91,7 @@ async function checkOwnerInSharedDirectory(
   );
 }
 
-/** An existing file keeps its owner, group and permission bits. It is replaced atomically where that is possible. */
+/** Writes a file, atomically where possible. An existing file keeps its owner, group and permission bits. */
 export async function overwriteFile(held: HeldPath, path: string, bytes: Uint8Array, mode: number): Promise<void> {
   const before = await fileCall("lstat", held.file).catch(ifMissing);
   if (before === undefined) return await replaceAtomically(held, bytes, mode);

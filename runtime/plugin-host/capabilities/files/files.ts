@@ -27,7 +27,7 @@ import {
 } from "./paths.ts";
 
 export const FILE_LIMIT_BYTES = 1024 * 1024;
-/** For chown(2). */
+/** The id with which chown(2) leaves the owner or group unchanged. */
 const UNCHANGED_ID = -1;
 
 /**
@@ -36,7 +36,10 @@ const UNCHANGED_ID = -1;
  */
 const IN_MEMORY_FILES = /^\/(proc\/(net\/[^/]+|self\/mountinfo)|sys\/class\/net\/[^/]+\/[^/]+)$/;
 
-/** Reads such a file synchronously if the grant names its whole path, in which case links are intended. */
+/**
+ * Reads an in-memory file synchronously. Undefined unless the grant names its whole path, so that its links are
+ * intended.
+ */
 function readInMemoryFile(grants: PathGrants, path: string): Buffer | undefined {
   const plain = normalizePath(path);
   if (!IN_MEMORY_FILES.test(plain) || grants.literalPrefix({ kind: "read", path: plain }) !== plain) return undefined;
@@ -58,7 +61,9 @@ async function readHeld({ file }: HeldPath, path: string): Promise<Buffer | unde
   }
 }
 
-/** The file of a process or a control group that has ended since it was opened is as missing as it is a moment later. */
+/**
+ * Whether the file belongs to a process or control group that has ended since it was opened. It then counts as missing.
+ */
 function hasVanished(path: string, error: unknown): boolean {
   const code = error instanceof AgentError ? error.systemCode : systemCode(error);
   return (code === "ESRCH" && path.startsWith("/proc/")) || (code === "ENODEV" && path.startsWith("/sys/fs/cgroup/"));
@@ -117,7 +122,10 @@ async function writeThroughLink(
   });
 }
 
-/** A transport's call does not end. Beyond this, the series with the oldest write is forgotten. */
+/**
+ * The most series per call, because a transport's call never ends. Beyond this, the one with the oldest write is
+ * forgotten.
+ */
 const MAX_SERIES = 1024;
 
 async function identityOf({ file }: HeldPath): Promise<string | undefined> {
@@ -125,8 +133,8 @@ async function identityOf({ file }: HeldPath): Promise<string | undefined> {
 }
 
 /**
- * Tells whether the writes of a call that belong together still go to one file. No file is held open between them, so a
- * rename would split them without notice.
+ * Checks that a series of writes, such as those of one stream, still goes to the same file. No file is held open
+ * between them, so a rename would otherwise split the series unnoticed.
  */
 class WriteSeries {
   readonly #identities = new Map<string, string | undefined>();
@@ -179,8 +187,8 @@ export function tooLarge(path: string): AgentError {
 }
 
 /**
- * Regular files only: a directory would move files that are not granted, and a link could move to where links are
- * followed.
+ * Renames a regular file. Other types are refused: a directory would move files that are not granted, and a link could
+ * move to where links are followed.
  */
 async function renameFile(grants: PathGrants, from: string, to: string): Promise<void> {
   await withWritablePath(grants, "rename", from, false, (source) =>
@@ -197,7 +205,7 @@ async function renameFile(grants: PathGrants, from: string, to: string): Promise
   );
 }
 
-/** The mode and the owner both decide who has access, so the same rules hold for them. */
+/** Changes the mode or the owner of a file. Both decide who has access, so the same rules hold for them. */
 async function changeAccess(
   grants: PathGrants,
   action: string,
@@ -242,7 +250,7 @@ export function grantedFiles(grants: PathGrants): Omit<Required<FileReader & Fil
     readText: async (path) => (await readFile(grants, path))?.toString("utf8"),
     async readBytes(path) {
       const bytes = await readFile(grants, path);
-      // A copy: the rest of the buffer is uninitialised memory.
+      // The bytes are copied, because the rest of their buffer is uninitialised memory.
       return bytes && new Uint8Array(bytes);
     },
     list: (path) => listDirectory(grants, path),

@@ -11,8 +11,9 @@ export function isTrusted(uid: number): boolean {
 }
 
 /**
- * A missing component, or a link whose owner `trusts` refuses, stays as written. Unlike realpath(3), it follows a link
- * whose target is missing, as that on a file system that is not mounted is.
+ * Resolves the links in a path whose owners `trusts` accepts. Any other link, and a missing component, stays as
+ * written. Unlike realpath(3), it follows a link whose target is missing, such as one into a file system that is not
+ * mounted.
  */
 export async function followTrustedLinks(path: string, trusts = isTrusted): Promise<string> {
   const parts = path.split("/");
@@ -32,7 +33,7 @@ export async function followTrustedLinks(path: string, trusts = isTrusted): Prom
   return reached;
 }
 
-/** The same for the links of any owner. A path that exists takes one call, instead of one for each component. */
+/** Resolves the links of any owner. A path that exists takes one system call, instead of one for each component. */
 export function followLinks(path: string): Promise<string> {
   return fileCall("realpath", path).catch(() => followTrustedLinks(path, () => true));
 }

@@ -1,6 +1,7 @@
-// Checks plugin paths against the grants: as written, and again after resolving symbolic links, so that a link in a
-// granted directory opens nothing else, even in a race. Links in the literal part of a grant are followed: /var/run/x
-// means /run/x.
+// Checks a plugin's paths against its grants, first as written, and again after resolving symbolic links. So a link in
+// a granted directory opens nothing else, even in a race.
+//
+// Only links in the literal part of a grant, before its first wildcard, need no second grant: /var/run/x means /run/x.
 
 import { constants } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -16,7 +17,7 @@ import { followTrustedLinks } from "./links.ts";
 
 const IS_LINUX = process.platform === "linux";
 
-/** Converts a file system error. `action`: a verb. */
+/** Converts a file system error to an AgentError. `action` is a verb for its message. */
 export function fileError(action: string, path: string, error: unknown): AgentError {
   if (error instanceof AgentError) return error;
   const code = systemCode(error);
@@ -51,7 +52,10 @@ export function checkRegular(status: FileFacts, path: string): void {
   });
 }
 
-/** Root keeps a file's setuid bit when it appends, and a hard link is also a file outside of the grant. */
+/**
+ * Throws for a file that a plugin must not change: one with a special bit, because root's append keeps setuid, or one
+ * with several hard links, because another link may be outside the grant.
+ */
 export function checkChangeable(status: FileFacts, path: string): void {
   const refuse = (why: string): never => {
     throw new AgentError("privileges", `${path} was not changed, because it has ${why}.`, { systemCode: "EPERM" });
@@ -141,7 +145,7 @@ export async function withHeldPath<Result>(held: HeldPath, perform: (held: HeldP
   }
 }
 
-/** Below the literal part of a grant, a link's target keeps that spelling, by which the grant is matched. */
+/** Spells a link's target as the grant does, so that it matches: under a grant for /var/run/*, /run/x is /var/run/x. */
 export async function grantedSpelling(grants: PathGrants, request: PathRequest, target: string): Promise<string> {
   const written = grants.literalPrefix(request);
   const base = await followTrustedLinks(written);
@@ -188,7 +192,7 @@ export async function checkPath(grants: PathGrants, kind: "read" | "write", path
   });
 }
 
-/** The file need not exist yet, but a dangling link is an error. */
+/** The real path of a held file. The file need not exist yet, but a dangling link is an error. */
 async function targetOf({ file, directory, name }: HeldPath): Promise<string> {
   const there = await fileCall("lstat", file).catch(ifMissing);
   return there === undefined ? join(await fileCall("realpath", directory), name) : await fileCall("realpath", file);

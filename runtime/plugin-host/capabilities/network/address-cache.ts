@@ -8,10 +8,10 @@ import { setBounded } from "../../bounded-map.ts";
 import type { InstanceGrants } from "../grants.ts";
 import { addressesOf, coveredAddresses, SYSTEM_RESOLVER } from "./names.ts";
 
-/** Twice as long as nodemailer caches. Asking each time would fail for a name with rotating addresses. */
+/** How long an answer is reused: twice as long as nodemailer caches. A new lookup would fail for rotating addresses. */
 const ANSWER_LIFETIME_MS = 10 * 60_000;
 const MAX_ANSWERS = 1_024;
-/** Of one answer, for each of which a route is looked up. */
+/** The most addresses that are taken from one answer, because a route is looked up for each. */
 const MAX_USABLE_ADDRESSES = 64;
 
 interface Answer {
@@ -27,7 +27,7 @@ export interface CallGrants extends InstanceGrants {
 
 const answersByPlugin = new Map<string, Map<string, Answer>>();
 
-/** The grants of one call. */
+/** Extends an instance's grants, for one call, to the addresses to which granted names have been resolved. */
 export function withResolvedNames(grants: InstanceGrants, signal: AbortSignal, resolver = SYSTEM_RESOLVER): CallGrants {
   const answers = answersByPlugin.get(grants.plugin) ?? new Map<string, Answer>();
   answersByPlugin.set(grants.plugin, answers);

@@ -22,7 +22,9 @@ export interface Peer {
   readonly host: string;
 }
 
-/** It counts against the limit from its construction, which throws at the limit. */
+/**
+ * One connection of a plugin. It counts against the instance's limit from its construction, which throws at the limit.
+ */
 export class HostConnection {
   readonly #peer: Peer;
   readonly #grants: Grants;
@@ -44,7 +46,7 @@ export class HostConnection {
     this.#release = scope.add(kind, (reason) => this.#close(reason));
   }
 
-  /** Rejects with AgentError, or a denial. */
+  /** Connects, and performs the TLS handshake if there are options for it. Rejects with AgentError, or a denial. */
   async open(
     dial: (signal: AbortSignal) => Promise<Socket>,
     tls?: TlsOptions,
@@ -125,7 +127,7 @@ export class HostConnection {
   async #upgrade(plain: Socket, options: TlsOptions): Promise<TlsSession> {
     const { name, host } = this.#peer;
     try {
-      // Such bytes would pass for encrypted ones, though anybody on the path may have injected them.
+      // Unread plain bytes would pass for encrypted ones, although anybody on the path may have injected them.
       if (this.#reader.bufferedBytes > 0)
         throw new AgentError("generic", `${name} sent bytes that were not read before the TLS handshake.`, {
           systemCode: "EPROTO",
@@ -141,7 +143,7 @@ export class HostConnection {
     }
   }
 
-  /** Reads get the end, or this failure. */
+  /** Closes the connection. Later reads return the end of the stream, or reject with this failure. */
   #close(failure?: unknown): void {
     this.#failure ??= failure;
     this.#reader.abort(failure);

@@ -12,7 +12,7 @@ import type { CallScope } from "../call-scope.ts";
 import type { CallGrants } from "./address-cache.ts";
 import { checkHostName, unresolved } from "./names.ts";
 
-/** The spelling that was checked. A final dot turns off the search domains. */
+/** The name as the grants have checked it. A final dot is kept, because it turns off the search domains. */
 function grantedName(name: string): string {
   checkHostName(name);
   return `${normalizeHost(name).replace(/\.$/, "")}${name.endsWith(".") ? "." : ""}`;

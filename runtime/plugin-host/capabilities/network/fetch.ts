@@ -18,7 +18,7 @@ import { openTunnel } from "./proxy.ts";
 import { legacyFailure, pinFailure, serverNameIndication, tlsConnection } from "./tls.ts";
 
 const BODY_LIMIT_BYTES = 1024 * 1024;
-/** Where the plugin gives no `timeoutMs`. The operation's own timeout usually ends a request first. */
+/** The timeout of a request without `timeoutMs`. The operation's own timeout usually ends a request first. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
 
@@ -28,10 +28,10 @@ type Dispatcher = InstanceType<Http["Agent"]>;
 const AGENT_OPTIONS = { pipelining: 0, maxHeaderSize: 64 * 1024 };
 
 let http: Promise<Http> | undefined;
-/** Shared by direct requests to IP addresses without TLS. */
+/** The dispatcher that all direct requests to IP addresses without TLS share. */
 let plain: Dispatcher | undefined;
 
-/** Loads undici ahead of the first request: that takes longer than the request. */
+/** Loads undici, which takes longer than a request. The host calls this ahead of the first request. */
 export async function warmFetch(): Promise<Http> {
   http ??= import("./http.ts");
   const loaded = await http;
@@ -131,7 +131,10 @@ async function dispatcherFor(
   return untilEnd(createAgent(loaded, url, tls, grantsForUrl(grants, url), tunnel));
 }
 
-/** See `Fetch` in sdk/context.ts for the errors. The caller has checked the URL and the proxy against the grants. */
+/**
+ * Performs a request whose URL and proxy the caller has checked against the grants. `Fetch` in sdk/context.ts has the
+ * errors.
+ */
 export async function fetchBuffered(
   address: string,
   options: FetchOptions,

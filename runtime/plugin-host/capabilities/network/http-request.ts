@@ -27,7 +27,7 @@ import { dialTcp, dialUnix, handshake } from "./sockets.ts";
 import { tlsSession } from "./tls.ts";
 
 const MAXIMUM_HEADER_BYTES = 64 * 1024;
-/** Fields about the connection and the framing. */
+/** The header fields about the connection and the framing, which only the host sets. */
 const SET_BY_HOST = new Set(["host", "connection", "keep-alive", "content-length", "transfer-encoding", "expect"]);
 const METHODS_WITH_BODY = new Set(["POST", "PUT", "PATCH"]);
 

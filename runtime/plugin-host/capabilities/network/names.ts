@@ -1,5 +1,6 @@
-// Resolves granted host names. DNS decides where a name leads, so addresses of this machine and of its links need their
-// own grant. The checked address is the one connected to: there is no second lookup.
+// Resolves granted host names. Whoever controls DNS decides where a name leads, so the grant of a name does not cover
+// loopback, link-local or this machine's addresses (`isCovered` has the exceptions). The checked address is the one
+// connected to: there is no second lookup.
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
@@ -26,10 +27,12 @@ export const SYSTEM_RESOLVER: Resolver = {
   isOwnAddress,
 };
 
-/** The resolver would end a name at a zero byte, and so look up another name than the granted one. */
+/**
+ * Valid host names. Control characters are refused: the resolver would end a name at a zero byte, and look up another.
+ */
 const HOST_NAME = /^[^\p{Cc}\s/\\@?#:%[\]]+$/u;
 
-/** A connection to an unspecified address reaches loopback. */
+/** Loopback addresses, including the unspecified address, a connection to which reaches loopback. */
 const isLoopback = subnets("0.0.0.0/8", "127.0.0.0/8", "::/127");
 /** Link-local, multicast and broadcast addresses. The last two are loopback and link-local addresses behind NAT64. */
 const isOnLink = subnets(
@@ -123,8 +126,8 @@ export async function resolveGranted(
 }
 
 /**
- * The grants for resolving the host of an HTTP request: an address needs no socket, only the same URL with that
- * address.
+ * Adapts the grants for resolving the host of an HTTP request. An address then needs no grant for a socket, only one
+ * for the same URL with that address.
  */
 export function grantsForUrl(
   grants: Grants,

@@ -4,7 +4,7 @@ import { AgentError } from "../../../../sdk/errors.ts";
 import { errorText, systemCode } from "../../../os/errors.ts";
 import { PluginError } from "../../plugin-error.ts";
 
-/** `peer`: a URL, `host:port` or a path. Denials pass unchanged. */
+/** Converts an error to an AgentError about `peer`, which is a URL, `host:port` or a path. Denials pass unchanged. */
 export function networkFailure(peer: string, error: unknown, what = "cannot be reached"): AgentError | PluginError {
   if (error instanceof AgentError || error instanceof PluginError) return error;
   const code = systemCode(error);

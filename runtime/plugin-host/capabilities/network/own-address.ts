@@ -9,7 +9,7 @@ import { systemCode } from "../../../os/errors.ts";
 
 /** Any port will do: connecting a UDP socket sends nothing. */
 const PORT = 9;
-/** After any other error, nothing is known. */
+/** The errors that prove an address is not local. After any other error, nothing is known. */
 const NOT_LOCAL: ReadonlySet<string> = new Set([
   "EADDRNOTAVAIL",
   "ENETUNREACH",
@@ -18,13 +18,13 @@ const NOT_LOCAL: ReadonlySet<string> = new Set([
   "EAFNOSUPPORT",
 ]);
 
-/** `address` is normalized. In doubt, it counts as one of this machine. */
+/** Whether a normalized address belongs to this machine. In doubt, it does. */
 export async function isOwnAddress(address: string): Promise<boolean> {
   const isVersion4 = isIPv4(address);
   const socket = createSocket(isVersion4 ? "udp4" : "udp6");
   try {
-    // With ip_nonlocal_bind, any address can be bound. But only a local one has a route from itself. IPv6 chooses it as
-    // the source.
+    // A successful bind proves nothing, because ip_nonlocal_bind allows any address. But only a local address has a
+    // route from itself. With IPv6, the kernel chooses a local address as its own source.
     socket.bind(0, isVersion4 ? address : "::");
     await once(socket, "listening");
     socket.connect(PORT, address);

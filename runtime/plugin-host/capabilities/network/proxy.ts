@@ -1,6 +1,6 @@
-// A tunnel through an HTTP proxy. Plain HTTP uses one too, so that no cache can answer in place of a device.
+// Opens a tunnel through an HTTP proxy. Plain HTTP uses a tunnel too, so that no cache can answer in place of a device.
 //
-// undici's ProxyAgent would make the handshake with the target itself, without the check of a pin.
+// undici's ProxyAgent is not used, because it would make the TLS handshake without checking a pinned certificate.
 
 import { Socket } from "node:net";
 import { unescape as percentDecode } from "node:querystring";
@@ -13,7 +13,7 @@ import { PluginError } from "../../plugin-error.ts";
 
 const AUTHENTICATION_REQUIRED = 407;
 
-/** It has a code of its own, so that a plugin does not take it for a fault of the target. */
+/** An error of the proxy. It has its own system code, so that a plugin does not take it for a fault of the target. */
 function proxyFailure(proxy: URL, what: string): AgentError {
   return new AgentError("generic", `The proxy ${proxy.origin} ${what}`, { systemCode: "ERR_PROXY_TUNNEL" });
 }
@@ -23,7 +23,7 @@ function credentialsOf({ username, password }: URL): Record<string, string> {
   return { "proxy-authorization": basicAuthorization(percentDecode(username), percentDecode(password)) };
 }
 
-/** `dispatcher` connects to the proxy, which resolves the name in `target` (`host:port`). */
+/** Opens a tunnel to `target` (`host:port`), whose name the proxy resolves. `dispatcher` connects to the proxy. */
 export async function openTunnel(dispatcher: Dispatcher, proxy: URL, target: string): Promise<Socket> {
   const request = { origin: proxy.origin, path: target, headers: { host: target, ...credentialsOf(proxy) } };
   const { statusCode, socket } = await dispatcher.connect(request).catch((error: unknown) => {

@@ -12,7 +12,9 @@ export function reserveSocket(path: string): void {
   reserved.add(resolve(path));
 }
 
-/** By device and inode, so that no other name of the socket helps. */
+/**
+ * Whether a file is a reserved socket. It compares device and inode, so that another name of the socket does not help.
+ */
 export async function isReservedSocket({ identity }: FileFacts): Promise<boolean> {
   const sockets = await Promise.all([...reserved].map(visibleFacts));
   return sockets.some((socket) => socket?.identity === identity);

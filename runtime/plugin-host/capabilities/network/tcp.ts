@@ -20,7 +20,7 @@ async function localAddress(grants: Grants, { address: written, port }: Endpoint
   return address;
 }
 
-/** Undefined at the limit, which has been reported. The peer is disconnected. */
+/** Wraps an accepted socket. At the limit, which has been reported, it disconnects the peer and returns undefined. */
 function admit(grants: Grants, scope: CallScope, socket: Socket): Connection | undefined {
   const host = socket.remoteAddress ?? "";
   socket.on("error", () => undefined);

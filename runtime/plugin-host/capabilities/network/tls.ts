@@ -17,7 +17,7 @@ import { errorText, systemCode } from "../../../os/errors.ts";
 import type { Grants } from "../grants.ts";
 import { TrustStore } from "./trust-store.ts";
 
-/** Socket options are left out, since undici's differ. */
+/** The TLS options of a connection without its socket options, which differ between Node.js and undici. */
 type HandshakeOptions = Omit<ConnectionOptions, "host" | "port" | "path" | "timeout" | "lookup" | "socket">;
 
 /** What `legacy` stands for. Level 0 admits SHA-1 signatures, which TLS before 1.2 needs, and small keys. */
@@ -33,8 +33,8 @@ const UNSAFE_RENEGOTIATION =
 const trustStore = new TrustStore();
 
 /**
- * Every TLS connection of a plugin gets its options here, so this checks `legacyTls`. A pinned certificate is accepted
- * whoever signed it, and `ca` replaces the default authorities.
+ * Translates a plugin's TLS options for Node.js. Every TLS connection passes here, so this checks the permission
+ * `legacyTls`. A pinned certificate is accepted whoever signed it, and `ca` replaces the default authorities.
  */
 export function tlsConnection(grants: Grants, asked: TlsOptions = {}): HandshakeOptions {
   for (const request of tlsRequests(asked)) grants.check(request);
@@ -80,7 +80,7 @@ export function serverNameIndication(host: string | undefined): string | undefin
   return host === undefined || isIP(host) !== 0 ? undefined : host;
 }
 
-/** Hexadecimal, without colons: `AB:CD` and `abcd` are the same fingerprint. */
+/** Normalizes a fingerprint to lowercase hexadecimal digits, so that `AB:CD` and `abcd` are equal. */
 function fingerprint(written: string): string {
   return written.replace(/[^0-9a-f]/gi, "").toLowerCase();
 }
@@ -121,7 +121,7 @@ function handshakeOf(socket: TLSSocket, leaf: DetailedPeerCertificate): TlsHands
   };
 }
 
-/** The socket must have passed `pinFailure`. */
+/** Describes an established session for the plugin. The socket must have passed `pinFailure`. */
 export function tlsSession(socket: TLSSocket, tls: TlsOptions): TlsSession {
   const leaf = socket.getPeerCertificate(true);
   return {

@@ -15,11 +15,11 @@ const MACHINE_BUNDLES = [
   "/etc/ssl/ca-bundle.pem",
 ];
 
-/** Each set of ciphers, versions and client certificate needs a context. */
+/** The most cached contexts. Each combination of ciphers, versions and client certificate needs one. */
 const MAX_CONTEXTS = 16;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** Empty for a file that is missing or hidden. */
+/** A text that changes with the file. Empty if the file is missing or hidden. */
 function revisionOf(file: string): string {
   try {
     const status = statSync(file, { throwIfNoEntry: false });
@@ -47,7 +47,8 @@ export class TrustStore {
   /** A context with these options, which trusts what the bundles contain now. */
   contextFor(options: SecureContextOptions): SecureContext {
     for (const file of this.#files) this.#refresh(file);
-    // Node.js 20 drops these from a context that is extended. Like Node.js, this reads them once.
+    // Node.js 20 drops NODE_EXTRA_CA_CERTS from a context that is extended, so they are added here. Like Node.js, this
+    // reads them once.
     if (this.#extraFile && !this.#bundles.has(this.#extraFile)) this.#refresh(this.#extraFile);
 
     const key = createHash("sha256").update(JSON.stringify(options)).digest("hex");
@@ -69,7 +70,10 @@ export class TrustStore {
     }
   }
 
-  /** The option `ca` would replace the defaults, which cannot be listed where Node.js takes them from OpenSSL. */
+  /**
+   * Adds the machine's authorities to the defaults. The option `ca` would replace the defaults instead, and they cannot
+   * be listed where Node.js takes them from OpenSSL.
+   */
   #createContext(options: SecureContextOptions): SecureContext {
     const secureContext = createSecureContext(options);
     const known = new Set(rootCertificates.map(withoutWhitespace));

@@ -9,11 +9,11 @@ import type { Grants } from "../grants.ts";
 import { resolveGranted } from "./names.ts";
 import { type MulticastRoute, setUpMulticast } from "./udp-multicast.ts";
 
-/** Destinations whose grant is cached. Further ones are checked each time. */
+/** The most destinations whose grant is cached. Further ones are checked for each datagram. */
 const MAX_CACHED_DESTINATIONS = 1_024;
-/** For a burst of large messages while this thread is busy. The system caps it. */
+/** The receive buffer, for a burst of large messages while this thread is busy. The system caps it. */
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
-/** An unreachable network fails each datagram; one line in this time is enough. */
+/** The minimum time between two warnings, because an unreachable network fails every datagram. */
 const WARN_INTERVAL_MS = 10_000;
 
 /** `send` does no DNS lookup: names go through `resolve`, which checks the result. */
@@ -45,7 +45,7 @@ function bindError(address: string, port: number, cause: unknown): AgentError {
   return new AgentError(code === "EACCES" ? "privileges" : "generic", text, { cause, systemCode: code || undefined });
 }
 
-/** `warn` receives socket errors. */
+/** `ctx.udp` of one call. `warn` receives socket errors. */
 export function grantedUdp(grants: Grants, signal: AbortSignal, warn: (text: string) => void): Required<Udp> {
   /** Addresses of granted names. */
   const resolved = new Set<string>();

@@ -11,7 +11,7 @@ export interface MirrorCommand {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** The slowest request generates a key, in seconds. This allows for an overloaded machine. */
+/** The timeout of a request. The slowest generates a key, in seconds, and the machine may be overloaded. */
 const RESPONSE_TIMEOUT_MS = 120_000;
 
 /** A thread that owns the pipes, because the test's own thread blocks until the response is there. */
@@ -132,7 +132,7 @@ export class Mirror {
   #start(): MessagePort {
     const { port1, port2 } = new MessageChannel();
     const workerData = { command: this.#command, port: port2, responses: this.#responses };
-    // Without the test's loaders.
+    // The empty `execArgv` keeps the test's loaders out of the thread.
     new Worker(RELAY, { eval: true, execArgv: [], env: {}, workerData, transferList: [port2] }).unref();
     return port1;
   }

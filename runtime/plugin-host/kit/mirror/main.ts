@@ -6,7 +6,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { decode, type Encoded, encode, type Request, type Response } from "./wire.ts";
 
-/** By handle. The first is ROOT. */
+/** The objects that have handles, by id. The first is ROOT. */
 const objects: object[] = [{ globalThis, crypto }];
 const ids = new Map<object, number>();
 
@@ -16,7 +16,7 @@ function handleOf(object: object): Encoded {
   return { is: "handle", id, isFunction: typeof object === "function" };
 }
 
-/** They look like data. */
+/** A handle for node:crypto, which looks like plain data and would otherwise be copied. */
 function namespaceHandle(object: object): Encoded | undefined {
   return object === crypto ? handleOf(object) : undefined;
 }

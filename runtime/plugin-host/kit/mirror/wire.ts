@@ -40,7 +40,7 @@ function isPlain(value: object): boolean {
   return (prototype === Object.prototype || prototype === null) && !isClassPrototype && !(Symbol.toStringTag in value);
 }
 
-/** `special` gets each object first. `opaque` gets those that are not data. */
+/** Encodes a value. `special` may encode any object first, and `opaque` encodes the objects that are not data. */
 export function encode(
   value: unknown,
   special: (object: object) => Encoded | undefined,

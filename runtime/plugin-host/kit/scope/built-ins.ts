@@ -16,7 +16,7 @@ function complete(owner: object, members: object): void {
   }
 }
 
-/** Undoes the two changes that core-js makes for its own use. */
+/** Loads the polyfills, and undoes the two changes that core-js makes for its own use. */
 async function addPolyfills(): Promise<void> {
   const originalToString = Function.prototype.toString;
   const isUsedByTest = CORE_JS_STORE in globalThis;
@@ -27,7 +27,7 @@ async function addPolyfills(): Promise<void> {
   if (!isUsedByTest) Reflect.deleteProperty(globalThis, CORE_JS_STORE);
 }
 
-/** A getter, so that the mirror starts only for a plugin that uses the value. */
+/** Defines a missing member through a getter, so that the mirror starts only for a plugin that uses the value. */
 function addLazily(owner: object, name: string, create: () => unknown): void {
   const settle = (value: unknown): unknown => {
     Object.defineProperty(owner, name, { value, writable: true, configurable: true });
@@ -37,7 +37,7 @@ function addLazily(owner: object, name: string, create: () => unknown): void {
     Object.defineProperty(owner, name, { get: () => settle(create()), set: settle, configurable: true });
 }
 
-/** Its `Now.instant` follows the kit's virtual clock, as `Date.now` does. */
+/** `Temporal` from the mirror. Its `Now.instant` follows the kit's virtual clock, as `Date.now` does. */
 function temporalOf(mirror: Mirror): object {
   const membersOf = (path: string): object => {
     const original = Object(mirror.get(path));

@@ -46,7 +46,7 @@ function useOf(name: string, algorithm: unknown, options?: unknown): string {
   return JSON.stringify([name, algorithmName, hash, namedCurve]);
 }
 
-/** Keeps the properties of `original`, which `promisify` reads. */
+/** Wraps a function so that each new algorithm is tried in the mirror first. A proxy keeps what `promisify` reads. */
 function checked(mirror: Mirror, name: string, original: () => unknown, position: number): unknown {
   const synchronous = `${name}Sync` in nodeCrypto ? `${name}Sync` : name;
   return new Proxy(original, {

@@ -15,7 +15,7 @@ export interface Scope {
   cryptoModule(): object;
 }
 
-/** One for all bundles of the process. */
+/** The mirror that all bundles of the process share. */
 let mirror: Mirror | undefined;
 let builtInsAdded: Promise<void> | undefined;
 
@@ -24,8 +24,8 @@ function refuseEvaluation(): never {
 }
 
 /**
- * `missing`: the globals that the sandbox lacks. Without `command`, the sandbox has this runtime, and only the globals
- * differ.
+ * Creates the scope of a bundle. `missing` has the globals that the sandbox lacks. Without `command`, the sandbox has
+ * this runtime, and only the globals differ.
  */
 export async function createScope(missing: readonly string[], command?: MirrorCommand): Promise<Scope> {
   if (mirror === undefined && command !== undefined) {

@@ -12,7 +12,10 @@ export interface ConsoleParts {
 
 type Methods = Readonly<Record<string, (...values: unknown[]) => void>>;
 
-/** node:util costs memory, so only a module that names `console` gets it. Call it before the lockdown. */
+/**
+ * The formatters for a module's `console`. node:util costs memory, so only a module that mentions `console` gets the
+ * real ones. Call this before the lockdown (lockdown.ts).
+ */
 export async function formattersFor(source: string): Promise<Omit<ConsoleParts, "write">> {
   if (/\bconsole\b/.test(source)) return await import("node:util");
   return { format: (...values) => values.map(String).join(" "), inspect: String };

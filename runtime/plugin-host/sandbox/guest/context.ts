@@ -50,7 +50,7 @@ function cryptoOf(callHost: BindMethod): HostCrypto {
 /** The maximum of `setTimeout`. */
 const LONGEST_SLEEP_MS = 2_147_483_647;
 
-/** Not with `setTimeout`, for which Deno loads much of its Node.js layer. */
+/** Waits, or rejects when the signal fires. It avoids `setTimeout`, for which Deno loads much of its Node.js layer. */
 function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const timeout = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(ms) || 1), LONGEST_SLEEP_MS));
@@ -67,6 +67,7 @@ function sleep(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
+/** The total time by which the host has postponed the deadlines of calls. */
 let postponedMs = 0;
 
 export function postponeDeadlines(byMs: number): void {

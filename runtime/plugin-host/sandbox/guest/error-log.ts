@@ -9,7 +9,7 @@ const MAX_SUMMARY_CHARACTERS = 4_096;
 const MAX_POSITIONS = 10;
 /** Bounds the cache that suppresses repeated failures. */
 const MAX_REMEMBERED = 1_000;
-/** The functions that do not recur, so that each of their failures is worth its lines. */
+/** The functions that do not recur. Each of their failures is logged, whereas a monitor's repeated failure is not. */
 const OPERATION = /^(start|stop|reload|promotion\.(promote|demote)|(migration|actions)\..+)$/;
 
 interface ErrorDescription {
@@ -19,7 +19,7 @@ interface ErrorDescription {
   readonly at: string | undefined;
   /** Positions, code frame and causes; every line begins with a line break. */
   readonly details: string;
-  /** An AgentError or a denial: no bug, so its position is enough. */
+  /** The error is an AgentError or a denial. That is no bug, so only its position is logged. */
   readonly isExpected: boolean;
 }
 
@@ -69,7 +69,9 @@ export class ErrorLog {
     this.#write = write;
   }
 
-  /** A function has thrown. Without a position there is nothing to add to its reason. */
+  /**
+   * Logs the error that a function has thrown. An error without a position is skipped: the call's reason says it all.
+   */
   callFailed(call: number, resource: string, member: string, error: unknown): void {
     const { summary, at, details, isExpected } = this.#describe(error);
     if (at === undefined) return;
@@ -82,14 +84,14 @@ export class ErrorLog {
     if (this.#last.size > 0) this.#last.delete(`${resource} ${member}`);
   }
 
-  /** The module has thrown at its top level. Returns the position. */
+  /** Logs an error that the module has thrown at its top level, and returns its position. */
   loadFailed(error: unknown): string | undefined {
     const { summary, at, details } = this.#describe(error);
     if (at !== undefined) this.#write("error", `Loading threw ${summary}${details}`);
     return at;
   }
 
-  /** An error that belongs to no call. `what`: "Uncaught exception". */
+  /** Logs an error that belongs to no call. `what` names its kind, such as "Uncaught exception". */
   uncaught(level: Level, what: string, error: unknown, resource = ""): void {
     const { summary, at, details } = this.#describe(error);
     if (this.#isNew(`${resource} ${what} ${at ?? summary.slice(0, 100)}`, ""))
@@ -104,7 +106,7 @@ export class ErrorLog {
     return true;
   }
 
-  /** Reading what a plugin threw may throw again. */
+  /** Like `describe`, but never throws: even reading a value that a plugin has thrown can run the plugin's code. */
   #describe(error: unknown): ErrorDescription {
     try {
       return describe(error, this.#stacks);

@@ -2,10 +2,13 @@
 
 import type { Readable, Writable } from "node:stream";
 
-/** This argument grants nothing: privileges come from how the process was started. */
+/**
+ * Tells the guest that it has full trust. The argument grants nothing: privileges come from how the process was
+ * started.
+ */
 export const FULL_TRUST_ARGUMENT = "--full-trust";
 
-/** The pipes to the host. Native code and child processes can then use standard input and output freely. */
+/** The descriptors of the pipes to the host. They leave standard input and output free for native code and children. */
 export const HOST_INPUT_DESCRIPTOR = 3;
 export const HOST_OUTPUT_DESCRIPTOR = 4;
 

@@ -1,5 +1,5 @@
-// Removes every global that is not pure computation. Deno's permissions already make them harmless; this is defence in
-// depth, protects the host's pipe, and gives authors a clear error.
+// The lockdown: removes every global of the guest that is not pure computation. Deno's permissions already make those
+// globals harmless. Removing them is defence in depth, protects the pipe to the host, and gives authors a clear error.
 
 import { ALLOWED_MODULES } from "../../package/allowed-modules.ts";
 
@@ -53,7 +53,10 @@ export function isSandboxGlobal(name: string): boolean {
   return name === "console" || KEPT.has(name) || LANGUAGE.has(name) || WEB_GLOBALS.has(name);
 }
 
-/** Bundles of earlier releases import only these, and must go on seeing no `process`. */
+/**
+ * The `node:` modules that work without a `process` global. A bundle that imports only these must see no `process`,
+ * because already published bundles were built for that.
+ */
 const WITHOUT_PROCESS = /^(assert|buffer|crypto|events|path|querystring|string_decoder|url|util)\b/;
 
 /**
@@ -75,7 +78,7 @@ async function importModulesOf(source: string): Promise<object> {
   return { process: { nextTick, emitWarning: () => undefined, env: {}, platform: "linux", arch } };
 }
 
-/** Call it before the module `source` is loaded. */
+/** Removes the globals, and installs `console`. Call it before the module `source` is loaded. */
 export async function lockDownGlobals(source: string, console: object): Promise<void> {
   const needed = await importModulesOf(source);
   const kept = new Set([...KEPT, ...(source.includes("node:async_hooks") ? WEB_GLOBALS : [])]);

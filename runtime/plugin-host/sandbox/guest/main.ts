@@ -36,7 +36,7 @@ interface Waiting {
   reject(error: unknown): void;
 }
 
-/** Deno only. */
+/** A global of Deno, which Node.js lacks. */
 declare function addEventListener(
   type: "unhandledrejection" | "error",
   listener: (event: { readonly reason?: unknown; readonly error?: unknown; preventDefault(): void }) => void,
@@ -74,6 +74,7 @@ function createModule(code: string, comments: string): { readonly address: strin
 
 function send(message: Readonly<Record<string, unknown>>, when: "now" | "soon" = "now"): void {
   const line = JSON.stringify({ jsonrpc: "2.0", ...message });
+  // A UTF-16 code unit takes at most 3 bytes in UTF-8, so most lines need not be encoded to be measured.
   if (line.length * 3 > LINE_LIMIT_BYTES && new TextEncoder().encode(line).length >= LINE_LIMIT_BYTES) {
     throw new AgentError("generic", `A message to the host may have at most ${LINE_LIMIT_BYTES} bytes.`);
   }
@@ -92,7 +93,7 @@ const link: HostLink = {
   },
   notify(method, params, when) {
     const { text } = params;
-    // An author may log the stack of an error.
+    // A logged text may contain a stack trace, whose positions are translated to the author's files.
     const isLog = method === "log" && typeof text === "string";
     send({ method, params: isLog ? { ...params, text: stacks.translate(text) } : params }, when);
   },
@@ -116,7 +117,7 @@ function errorText(error: unknown): string {
   return String(error);
 }
 
-/** Reading what a plugin threw may throw again, and the call still needs a response. */
+/** Encodes an error for the host. Reading what a plugin threw may throw again, and the call still needs a response. */
 function wireError(error: unknown, code?: string): WireError {
   let message = "What the plugin threw cannot be read.";
   let known = code;
@@ -150,9 +151,11 @@ async function load(id: number, request: LoadRequest): Promise<void> {
     const { address, script } = createModule(code, request.debugComments ?? "");
     stacks = new Stacks(script, map);
     errors = new ErrorLog(stacks, log);
+
     await origins.prepare(code, hasFullTrust);
     if (hasFullTrust) Object.assign(console, createConsole({ ...(await import("node:util")), write: log }));
     else await lockDownGlobals(code, createConsole({ ...(await formattersFor(code)), write: log }));
+
     const exported = defaultExport(await importModule(address));
     const summary = summarize(exported, request.kinds, request.apis);
     const spec = isRecord(exported) && summary.spec !== undefined ? exported["spec"] : undefined;
@@ -201,7 +204,7 @@ async function performCall(id: number, request: CallRequest): Promise<void> {
     send({ id, error: wireError(error) });
   } finally {
     calls.delete(id);
-    // The host closes them.
+    // The host closes the sockets of a finished call.
     for (const [socket, { call }] of sockets) if (call === id) sockets.delete(socket);
   }
 }
@@ -232,8 +235,9 @@ function hostError({ message, data }: WireError): AgentError {
 }
 
 /**
- * Gives the host's error the plugin's `await` in its stack trace. V8 adds that only to errors created in a function
- * that the plugin already awaits, so this waits until the request's promise follows this one.
+ * Rejects with the host's error, so that its stack trace includes the plugin's `await`. V8 adds that frame only to an
+ * error created in a function that the plugin already awaits. The two microtask turns let the request's promise adopt
+ * this one first.
  */
 async function rejectWithStack(error: WireError): Promise<never> {
   await undefined;
@@ -275,7 +279,7 @@ function catchUncaught(): void {
   });
 }
 
-// The author's frames come after those of the standard APIs and of libraries.
+// The default limit is too low: the author's frames come after those of the standard APIs and of libraries.
 Error.stackTraceLimit = STACK_FRAMES;
 catchUncaught();
 send({ method: "ready", params: { magic: MAGIC, protocol: PROTOCOL_VERSION, runtime: pipe.runtime } });

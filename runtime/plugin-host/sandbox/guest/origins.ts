@@ -8,13 +8,17 @@ export class Origins {
   /** The resource whose call has begun or continued last. */
   #latest: string | undefined;
 
-  /** Exact tracking costs memory, so only a module that prints, or pays for it anyway, gets it. Call it before the lockdown. */
+  /**
+   * Enables exact tracking with AsyncLocalStorage. That costs memory, so it is done only for a module that uses
+   * `console` or has loaded async hooks anyway. Others get the latest resource as a guess. Call this before the
+   * lockdown.
+   */
   async prepare(source: string, hasFullTrust: boolean): Promise<void> {
     if (hasFullTrust || /\bconsole\b|node:async_hooks/.test(source))
       this.#storage = new (await import("node:async_hooks")).AsyncLocalStorage();
   }
 
-  /** Undefined before the first call. */
+  /** The resource that has caused the running code. Undefined before the first call. */
   get current(): string | undefined {
     return this.#storage?.getStore() ?? this.#latest;
   }
@@ -24,7 +28,7 @@ export class Origins {
     return this.#storage === undefined ? work() : this.#storage.run(resource, work);
   }
 
-  /** A call has got a response from the host. */
+  /** Notes that a call for this resource continues, because the host has answered its request. */
   resume(resource: string | undefined): void {
     this.#latest = resource ?? this.#latest;
   }

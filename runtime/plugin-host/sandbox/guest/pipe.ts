@@ -111,7 +111,7 @@ function nodePipe(): Pipe {
   };
 }
 
-/** Call it once, before any plugin code runs. */
+/** Opens the pipe to the host. Call it once, before any plugin code runs. */
 export function openPipe(): Pipe {
   return typeof Deno === "undefined" ? nodePipe() : denoPipe(Deno);
 }

@@ -5,10 +5,10 @@ import type { ByteReader, ByteWriter } from "../../../../sdk/mod.ts";
 import { PIECE_BYTES } from "../wire.ts";
 import { type BindMethod, fromBase64, toBase64 } from "./requests.ts";
 
-/** Pending requests per writer. The host buffers their bytes. */
+/** The most requests that a writer may have pending, because the host buffers their bytes. */
 const WINDOW = 4;
 
-/** Throws for a string, which would otherwise fail in an obscure way. */
+/** Throws unless the value is a Uint8Array. A string would otherwise fail later, in an obscure way. */
 export function checkBytes(bytes: unknown): asserts bytes is Uint8Array {
   if (!(bytes instanceof Uint8Array))
     throw new AgentError("generic", "Bytes must be a Uint8Array. Encode a text with TextEncoder.", {
@@ -50,7 +50,7 @@ export class RemoteReader implements ByteReader {
     }
   }
 
-  /** Further reads get the end. */
+  /** Discards what was read ahead. Later reads return the end of the stream. */
   close(): void {
     this.#isEnded = true;
     this.#ahead.length = 0;

@@ -5,7 +5,10 @@ import { AgentError } from "../../../../sdk/errors.ts";
 /** Binds a host method to one call. The request is sent before the bound function returns. */
 export type BindMethod = (method: string) => (...args: unknown[]) => Promise<unknown>;
 
-/** ECMAScript 2026, which Node.js 24 lacks. Deno would load much of its Node.js layer for `Buffer`. */
+/**
+ * Uint8Array with the Base64 methods of ECMAScript 2026, which Node.js 24 lacks. They are preferred to `Buffer`, for
+ * which Deno would load much of its Node.js layer.
+ */
 const base64: {
   readonly prototype: Uint8Array & { toBase64?(): string };
   fromBase64?(text: string): Uint8Array;

@@ -28,7 +28,9 @@ export class Stacks {
   readonly #script: string;
   readonly #json: Buffer | undefined;
   #map: BundleMap | undefined;
-  /** By position in the bundle: a failing monitor throws from the same one each time. */
+  /**
+   * Translated positions, by their position in the bundle. A failing monitor throws from the same position each time.
+   */
   readonly #known = new Map<string, Position | undefined>();
 
   /** `script`: the bundle's name in traces. `json`: its source map. */

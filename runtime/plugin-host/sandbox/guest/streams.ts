@@ -7,7 +7,7 @@ import { PIECE_BYTES } from "../wire.ts";
 import { checkBytes, RemoteReader, RemoteWriter } from "./remote-stream.ts";
 import { type BindMethod, fromBase64, numberIn, toBase64 } from "./requests.ts";
 
-/** Fits one message in base64. */
+/** The most bytes of a file that are sent at once. In Base64, they still fit into one message. */
 const UPLOAD_PIECE_BYTES = 512 * 1024;
 
 let lastHandle = 0;
@@ -95,7 +95,7 @@ export function programOf(callHost: BindMethod, method: "spawn" | "shell") {
     const exited = callHost("subprocess.wait")(id, pid);
     const release = async (): Promise<void> => {
       hasExited = true;
-      // The host bounds what is left of an ended program's output.
+      // Fetches the remaining output, so that the host can free the handle. The host limits how much that can be.
       await Promise.all([stdout, stderr].map((reader) => reader.readAhead(Number.POSITIVE_INFINITY)));
       await closer(callHost, id)();
     };
