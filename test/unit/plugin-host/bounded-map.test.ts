@@ -1,3 +1,5 @@
+// Tests the eviction of `setBounded`, on a map with room for three entries.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setBounded } from "../../../runtime/plugin-host/bounded-map.ts";

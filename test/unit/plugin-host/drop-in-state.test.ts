@@ -1,4 +1,5 @@
-// A drop-in is compared with the lock by its files as well as by its bytes.
+// Tests that a drop-in is compared with the lock by its files as well as by its bytes. `stateBeside` gives the state of
+// one fixed drop-in when the lock has the given source and digest.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

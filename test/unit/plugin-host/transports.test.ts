@@ -1,4 +1,4 @@
-// A transport opened as the network thread opens it, over real sockets on loopback.
+// Tests the UDP transport, opened as the network thread opens it, over real sockets on loopback.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";

@@ -1,4 +1,5 @@
-// Calls to a BMC are serialised, in order of urgency.
+// Tests that calls to a BMC are serialised, in order of urgency. `Harness` queues named calls on the BMCs "a" and "b".
+// Each runs until the test finishes it or the queue aborts it, and the timers are mocked.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

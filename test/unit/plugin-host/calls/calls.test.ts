@@ -1,3 +1,5 @@
+// Tests the limit on hung calls. The calls are checks of a fence device that return only when the test lets them.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";

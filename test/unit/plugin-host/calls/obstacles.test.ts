@@ -1,3 +1,5 @@
+// Tests which reasons for an agent's failure to run count as a broken node.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hangingError } from "../../../../runtime/os/files/resource-files.ts";

@@ -1,5 +1,5 @@
-// Call tracing for plugin authors: all calls with their capability calls, bounded in size, and only while there is a
-// subscriber.
+// Tests the call trace of `systole dev`: it has all calls with their capability calls, is bounded in size, and records
+// only after a client has polled. The tests feed the recorder directly, without a plugin.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

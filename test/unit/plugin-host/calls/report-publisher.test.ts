@@ -1,4 +1,5 @@
-// Reports reach their attribute promptly, and a fast monitor does not flood the CIB.
+// Tests that reports reach their attribute promptly, and that a fast monitor does not flood the CIB. `open` gives a
+// publisher with a fake clock, and a node whose one attribute counts its reads and writes.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests which of an agent's log lines are kept with the output of its resource.
+// Tests which of an agent's log lines are kept with the output of its resource. `call(verb, ...entries)` stands for one
+// call of the resource "web" that logs these entries, and `lines` collects what is kept.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

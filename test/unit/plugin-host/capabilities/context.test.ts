@@ -1,4 +1,5 @@
-// ctx corrects stop requests that would otherwise fail and get the node fenced.
+// Tests how `ctx.daemon.stop` treats its signal and deadline, with a fake daemon that records what it gets. An invalid
+// request is corrected, because a failed stop gets the node fenced.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

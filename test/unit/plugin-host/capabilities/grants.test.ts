@@ -1,4 +1,5 @@
-// The permission check: what a manifest's patterns allow and deny for an instance.
+// Tests the permission check: what a manifest's patterns allow and deny for an instance. Most tests call
+// `check(permissions, parameters, allowed, denied)`, whose last two arguments list the requests of each outcome.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

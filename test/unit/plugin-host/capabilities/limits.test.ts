@@ -1,3 +1,5 @@
+// Tests the rate and concurrency limits of an instance, with a fake clock. `harness` collects the events.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openLimits } from "../../../../runtime/plugin-host/capabilities/limits.ts";

@@ -1,4 +1,5 @@
-// Persistent state of an instance: it survives a restart, is bounded, and has one file whatever the instance's name.
+// Tests the persistent state of an instance: it survives a restart, is bounded, and has one file whatever the
+// instance's name. Opening the temporary directory a second time stands for a restart.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readlinkSync, rmSync, statSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// Checks of fence agent devices in `cib verify` and `fence-device create`.
+// Tests how `cib verify` and `fence-device create` check a device that uses a fence agent. Only the invented agent
+// fence_strip is installed. `codes` gives the problems of one device with the given parameters.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

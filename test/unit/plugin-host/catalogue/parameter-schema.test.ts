@@ -1,4 +1,4 @@
-// Parameter schemas, rebuilt from the description that an untrusted process sends.
+// Tests the rebuilding of a parameter schema from the plain data that an untrusted process sends.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

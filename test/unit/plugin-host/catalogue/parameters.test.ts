@@ -1,4 +1,4 @@
-// Conversion of the CIB's strings to a plugin's parameter values.
+// Tests the conversion of the CIB's strings to a plugin's parameter values, with one schema that has each type.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Parameter patterns have JavaScript's semantics and bounded work, and the result does not depend on a clock.
+// Tests that parameter patterns match as in JavaScript, with bounded work, and independently of any clock. JavaScript's
+// own RegExp is the model.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

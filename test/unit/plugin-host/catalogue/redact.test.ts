@@ -1,4 +1,4 @@
-// Secrets are redacted from a text in any encoding.
+// Tests that secrets are redacted from a text in each encoding, and that other text stays.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Tests renamed and deprecated parameters: how they are read, checked, redacted, compared and exported.
+// Tests renamed and deprecated parameters: how they are read, checked, redacted, compared and exported. The fixture is
+// the agent `lamp`, which has renamed three parameters and deprecated a fourth.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

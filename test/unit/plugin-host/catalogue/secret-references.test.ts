@@ -1,4 +1,4 @@
-// References to secrets that are stored on the node instead of in the configuration.
+// Tests references to secrets that are stored on the node, with real files and environment variables.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -1,3 +1,5 @@
+// Tests that only a transport's manifest may have the permission `corosync`.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAlertSink, Type } from "systole/sdk";

@@ -1,4 +1,4 @@
-// The preflight of a container's image.
+// Tests the preflight of a container's image. `stateOf` fakes the exit code of `podman image exists`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

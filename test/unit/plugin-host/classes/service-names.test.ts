@@ -1,4 +1,5 @@
-// A service whose type is a path, an option or a pattern is refused before it is configured.
+// Tests that a service whose type is a path, an option or a pattern is refused before it is configured. `severities`
+// lists the verdict of a node's check, and then that of the validation of a stored CIB.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,6 @@
+// Tests the decoding of `struct votequorum_info`. Field 4 has the expected votes, field 7 the flags (1: two nodes, 64:
+// has a quorum device, 256: the device votes), and field 8 the device's votes.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readVotes } from "../../../../runtime/plugin-host/corosync/client.ts";

@@ -1,3 +1,5 @@
+// Tests how the keys of Corosync's cmap are grouped into nodes.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nodesOf } from "../../../../runtime/plugin-host/corosync/node-list.ts";

@@ -1,3 +1,6 @@
+// Tests that Corosync's members are reported with the right ring. A list has three numbers for each process: its node,
+// its pid, and the reason why it has joined or left.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RingOrder } from "../../../../runtime/plugin-host/corosync/ring-order.ts";

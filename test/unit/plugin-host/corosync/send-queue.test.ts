@@ -1,3 +1,6 @@
+// Tests the queue of messages for a congested Corosync daemon. The fake daemon accepts `room` more messages, each of
+// which is a number.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SendQueue } from "../../../../runtime/plugin-host/corosync/send-queue.ts";

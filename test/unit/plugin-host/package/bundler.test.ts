@@ -1,5 +1,5 @@
-// A package becomes one self-contained module, whose bytes do not depend on its location and include nothing from
-// outside.
+// Tests that a package becomes one self-contained module, whose bytes do not depend on its location and include nothing
+// from outside. Each test writes its package to a temporary directory.
 
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

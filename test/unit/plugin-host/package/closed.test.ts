@@ -1,4 +1,5 @@
-// The final check that a bundle is self-contained, whoever built it.
+// Tests the final check that a bundle is self-contained, whoever built it. CLOSED lists modules that pass, and OPEN
+// those that are refused, each with its message.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// The source map of a bundle: its format, checked with Node's own reader, and its omissions.
+// Tests the source map of a bundle: its format, checked with Node's own reader, and what it leaves out. SOURCES has one
+// file each of the plugin, a library and Systole.
 
 import assert from "node:assert/strict";
 import { SourceMap } from "node:module";

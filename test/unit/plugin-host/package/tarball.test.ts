@@ -1,4 +1,5 @@
-// Untrusted tarballs: plain files are unpacked, and anything else is refused before a file is written.
+// Tests that an untrusted tarball is unpacked if it has only plain files, and otherwise refused before a file is
+// written. tar.ts builds the archives.
 
 import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

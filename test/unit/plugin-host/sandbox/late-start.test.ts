@@ -1,4 +1,4 @@
-// A call waits for a plugin that is slow to start, but not for one that has failed.
+// Tests that a call waits for a plugin whose start is late on a busy machine, but not for one that has failed.
 
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";

@@ -1,4 +1,5 @@
-// Polling of a guest's memory: rarely while it is idle, often while it works or grows, and never after its exit.
+// Tests the polling of a guest's memory: rare while it is idle, frequent while it works or grows, and none after its
+// exit. The guest is a fake, and the timers are mocked.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

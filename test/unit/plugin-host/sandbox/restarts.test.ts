@@ -1,4 +1,4 @@
-// Restart backoff for a process that keeps exiting, which a waiting call cuts short.
+// Tests the restart backoff of a process that keeps exiting, which a waiting call cuts short. The timers are mocked.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";

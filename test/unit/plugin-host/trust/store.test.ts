@@ -1,4 +1,4 @@
-// The content-addressed bundle store returns the requested bytes or nothing.
+// Tests that the content-addressed bundle store returns the requested bytes or nothing, in a temporary directory.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";

@@ -1,4 +1,5 @@
-// File access for plugins: grants, and no bypass through links.
+// Tests `ctx.fs` on real files: it obeys the grants, and links do not bypass them. `files` may read and write below
+// open/ in a temporary directory, and closed/secret is the file that it must not reach.
 
 import assert from "node:assert/strict";
 import {

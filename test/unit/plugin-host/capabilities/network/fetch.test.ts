@@ -1,4 +1,5 @@
-// One HTTP request for a plugin, against a real server on loopback.
+// Tests `ctx.fetch` against a real server on loopback. The server's answer depends on the path, and `seen` has each
+// request that it has got.
 
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";

@@ -1,4 +1,5 @@
-// Which addresses the grant of a host name reaches. The resolver is a fake.
+// Tests which addresses the grant of a host name reaches. The resolver is a fake: NAME resolves to the addresses that a
+// test lists, OWN belongs to this machine, and OTHER to another.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

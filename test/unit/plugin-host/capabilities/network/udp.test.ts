@@ -1,4 +1,4 @@
-// Broadcast and multicast of plugins, on the loopback interface.
+// Tests the UDP sockets of plugins, with broadcast and multicast, on the loopback interface.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
