@@ -13,7 +13,7 @@ import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
-import type { OwnPlugins } from "../trust/own-plugins.ts";
+import type { OwnPlugins } from "../trust/local-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import type { DropInBundle } from "./bundle.ts";

@@ -33,7 +33,7 @@ import { type Baseline, type CandidateOptions, Candidates, closedSource } from "
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
-import type { OwnPlugins } from "./own-plugins.ts";
+import type { OwnPlugins } from "./local-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginTrust, ProofRequest } from "./types.ts";
 

@@ -12,7 +12,7 @@ import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { KnownVersions } from "./known-versions.ts";
-import type { Probes } from "./probes.ts";
+import type { Probes } from "./update-tests.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { FetchedBundle, ProofRequest } from "./types.ts";

@@ -7,8 +7,8 @@ import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
-import { OwnPlugins } from "./own-plugins.ts";
-import type { Probes } from "./probes.ts";
+import { OwnPlugins } from "./local-plugins.ts";
+import type { Probes } from "./update-tests.ts";
 import { bundleDirectory, openBundleStore } from "./store.ts";
 
 export function openAgreed(
@@ -36,7 +36,7 @@ export function openAgreed(
 }
 
 /**
- * The pool with the agreed plugins added. They take priority, because they are the same on every node. own-plugins.ts
+ * The pool with the agreed plugins added. They take priority, because they are the same on every node. local-plugins.ts
  * has the exceptions.
  */
 export function withAgreed(
