@@ -50,10 +50,10 @@ import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
 import { NOBODY } from "./sandbox/program.ts";
 import { Residency } from "./sandbox/residency.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
-import { OwnPlugins } from "./trust/local-plugins.ts";
+import { LocalPlugins } from "./trust/local-plugins.ts";
 import { PinnedCode } from "./trust/pinned-code.ts";
-import { Probes } from "./trust/update-tests.ts";
 import { bundleDirectory, openBundleStore } from "./trust/store.ts";
+import { UpdateTests } from "./trust/update-tests.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
 import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
@@ -179,14 +179,14 @@ function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"
 interface AgentParts {
   readonly plugins: Pick<PluginPool, "load" | "start">;
   readonly scripts: ScriptAgents;
-  readonly probes: Probes;
+  readonly updateTests: UpdateTests;
   readonly residency: Residency;
 }
 
 function openAgents(
   options: PluginHostOptions,
   deps: InstanceDeps,
-  { plugins, scripts, probes, residency }: AgentParts,
+  { plugins, scripts, updateTests, residency }: AgentParts,
 ) {
   const source = new PinnedCode(plugins, openBundleStore(bundleDirectory(options.stateDirectory)));
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
@@ -194,7 +194,7 @@ function openAgents(
   const pinnedCode = () => calls.records.all().flatMap(([, { code }]) => code ?? []);
 
   const plan: Planners["resource-agent"] = (call, planOptions) => {
-    probes.noteAgent(call);
+    updateTests.noteAgent(call);
     // A resource is being started whose agent has exited for being idle, so nothing has announced this move. All agents
     // are started together, so that the other members of a group do not wait for theirs one after another.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) void residency.expectResources();
@@ -282,9 +282,9 @@ function openPool(options: PluginHostOptions, directory: string, residency: Resi
 function openDropIns(options: PluginHostOptions, dropInPath: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
   const { dropInDirectory: directory, signatures: rules, onEvent } = options;
   const scratch = join(dropInPath, "drop-in");
-  const own = new OwnPlugins(pool, options.nodeName);
+  const local = new LocalPlugins(pool, options.nodeName);
   const locked = (kind: string, name: string) => agreed.locked(kind, name);
-  return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, own });
+  return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, local });
 }
 
 function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
@@ -349,8 +349,8 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const recorder = new CallRecorder();
   const options = withCopiedLog(settings, recorder, (): AgentLog => daemons.agentLog);
   const directory = join(options.stateDirectory, "plugins");
-
   const { onEvent } = options;
+
   const states = openStates(options, directory);
   const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory, states);
   const reports = openReports(options);
@@ -361,8 +361,13 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
 
   const closing = new AbortController();
   const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
-  const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: () => arbiter.setting, signal: closing.signal });
-  const agreed: AgreedPlugins = openAgreed(options, pool, probes, () => agents.pinnedDigests());
+  const updateTests = new UpdateTests({
+    deps: untracedDeps,
+    enqueue,
+    arbiter: () => arbiter.setting,
+    signal: closing.signal,
+  });
+  const agreed: AgreedPlugins = openAgreed(options, pool, updateTests, () => agents.pinnedDigests());
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
 
@@ -376,14 +381,13 @@ export function createPluginHost(settings: PluginHostOptions): PluginHost {
 
   const scripts = new ScriptAgents(resourceClasses, deps);
   const started = { ...withProcess(plugins), start: pool.start };
-  const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
+  const agents = openAgents(options, deps, { plugins: started, scripts, updateTests, residency });
   const planners = withAnnouncements(daemons.agentLog, {
     "resource-agent": agents.plan,
     "fence-device": devices.plan,
     alert: (call) => alerts.plan(call),
     arbiter: (call) => arbiter.plan(call),
   });
-
   const deferring = deferringStartup(planners, started, agents.load);
   const calls = createCalls((resource, text) =>
     onEvent({ kind: "plugin", code: "plugin-hangs", text, severity: "warning", resource }),

@@ -99,8 +99,10 @@ function monitorResult(agent: CallableAgent, response: unknown): VerbResult {
   }
   if (read.state === "failed")
     return { outcome: { outcome: "state", ...read, reason: redactedLine(agent, read.reason) } };
+
   const outcome = { outcome: "state", state: read.state } as const;
   if (read.state === "stopped" || read.report === undefined) return { outcome };
+
   const { degraded, unavailable, warning, detail, figures, failover } = read.report;
   const report = given({
     degraded: degraded && redactedLine(agent, degraded, MAX_DEGRADED_LENGTH),
@@ -177,6 +179,7 @@ export async function performVerb(agent: CallableAgent, call: AgentCall): Promis
     return { outcome: { outcome: "done" } };
   if (!isImplemented)
     return { outcome: { outcome: "error", code: "unimplemented", reason: `Agent ${name} has no ${what}.` } };
+
   const response = await agent.invoke(path, args);
   if (verb === "monitor") return monitorResult(agent, response);
   if (verb === "veto") return { outcome: vetoOutcome(agent, response) };

@@ -33,9 +33,7 @@ interface ValidInstance {
 /** Error codes that are worth a retry: none, an ordinary failure, a bundle still being fetched, a rate limit. */
 const TRANSIENT_CODES = new Set(["", "generic", "plugin-missing", "plugin-excess"]);
 
-/**
- * Maps an error to an outcome. A defect of the plugin is permanent (`refused`). Other failures are retried (`error`).
- */
+/** A defect of the plugin is permanent (`refused`). A failure of its process or the delivery is retried (`error`). */
 function failure(error: unknown, instance?: Pick<Instance, "redact">): AlertOutcome {
   const reason = oneLine(instance?.redact(errorText(error)) ?? errorText(error));
   const code = error instanceof PluginError || error instanceof GuestFailure || isAgentError(error) ? error.code : "";

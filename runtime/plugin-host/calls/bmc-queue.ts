@@ -121,14 +121,15 @@ export class BmcQueue {
         list.filter((other) => other !== entry && overlap(other.call.bmcs, bmcs));
       const isKeptOff = urgency === "monitor" && overlap(bmcs, reserved);
       const before = conflicting(entries.slice(0, at));
+
       if (entry.attempt !== undefined) {
         if (isKeptOff || before.some((other) => rank(other) > rank(entry)))
           entry.attempt.abort(new Error("A fence needs the BMC."));
-      } else if (
-        !isKeptOff &&
-        before.length === 0 &&
-        conflicting(entries).every(({ attempt }) => attempt === undefined)
-      ) {
+        continue;
+      }
+
+      const areBmcsFree = conflicting(entries).every(({ attempt }) => attempt === undefined);
+      if (!isKeptOff && before.length === 0 && areBmcsFree) {
         entry.attempt = createController();
         entry.admit?.(entry.attempt);
       }

@@ -99,6 +99,7 @@ class Call<Outcome> {
   async run(): Promise<void> {
     const { plan } = this;
     this.#watchDeadline(linkWait.postpone(runClock.nowMs() + this.header.timeoutMs));
+
     let outcome: Outcome;
     try {
       // Always yields, so that the work begins after the step that requested it.
@@ -112,6 +113,7 @@ class Call<Outcome> {
     } catch (error) {
       outcome = plan.failed(error);
     }
+
     if (this.hasOutcome) this.#hung.remove(plan.subject);
     this.forget();
     this.#resolve(outcome, ENDED);

@@ -111,9 +111,11 @@ export class ReportPublisher {
     const reports = [...attribute.reports.values()];
     const report = reports.find(({ degraded }) => degraded !== undefined) ?? reports[0] ?? {};
     const text = reportText(report);
+
     const { written } = attribute;
     if (written !== undefined) {
       if (text === reportText(written.report) && text === (this.#attributes.get(name) ?? null)) return;
+
       const isSameText = reportText({ ...report, figures: {} }) === reportText({ ...written.report, figures: {} });
       const waitMs = written.atMs + (isSameText && text !== null ? FIGURES_GAP_MS : MIN_GAP_MS) - this.#nowMs();
       // A withdrawal does not wait: after a stop, the node may be gone before a timer fires.
@@ -123,6 +125,7 @@ export class ReportPublisher {
         return;
       }
     }
+
     attribute.written = { report, atMs: this.#nowMs() };
     this.#attributes.set(name, text);
   }

@@ -33,7 +33,7 @@ interface History {
   usedBytes: { errors: number; others: number };
 }
 
-interface Instance {
+interface InstanceLog {
   /** The verb of the latest call. */
   verb: string;
   /** The history of each verb. Undefined until the instance logs something. */
@@ -43,7 +43,7 @@ interface Instance {
 export class AgentLog {
   readonly #append: (instance: string, text: string) => void;
   readonly #nowMs: () => number;
-  readonly #instances = new Map<string, Instance>();
+  readonly #instances = new Map<string, InstanceLog>();
 
   constructor(append: (instance: string, text: string) => void, nowMs = () => performance.now()) {
     this.#append = append;
@@ -124,7 +124,7 @@ export class AgentLog {
   }
 }
 
-function historyOf(instance: Instance): History {
+function historyOf(instance: InstanceLog): History {
   const { verb } = instance;
   instance.histories ??= new Map();
   const history = instance.histories.get(verb) ?? {

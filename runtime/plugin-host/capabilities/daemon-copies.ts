@@ -19,7 +19,7 @@ import { markOf } from "../../os/processes/marks.ts";
 import { allPids, isAlive, procText } from "../../os/processes/proc.ts";
 import { tokenOf } from "../../os/processes/service-search.ts";
 import { hasConfiguration, hasFurtherConfiguration } from "./copies/configuration.ts";
-import { type Candidate, candidateOf, evidenceOf, mayRun } from "./copies/evidence.ts";
+import { type Candidate, candidateOf, evidenceOf, mayRunTarget } from "./copies/evidence.ts";
 import { heldBy, serviceUnitOf, withDescendants } from "./copies/family.ts";
 import { hasOtherMounts } from "./copies/mounts.ts";
 import { matchOf } from "./copies/rule.ts";
@@ -150,7 +150,7 @@ export async function findCopies(
     if (index % SCAN_SLICE === 0) await nextTurn(undefined, { signal });
     const held = await heldBy([pid], listeners);
     for (const { socket } of held) unheld.delete(socket);
-    if (held.length > 0 || targets.some((target) => mayRun(pid, target))) examined.push(copyOf(pid, held, scan));
+    if (held.length > 0 || targets.some((target) => mayRunTarget(pid, target))) examined.push(copyOf(pid, held, scan));
   }
   const found = (await Promise.all(examined)).filter((copy) => copy !== undefined);
 

@@ -72,8 +72,8 @@ export async function stopDaemon(
   // served.
   if (call !== undefined && options.graceMs !== 0) await resultWithin(READER_START_MS, startMemoryReader());
 
-  // Files that are open before the signal do not indicate a save. After an interrupted stop, any open file may.
   const signal = readSignal(options.signal ?? "SIGTERM");
+  // Files that are open before the signal do not indicate a save. After an interrupted stop, any open file may.
   const unsignalled = lives(leader) && !processes.isStopping ? [leader.pid] : [];
   const isGraceOver = await beginGracePeriod(options.graceMs, unsignalled, call);
 

@@ -245,9 +245,11 @@ async function adopt(instance: string, deps: DaemonDeps, exits: Exits, redact: R
     removeRecord(state);
     return { leftBehind: [], ended: `${record.program} ended with the restart of the machine` };
   }
+
   const facts = liveFacts(record.identity);
   if (facts !== undefined)
     return { identity: record.identity, leftBehind: [], ...(facts.isFrozen && { isFrozen: true }) };
+
   const left = await processesOf(record, instance, deps).list();
   const { ended } = await formatExit(record, instance, deps, exits, redact);
   const output = redact((await lastWords.get(record)) ?? "");

@@ -56,19 +56,19 @@ export interface StateStore {
   instances(): string[];
 }
 
-function readRecord(file: string): Map<string, string> {
-  const record = new Map<string, string>();
+function readStateFile(file: string): Map<string, string> {
+  const values = new Map<string, string>();
   // Most resources have no file on most nodes, and an exception costs more than this check.
-  if (!existsSync(file)) return record;
+  if (!existsSync(file)) return values;
   try {
     const parsed: unknown = JSON.parse(readFileSync(file, "utf8"));
     if (typeof parsed === "object" && parsed !== null) {
-      for (const [key, value] of Object.entries(parsed)) if (typeof value === "string") record.set(key, value);
+      for (const [key, value] of Object.entries(parsed)) if (typeof value === "string") values.set(key, value);
     }
   } catch {
     // A missing or invalid file is an empty state. The monitor finds out what runs.
   }
-  return record;
+  return values;
 }
 
 const oneAtATime = concurrencyLimit(1);
@@ -114,8 +114,8 @@ async function closeSoon(descriptor: number): Promise<void> {
   pendingCloses -= 1;
 }
 
-function serialize(record: Iterable<readonly [string, string]>): string {
-  return JSON.stringify(Object.fromEntries([...record].sort(([a], [b]) => (a < b ? -1 : 1))));
+function serialize(values: Iterable<readonly [string, string]>): string {
+  return JSON.stringify(Object.fromEntries([...values].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
 /**
@@ -165,8 +165,8 @@ function overwrite(file: string, text: string): boolean {
   }
 }
 
-function pluginValues(record: ReadonlyMap<string, string>): (readonly [string, string])[] {
-  return [...record].filter(([key]) => !key.startsWith(HOST_KEYS));
+function pluginValues(values: ReadonlyMap<string, string>): (readonly [string, string])[] {
+  return [...values].filter(([key]) => !key.startsWith(HOST_KEYS));
 }
 
 interface StoreOptions {
@@ -182,7 +182,7 @@ class StoredState implements InstanceState {
   readonly #options: StoreOptions;
   /** The store's states that have values, or a file to remove. */
   readonly #occupied: Set<StoredState>;
-  #record: Map<string, string>;
+  #values: Map<string, string>;
   /** The file differs from the values in memory. */
   #isUnsaved = false;
 
@@ -192,57 +192,57 @@ class StoredState implements InstanceState {
     this.#file = join(directory, `${instanceFileName(instance)}.json`);
     this.#options = options;
     this.#occupied = occupied;
-    this.#record = readRecord(this.#file);
-    if (this.#record.size > 0) occupied.add(this);
+    this.#values = readStateFile(this.#file);
+    if (this.#values.size > 0) occupied.add(this);
   }
 
   get(key: string): string | undefined {
-    return this.#record.get(key);
+    return this.#values.get(key);
   }
 
   set(key: string, value: string, more: Readonly<Record<string, string>> = {}): void {
-    const values = [...Object.entries(more), [key, value] as const];
-    if (!this.#isUnsaved && values.every(([name, text]) => this.#record.get(name) === text)) return;
+    const entries = [...Object.entries(more), [key, value] as const];
+    if (!this.#isUnsaved && entries.every(([name, text]) => this.#values.get(name) === text)) return;
 
-    const changed = new Map([...this.#record, ...values]);
+    const changed = new Map([...this.#values, ...entries]);
     this.#checkSize(changed);
     this.#write(changed);
   }
 
   setLazily(key: string, value: string): void {
     if (!this.#options.holdsLazyValues) this.set(key, value);
-    if (this.#record.get(key) === value) return;
+    if (this.#values.get(key) === value) return;
 
-    const changed = new Map(this.#record).set(key, value);
+    const changed = new Map(this.#values).set(key, value);
     this.#checkSize(changed);
-    this.#record = changed;
+    this.#values = changed;
     this.#isUnsaved = true;
     this.#occupied.add(this);
   }
 
   remove(...keys: readonly string[]): void {
-    if (!keys.some((key) => this.#record.has(key))) return;
-    for (const key of keys) this.#record.delete(key);
+    if (!keys.some((key) => this.#values.has(key))) return;
+    for (const key of keys) this.#values.delete(key);
     // If only the owner is left, it is removed too. Otherwise the file would stay for ever.
-    if (this.#record.size === 1) this.#record.delete(OWNER_KEY);
+    if (this.#values.size === 1) this.#values.delete(OWNER_KEY);
     this.#isUnsaved = true;
     this.flush();
   }
 
   forgetPlugin(): void {
-    const rest = new Map([...this.#record].filter(([key]) => key.startsWith(HOST_KEYS)));
-    if (rest.size < this.#record.size) this.#write(rest);
+    const rest = new Map([...this.#values].filter(([key]) => key.startsWith(HOST_KEYS)));
+    if (rest.size < this.#values.size) this.#write(rest);
   }
 
   /** Writes unsaved changes, or removes the file if no value is left. Never throws. */
   flush(): void {
     if (!this.#isUnsaved) return;
     try {
-      if (this.#record.size > 0) this.#write(this.#record);
+      if (this.#values.size > 0) this.#write(this.#values);
       else {
         discard(this.#file, () => rmSync(this.#file, { force: true }));
         this.#occupied.delete(this);
-        this.#options.onSaved?.(this.#instance, this.#record);
+        this.#options.onSaved?.(this.#instance, this.#values);
       }
       this.#isUnsaved = false;
     } catch {
@@ -262,11 +262,11 @@ class StoredState implements InstanceState {
     const text = serialize(changed);
     const hasPluginValues = pluginValues(changed).length > 0;
     // A power cut can tear an overwrite, so it is for the host's keys only.
-    const mayOverwrite = !hasPluginValues && this.#record.size > 0 && !this.#record.has(OWNER_KEY);
+    const mayOverwrite = !hasPluginValues && this.#values.size > 0 && !this.#values.has(OWNER_KEY);
     if (!mayOverwrite || !overwrite(this.#file, text)) this.#replace(text);
 
     if (hasPluginValues) for (const path of [this.#file, this.#directory]) syncSoon(path);
-    this.#record = changed;
+    this.#values = changed;
     this.#isUnsaved = false;
     this.#occupied.add(this);
     this.#options.onSaved?.(this.#instance, changed);

@@ -302,14 +302,17 @@ export function createLoader(options: LoaderOptions): Loader {
       if (found?.manifest !== undefined && found.source !== undefined)
         return { ...found, manifest: found.manifest, source: found.source };
       if (found?.problem !== undefined) throw found.problem;
+
       // A broken plugin with this file name is probably the one meant.
       const meant = others.find((one) => one.kind === undefined && one.name === name)?.problem;
       if (meant !== undefined) throw meant;
+
       const broken = others.filter((one) => one.problem !== undefined).map((one) => one.file);
       const untrusted = others.find((one) => one.problem?.code === "plugin-trust")?.problem;
       // A plugin that was refused full trust may be the one meant. Its name is unknown, because none of its code has
       // run.
       if (untrusted !== undefined && kind === "transport") throw untrusted;
+
       const brokenHint =
         broken.length === 0 ? "" : ` It may be one of those that could not be loaded: ${broken.join(", ")}.`;
       throw new PluginError(

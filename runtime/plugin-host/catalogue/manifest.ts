@@ -95,14 +95,14 @@ function readTimeouts(timeouts: unknown = {}): Record<string, string> {
  * Finds a timeout for a function that does not exist, and returns a message. That is harmless, so only a newly added
  * plugin is refused for it.
  */
-export function strayTimeout({ kind, name, timeouts }: Manifest): string | undefined {
+export function unknownTimeoutProblem({ kind, name, timeouts }: Manifest): string | undefined {
   const { required, optional, groups } = KINDS[kind];
   const grouped = Object.entries(groups).flatMap(([group, names]) => (group === "migration" ? ["migrate"] : names));
   const known: readonly string[] = [...required, ...optional, ...grouped];
-  const stray = Object.keys(timeouts).find((one) => !known.includes(one));
-  if (stray === undefined) return undefined;
-  const hint = didYouMean(stray, known) || ` There are ${known.join(", ")}.`;
-  return `The ${kind} ${name} has a timeout for "${stray}", but no such function.${hint}`;
+  const unknown = Object.keys(timeouts).find((one) => !known.includes(one));
+  if (unknown === undefined) return undefined;
+  const hint = didYouMean(unknown, known) || ` There are ${known.join(", ")}.`;
+  return `The ${kind} ${name} has a timeout for "${unknown}", but no such function.${hint}`;
 }
 
 /** The former names of all parameters, including the repetitions that `renamesOf` would hide. */

@@ -138,16 +138,19 @@ export function readParameters(
     const there = names.length === 0 ? "It has no parameters." : `It has ${names.join(", ")}.`;
     throw new PluginError("plugin-parameters", `${who} has no parameter ${unknown.sort().join(", ")}. ${there}`);
   }
+
   const read: Record<string, unknown> = {};
   for (const [name, property] of known) {
     const value = given[name];
     if (value !== undefined) read[name] = typeof value === "string" ? readValue(property, value) : value;
   }
+
   const filled: unknown = Value.Default(schema, read);
   const values: Record<string, unknown> = typeof filled === "object" && filled !== null ? { ...filled } : {};
   if (!Value.Check(withBoundedPatterns(schema), values)) {
     throw new PluginError("plugin-parameters", `${who}: ${valueProblems(schema, values).join("; ")}.`);
   }
+
   const secrets = known
     .filter(([, property]) => member(property, "systole") === "secret")
     .map(([name]) => Object.entries(values).find(([key]) => key === name)?.[1])

@@ -24,12 +24,14 @@ export async function secretNames(configuration: Element, sources: AgentSources)
   const lookups = new Map<string, Promise<readonly string[] | undefined>>();
   const pace = pacer(Number.POSITIVE_INFINITY);
   let hidesAll = false;
+
   const load = async (each: Element): Promise<void> => {
     await pace();
     if (!USERS.has(each.name)) {
       for (const child of each.children) if (child.children.length > 0 || USERS.has(child.name)) await load(child);
       return;
     }
+
     const agent = JSON.stringify([each.attributes["class"], each.attributes["provider"], each.attributes["type"]]);
     const key = each.name === "alert" ? `alert ${each.attributes["path"]}` : agent;
     if (!lookups.has(key)) lookups.set(key, secretsOf(each, sources));
@@ -37,7 +39,9 @@ export async function secretNames(configuration: Element, sources: AgentSources)
     hidesAll ||= declared === undefined && isShared(each);
     for (const name of declared ?? parameterNames(each)) names.add(name);
   };
+
   await load(configuration);
+  // An unavailable agent may take its parameters from a shared set, so no name in the configuration is safe to show.
   if (hidesAll) for (const name of parameterNames(configuration)) names.add(name);
   return names;
 }

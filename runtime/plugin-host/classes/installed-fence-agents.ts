@@ -45,6 +45,7 @@ export class InstalledFenceAgents {
   async load(subject: string, type: string, environment: RunContext["childEnvironment"]): Promise<FenceAgent> {
     if (!mayBeFenceAgent(type))
       throw new AgentError("unimplemented", `${type} is not a fence agent. Choose another type.`);
+
     const path = await firstFile(this.#directories.map((directory) => join(directory, type)));
     const text = `Fence agents come from ${this.#directories.join(", ") || "nowhere"} ("fenceFolders" in this node's configuration).`;
     if (path === undefined) {
@@ -53,6 +54,7 @@ export class InstalledFenceAgents {
       throw new AgentError("not-installed", reason);
     }
     await allowedProgram({ subject, path, settings: {} }, { directories: this.#directories, text });
+
     const key = `${path} ${(await visibleFacts(path))?.mtimeMs}`;
     let metadata = this.#metadata.get(key);
     if (metadata === undefined) {
@@ -109,6 +111,7 @@ export function fenceAgentRefusal(agent: FenceAgent, statusAction = "status"): s
   // An agent with the parameter `sbd_path` is fence_sbd under another name.
   const refusal = agentRefusal(type) ?? (metadata.parameters.some(isSbdPath) ? SBD_REFUSAL : undefined);
   if (refusal !== undefined) return refusal;
+
   const actions = metadata.actions.map(({ name }) => name);
   // Metadata of a hand-written agent that names only "reboot" is a stub, not a list of what is missing.
   if (!cutsOff(agent) && actions.length === 1) return undefined;

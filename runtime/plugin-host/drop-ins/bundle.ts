@@ -55,6 +55,7 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
   const beside = await readSignatures(signatureFile(path));
   await rm(scratch, { recursive: true, force: true });
   await mkdir(join(scratch, "alone"), { recursive: true, mode: 0o700 });
+
   try {
     // A file is bundled apart from its neighbours, which are other plugins.
     const input = (await stat(path)).isDirectory() ? path : join(scratch, "alone", basename(path));
@@ -62,6 +63,7 @@ export async function bundleDropIn(path: string, scratch: string, signal: AbortS
     const output = join(scratch, "bundle.mjs");
     const response = await runBundler(input, output, signal);
     if ("error" in response) throw new DropInRefusal(response.error.message.replaceAll(input, path));
+
     const bytes = await readFile(output);
     // The bundler has just checked these bytes, and no other user can write here.
     markClosed(bytes);

@@ -9,11 +9,11 @@ import type { DropIn } from "../../model/status/schema.ts";
 import { errorText } from "../../os/errors.ts";
 import { bundledFiles } from "../catalogue/bundled.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
-import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
+import { type Manifest, unknownTimeoutProblem } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
-import type { OwnPlugins } from "../trust/local-plugins.ts";
+import type { LocalPlugins } from "../trust/local-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import type { DropInBundle } from "./bundle.ts";
@@ -41,7 +41,7 @@ export interface DropInOptions {
   /** Starts a sandboxed process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
   readonly locked: (kind: string, name: string) => LockedPlugin | undefined;
-  readonly own: Pick<OwnPlugins, "objection">;
+  readonly local: Pick<LocalPlugins, "objection">;
   readonly onEvent: (event: PluginEvent) => void;
 }
 
@@ -163,6 +163,7 @@ export class DropIns {
     const before = this.#stamps;
     this.#stamps = new Map(entries.map(({ path, stamp }) => [path, stamp]));
     for (const [path, { stamp }] of this.#known) if (this.#stamps.get(path) !== stamp) this.#known.delete(path);
+
     for (const entry of entries) {
       const { path, stamp } = entry;
       if (this.#closing.signal.aborted) return;
@@ -194,9 +195,10 @@ export class DropIns {
       await pluginProcess.close();
       const { kind, name, summary } = manifest;
       const evaluated = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
-      const taken = await this.#options.own.objection(manifest);
+
+      const taken = await this.#options.local.objection(manifest);
       if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
-      const objection = strayTimeout(manifest) ?? this.#objection(path, evaluated);
+      const objection = unknownTimeoutProblem(manifest) ?? this.#objection(path, evaluated);
       return objection === undefined ? evaluated : { problem: objection };
     } catch (error) {
       const isFinal = (error instanceof DropInRefusal || error instanceof PluginError) && !error.isTransient;

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { strayTimeout } from "../catalogue/manifest.ts";
+import { unknownTimeoutProblem } from "../catalogue/manifest.ts";
 import { bundlePackage } from "../package/bundler.ts";
 import { openPackage, type PackageSource } from "../package/source.ts";
 import { withWorkspace } from "../package/workspace.ts";
@@ -33,8 +33,8 @@ export async function testModuleOf(file: string): Promise<string | undefined> {
   const textOf = ({ bytes }: { readonly bytes: Uint8Array }): string => Buffer.from(bytes).toString("utf8");
   const text = textOf(await bundlePackage(source));
   const { manifest } = await describeInSandbox({ shown: `Plugin ${source.shown}`, module: file, text });
-  const stray = strayTimeout(manifest);
-  if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
+  const timeoutProblem = unknownTimeoutProblem(manifest);
+  if (timeoutProblem !== undefined) throw new PluginError("plugin-manifest", timeoutProblem);
   const hasNamedExports = NAMED_EXPORT.test(readFileSync(file, "utf8"));
   return await withSandboxGlobals(
     hasNamedExports ? textOf(await bundlePackage(source, false, { allExports: true })) : text,

@@ -84,7 +84,7 @@ export async function bundlePackage(
 ): Promise<Bundle> {
   if (source.isPacked === true) return await closedBundle(readPacked(source), source);
 
-  const needs = await survey(source, options);
+  const needs = await findNeeds(source, options);
   const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
   const { outputFiles = [], metafile } = await build(source, new Resolver(source, false, needs.legacyCiphers), entry, {
     metafile: options.onInputs !== undefined,
@@ -119,7 +119,7 @@ function readPacked({ directory, entry, shown }: PackageSource): Uint8Array {
 }
 
 /** Compiles the package's own code alone, to see what it refers to. */
-async function survey(source: PackageSource, options: BundleOptions): Promise<Needs> {
+async function findNeeds(source: PackageSource, options: BundleOptions): Promise<Needs> {
   const resolver = new Resolver(source, true);
   const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
   const entry = entryOf(source, { standardApis: false, dollar: false }, options);

@@ -118,7 +118,7 @@ function isPlainName(node: Tree, key: string): boolean {
 }
 
 /**
- * Whether this node declares `require`: as a parameter, as pre-bundled modules do, or at the top, as our bundler does.
+ * Whether this node declares `require`: as a parameter, as pre-bundled modules do, or at the top, as bundler.ts does.
  */
 function declaresRequire(node: Tree): boolean {
   const isRequire = (one: unknown): boolean => isTree(one) && one.type === "Identifier" && one["name"] === "require";

@@ -97,6 +97,7 @@ export class Resolver {
     // The namespace is checked too, because a package can have a file with the entry's name.
     if (isImportOfSystole(args) && path.startsWith(`${PROVIDED}:`) && !path.includes(".."))
       return provided(path.slice(PROVIDED.length + 1));
+
     const builtin = builtinName(path);
     if (builtin !== undefined) return this.#resolveBuiltin(builtin, args);
     if (Object.hasOwn(ZX, path)) {
@@ -105,6 +106,7 @@ export class Resolver {
     }
     if (namespace === PROVIDED) return path.startsWith(".") ? providedRelative(importer, path) : this.#missing(path);
     if (path.startsWith("npm:")) return await this.#resolveNpm(args, build);
+
     const isAddress = /^[A-Za-z][A-Za-z0-9+.-]*:/.test(path);
     if (this.#isOptional(args)) return isAddress ? this.#missing(path) : await this.#resolveOptional(args, build);
     if (!isAddress) return undefined;
@@ -141,6 +143,7 @@ export class Resolver {
       if (namespace === PROVIDED || this.#isOptional(args)) return this.#missing(`node:${name}`);
       return this.#refuse("plugin-closed", `${this.#shown(importer)} loads node:${name}; there is no such module.`);
     }
+
     if (found.is !== "pure") this.usesStandardModule = true;
     if (found.is === "unavailable") return provided(`unavailable/${name}`);
     // A closed bundle has static imports only.
@@ -163,6 +166,7 @@ export class Resolver {
       if (fitsRange(own, range)) return (await this.#resolve({ ...args, path: bare }, build)) ?? {};
       return this.#refuse("plugin-outside", `${loads}, but plugins get Systole's zx, which is ${own}.`);
     }
+
     const version = installedVersion(name, args.resolveDir, this.#source.directory);
     if (version === undefined || !fitsRange(version, range)) {
       const has = version === undefined ? `no ${name}` : `${name} ${version}`;

@@ -40,6 +40,7 @@ function reduced(full: BundleMap, directory: string, detail: Detail): BundleMap 
   const indexes = new Map<string, number>();
   const sourcesContent: (string | null)[] = [];
   const kept: Mapping[] = [];
+
   for (const mapping of decodeMappings(full.mappings)) {
     const isOwn = own[mapping.source] === true;
     const name = (isOwn || detail === "texts and libraries" ? names[mapping.source] : undefined) ?? SYSTOLE_SOURCE;
@@ -49,6 +50,7 @@ function reduced(full: BundleMap, directory: string, detail: Detail): BundleMap 
       const hasText = isOwn && detail !== "positions" && !name.endsWith(".json") && text.length <= MAX_TEXT_CHARACTERS;
       sourcesContent.push(hasText ? text.replaceAll("\r\n", "\n") : null);
     }
+
     const source = indexes.get(name) ?? 0;
     const sourceLine = name === SYSTOLE_SOURCE ? 0 : mapping.sourceLine;
     const last = kept.at(-1);

@@ -37,7 +37,7 @@ function readFields(file: string): string[] {
 }
 
 /** Whether that list of a group contains both the memory and the pids controller. */
-function bounds(directory: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
+function hasControllers(directory: string, list: "cgroup.controllers" | "cgroup.subtree_control"): boolean {
   const controllers = readFields(join(directory, list));
   return controllers.includes("memory") && controllers.includes("pids");
 }
@@ -62,7 +62,7 @@ function ownGroup(): string {
  * Removes the empty sandbox groups below `parent`. Groups in use are safe, because the kernel refuses to remove them.
  */
 function removeLeftovers(parent: string): void {
-  if (!bounds(parent, "cgroup.controllers")) return;
+  if (!hasControllers(parent, "cgroup.controllers")) return;
   for (const name of readdirSync(parent)) if (SANDBOX_GROUP.test(name)) removeNow(join(parent, name));
 }
 
@@ -73,7 +73,7 @@ function removeLeftovers(parent: string): void {
 export async function prepareControlGroups(isDelegated: () => Promise<boolean>, own = ownGroup()): Promise<void> {
   // A node of an earlier release may have left groups at the root.
   for (const parent of [ROOT, own]) removeLeftovers(parent);
-  if (!bounds(own, "cgroup.controllers") || !(await isDelegated())) return;
+  if (!hasControllers(own, "cgroup.controllers") || !(await isDelegated())) return;
 
   const leaf = join(own, NODE_GROUP);
   if (!succeeds(() => mkdirSync(leaf, { recursive: true }))) return;
@@ -85,7 +85,7 @@ export async function prepareControlGroups(isDelegated: () => Promise<boolean>, 
 
 /** Puts processes into a group of their own below `parent`; undefined where that is not possible. */
 export function confine(pids: readonly number[], limitMiB: number, parent = ownGroup()): ControlGroup | undefined {
-  if (!bounds(parent, "cgroup.subtree_control")) return undefined;
+  if (!hasControllers(parent, "cgroup.subtree_control")) return undefined;
 
   groupCount += 1;
   const directory = join(parent, `systole-${process.pid}-${groupCount}`);

@@ -75,7 +75,7 @@ type Params<Schema extends Type.TSchema> = Static<Schema> extends { params: infe
 
 export type GuestLine =
   | { readonly kind: "ready"; readonly runtime: string }
-  | ({ readonly kind: "question" } & Static<typeof requestSchema>)
+  | ({ readonly kind: "request" } & Static<typeof requestSchema>)
   | ({ readonly kind: "result" } & Static<typeof resultSchema>)
   | ({ readonly kind: "failure" } & Static<typeof failureSchema>)
   | ({ readonly kind: "log" } & Params<typeof logSchema>)
@@ -84,7 +84,7 @@ export type GuestLine =
   | ({ readonly kind: "datagram" } & Params<typeof datagramSchema>);
 
 const ready = Compile(readySchema);
-const pending = Compile(requestSchema);
+const request = Compile(requestSchema);
 const result = Compile(resultSchema);
 const failure = Compile(failureSchema);
 const log = Compile(logSchema);
@@ -97,7 +97,7 @@ export function readGuestLine(text: string): GuestLine | undefined {
   const message = tryParseJson(text);
   if (typeof message !== "object" || message === null) return undefined;
   if ("id" in message) {
-    if (pending.Check(message)) return { kind: "question", ...message };
+    if (request.Check(message)) return { kind: "request", ...message };
     if (result.Check(message)) return { kind: "result", ...message };
     if (failure.Check(message)) return { kind: "failure", ...message };
     return undefined;

@@ -57,9 +57,9 @@ export function method<Schema extends TObject>(
   const response: HostMethod["answer"] = async (context, args, sockets) => {
     // Surplus arguments are reported only if they are objects, which look like options. Others are harmless:
     // `paths.map(ctx.fs.remove)` passes an index and a list.
-    const stray = args.slice(names.length).flatMap((one) => (isRecord(one) ? Object.keys(one) : []));
-    if (stray.length > 0) {
-      const text = `ctx.${name} takes no options, but got ${oneLine(stray.join(", "), 200)}.`;
+    const surplus = args.slice(names.length).flatMap((one) => (isRecord(one) ? Object.keys(one) : []));
+    if (surplus.length > 0) {
+      const text = `ctx.${name} takes no options, but got ${oneLine(surplus.join(", "), 200)}.`;
       if (context.isStrict === true) throw invalidCall(text);
       if (!warned.has(context.resource)) context.log.warn(`${text} They are ignored.`);
       warned.add(context.resource);

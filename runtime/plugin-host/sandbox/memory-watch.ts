@@ -26,29 +26,29 @@ export interface MemoryWatch {
   stop(): void;
 }
 
-export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: MemoryWatchOptions): MemoryWatch {
+export function watchMemory({ sample, limitBytes, busy, onExceeded }: MemoryWatchOptions): MemoryWatch {
   let timer: NodeJS.Timeout | undefined;
   let stepMs = BUSY_POLL_MS;
   let last = 0;
   let stopped = false;
   let earlyPoll: NodeJS.Timeout | undefined;
 
-  const rest = (): void => {
+  const cancelPoll = (): void => {
     clearTimeout(earlyPoll);
     earlyPoll = undefined;
   };
   const arm = (delayMs: number): void => {
     clearTimeout(timer);
-    timer = setTimeout(turn, delayMs).unref();
+    timer = setTimeout(poll, delayMs).unref();
   };
 
-  const turn = (): void => {
-    rest();
+  const poll = (): void => {
+    cancelPoll();
     clearTimeout(timer);
     const bytes = sample();
     if (bytes > limitBytes) {
       stopped = true;
-      excess(bytes);
+      onExceeded(bytes);
       return;
     }
     stepMs = busy() || bytes - last >= GROWTH_BYTES ? BUSY_POLL_MS : IDLE_POLL_MS;
@@ -60,12 +60,12 @@ export function watchMemory({ sample, limitBytes, busy, onExceeded: excess }: Me
   return {
     pollSoon() {
       if (stopped || stepMs === BUSY_POLL_MS) return;
-      earlyPoll ??= setTimeout(turn, BUSY_POLL_MS).unref();
+      earlyPoll ??= setTimeout(poll, BUSY_POLL_MS).unref();
     },
-    cancelPoll: rest,
+    cancelPoll,
     stop() {
       stopped = true;
-      rest();
+      cancelPoll();
       clearTimeout(timer);
     },
   };

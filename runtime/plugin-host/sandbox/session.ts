@@ -332,7 +332,7 @@ export class GuestSession {
       case "ready":
         this.end("began the handshake a second time");
         return;
-      case "question":
+      case "request":
         this.#handleRequest(line.id, line.method, line.params.call, line.params.arguments, characters);
         return;
       case "result":
@@ -410,9 +410,9 @@ export class GuestSession {
   }
 
   /** Counts pending requests, and pauses reading while they are too many or too large. */
-  #countPending(questions: number, characters: number): void {
+  #countPending(requests: number, characters: number): void {
     const wasReading = this.#isReading;
-    this.#pendingRequests += questions;
+    this.#pendingRequests += requests;
     this.#pendingCharacters += characters;
     if (this.#isReading !== wasReading) this.#child.listen(this.#isReading);
   }

@@ -1,5 +1,6 @@
-// Examines the files and directories of one resource: their state, access and keyed digest. Files that are listed but
-// not compared strictly, such as logs and backups, are "extras". See docs/internals/file-surveys.md.
+// Examines the files and directories of one resource: their state, access and keyed digest. Files that neither a
+// directory's summary nor a drill's proof covers, such as logs, are listed as "extras". See
+// docs/internals/file-surveys.md.
 
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
@@ -46,7 +47,7 @@ interface FoundName {
   readonly name: string;
   readonly type: FileFacts["type"];
   /** It is a leftover or a backup, which not even a declaration of its directory names. */
-  readonly isStray: boolean;
+  readonly isLeftover: boolean;
   readonly isExtra: boolean;
 }
 
@@ -72,7 +73,7 @@ const REPLACEMENT_CHARACTER = "\ufffd";
 const UNREAD = { isUnread: true } as const;
 
 /** Whether the name is that of a neighbour with something added, as in `shop.conf.2026-03-01` and `#shop.conf#`. */
-function isCopy(name: string, neighbours: ReadonlySet<string>): boolean {
+function isBackup(name: string, neighbours: ReadonlySet<string>): boolean {
   const bare = name.replace(/^[.#]+/, "");
   return [...bare.matchAll(/[^\p{L}\p{N}]/gu)].some(({ index }) => {
     const original = bare.slice(0, index);
@@ -211,7 +212,7 @@ export class Examiner {
       this.#signal.throwIfAborted();
       const path = join(root, directory);
       if (!(await this.#mayRead(wanted, path, await fileCall("describe", path, true)))) {
-        found.push({ name: directory, type: "directory", isStray: false, isExtra: true });
+        found.push({ name: directory, type: "directory", isLeftover: false, isExtra: true });
         continue;
       }
 
@@ -226,9 +227,9 @@ export class Examiner {
 
         const isOrdinary = ["file", "symlink", "directory"].includes(type) && !LEFTOVER.test(base);
         const isApart = !isOrdinary || mounted.has(join(root, name));
-        const isStray = !isOrdinary || isCopy(base, files);
+        const isLeftover = !isOrdinary || isBackup(base, files);
         if (type === "directory" && !isApart) directories.push(name);
-        else found.push({ name, type, isStray, isExtra: isApart || !isPrintable(name) });
+        else found.push({ name, type, isLeftover, isExtra: isApart || !isPrintable(name) });
       }
     }
     return found.sort((left, right) => compareText(left.name, right.name));
@@ -239,7 +240,7 @@ export class Examiner {
     const extras: SurveyedFile[] = [];
     for (const found of await this.#namesBelow(wanted, root)) {
       this.#signal.throwIfAborted();
-      const file = { ...wanted, path: join(wanted.path, found.name), isUnnamed: !wanted.namesAll || found.isStray };
+      const file = { ...wanted, path: join(wanted.path, found.name), isUnnamed: !wanted.namesAll || found.isLeftover };
       if (!found.isExtra) entries.push(await this.#examineBelow(file, root, found));
       else if (extras.length <= MAX_EXTRAS)
         // A leftover may be gone or replaced by now, which says nothing about the other files.

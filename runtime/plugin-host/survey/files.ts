@@ -43,7 +43,7 @@ async function interpreterFiles(program: WantedFile, entry: SurveyedFile | undef
 }
 
 /** Resolves with the fallback if the work fails or is aborted, and records the gap. */
-type Attempt = <Result>(subject: string, work: Promise<Result>, fallback: Result) => Promise<Result>;
+type WithFallback = <Result>(subject: string, work: Promise<Result>, fallback: Result) => Promise<Result>;
 
 /** Adds files to the list. An entry for a declared file replaces one that only its directory implies. */
 function merge(listed: Map<string, SurveyedFile>, found: readonly SurveyedFile[], declared?: string): void {
@@ -59,7 +59,7 @@ function sorted(files: Iterable<SurveyedFile>): SurveyedFile[] {
 }
 
 /** Examines all wanted files, and the interpreters of the scripts among them, which it appends to `wanted`. */
-async function examineAll(examiner: Examiner, wanted: WantedFile[], attempt: Attempt, gaps: string[]) {
+async function examineAll(examiner: Examiner, wanted: WantedFile[], withFallback: WithFallback, gaps: string[]) {
   const entries = new Map<string, SurveyedFile>();
   const extras = new Map<string, SurveyedFile>();
   const examined = new Set<string>();
@@ -74,10 +74,10 @@ async function examineAll(examiner: Examiner, wanted: WantedFile[], attempt: Att
     }
 
     const room = MAX_SURVEYED_FILES - entries.size - (wanted.length - index);
-    const found = await attempt(path, examiner.examine(file, room), { entries: [unexamined(file)], extras: [] });
+    const found = await withFallback(path, examiner.examine(file, room), { entries: [unexamined(file)], extras: [] });
     merge(entries, found.entries, path);
     merge(extras, found.extras);
-    wanted.push(...(await attempt(path, interpreterFiles(file, found.entries[0]), [])));
+    wanted.push(...(await withFallback(path, interpreterFiles(file, found.entries[0]), [])));
   }
 
   const unlisted = sorted(extras.values()).filter(({ path }) => !entries.has(path));
@@ -101,14 +101,15 @@ export async function surveyFiles(
   call: Partial<Pick<SurveyCall, "mount" | "parameters">> = {},
 ): Promise<SurveyedFiles | undefined> {
   const gaps = [...finding.problems];
-  const attempt: Attempt = (subject, work, fallback) =>
+  const withFallback: WithFallback = (subject, work, fallback) =>
     unlessAborted(work, signal).catch((error: unknown) => {
       gaps.push(`${printableName(subject)} was not examined: ${errorText(error)}`);
       return fallback;
     });
 
   const { service, added } = request;
-  const unit = service && (await attempt(service.name, serviceFiles(service, request.mountPoints, signal), undefined));
+  const unit =
+    service && (await withFallback(service.name, serviceFiles(service, request.mountPoints, signal), undefined));
   gaps.push(...(unit?.gaps ?? []));
 
   const wanted = [...agentFiles(finding), ...(unit?.files ?? [])];
@@ -116,7 +117,7 @@ export async function surveyFiles(
   wanted.push(...added.map((path) => ({ path, kind: "configuration", user, granted: "/", namesAll: true }) as const));
 
   const examiner = new Examiner(request, signal);
-  const { entries, extras } = await examineAll(examiner, wanted, attempt, gaps);
+  const { entries, extras } = await examineAll(examiner, wanted, withFallback, gaps);
 
   const sources = {
     user: wanted.length === 0 ? undefined : (finding.dataUser ?? finding.user ?? unit?.user),

@@ -45,14 +45,9 @@ export async function findPrivateDirectories(
   for (const directory of new Set(named.flatMap(directoriesAbove))) {
     // Nothing is opened on a file system resource, so only the agent has named what is listed there.
     if (isAnyWithin([directory], [...found, ...mountPoints])) continue;
-    if (
-      (await resultWithin(
-        LOOKUP_TIMEOUT_MS,
-        isPrivate(directory).catch(() => true),
-      )) ??
-      true
-    )
-      found.push(directory);
+
+    const verdict = isPrivate(directory).catch(() => true);
+    if ((await resultWithin(LOOKUP_TIMEOUT_MS, verdict)) ?? true) found.push(directory);
   }
   return found.sort();
 }

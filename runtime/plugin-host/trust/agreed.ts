@@ -33,7 +33,7 @@ import { type Baseline, type CandidateOptions, Candidates, closedSource } from "
 import { Drain } from "./drain.ts";
 import { asPluginError, checkManifestMatches, displayName, formatUpdate, granted, versionLabel } from "./entry.ts";
 import { KnownVersions } from "./known-versions.ts";
-import type { OwnPlugins } from "./local-plugins.ts";
+import type { LocalPlugins } from "./local-plugins.ts";
 import { verifySignatures } from "./signature.ts";
 import type { PluginTrust, ProofRequest } from "./types.ts";
 
@@ -46,7 +46,7 @@ const RETRY_DEVICE_MS = 60_000;
 
 export interface AgreedOptions extends CandidateOptions {
   readonly lockFile: string;
-  readonly own: OwnPlugins;
+  readonly local: LocalPlugins;
   /** The digests that start records name. */
   readonly pinned: () => readonly string[];
   /** Supported plugin API versions. */
@@ -114,7 +114,7 @@ export class AgreedPlugins implements PluginTrust {
     if (this.#closed) return;
     const isStarting = this.#isStarting;
     this.#isStarting = false;
-    this.#options.probes.noteCib(cib);
+    this.#options.updateTests.noteCib(cib);
     this.#useResources(resourcesOf(cib));
 
     const config = crmConfig(cib);
@@ -171,8 +171,8 @@ export class AgreedPlugins implements PluginTrust {
   /** Whether a local plugin of that name, from the node's configuration file, takes priority. */
   async yields(named: { readonly kind: string; readonly name: string }): Promise<boolean> {
     const agreed = this.#plugins.get(keyOf(named.kind, named.name));
-    const own = await this.#options.own.find(named);
-    return own !== undefined && (own.trust === "full trust" || agreed?.isNew === true);
+    const local = await this.#options.local.find(named);
+    return local !== undefined && (local.trust === "full trust" || agreed?.isNew === true);
   }
 
   /** The running plugin. Undefined if the lock lacks it, or a local plugin takes priority. Throws PluginError. */
@@ -251,12 +251,12 @@ export class AgreedPlugins implements PluginTrust {
       };
     }
 
-    const { own } = this.#options;
-    const objection = await own.objection(request);
+    const { local } = this.#options;
+    const objection = await local.objection(request);
     if (objection !== undefined)
       return { good: false, text: `${objection} Give this one another name.`, comparisons: [] };
     if (agreed === undefined && request.purpose === "add") {
-      const before = await own.running(request);
+      const before = await local.running(request);
       if (before === undefined) return { good: true, text: "it replaces nothing here.", comparisons: [] };
       const proof = await this.#candidates.prove(request, `The ${kind} ${name}`, before);
       return {
@@ -275,7 +275,7 @@ export class AgreedPlugins implements PluginTrust {
 
   async #baseline({ locked, present, isNew }: LockedState): Promise<Baseline | undefined> {
     if (present !== undefined) return { manifest: present.granted, pluginProcess: present.pluginProcess };
-    return isNew ? await this.#options.own.running(locked) : undefined;
+    return isNew ? await this.#options.local.running(locked) : undefined;
   }
 
   async verify(): Promise<readonly PluginVerification[]> {
@@ -293,7 +293,7 @@ export class AgreedPlugins implements PluginTrust {
         locked,
         {
           sha512: present?.version.sha512,
-          isIdle: present !== undefined && present.pluginProcess === undefined,
+          isUnused: present !== undefined && present.pluginProcess === undefined,
           problem,
         },
         tools,
@@ -386,7 +386,7 @@ export class AgreedPlugins implements PluginTrust {
   async #activate(agreed: LockedState, version: PluginVersion): Promise<void> {
     const { locked, present } = agreed;
     const shown = displayName(locked);
-    if (present === undefined) await this.#options.own.refuseTrusted(locked);
+    if (present === undefined) await this.#options.local.refuseTrusted(locked);
     const grants = this.#checkPolicy(shown, version);
 
     const isWanted = this.#wanted.has(keyOf(locked.kind, locked.name));

@@ -6,16 +6,16 @@ import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
-import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
+import { type Manifest, unknownTimeoutProblem } from "../catalogue/manifest.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { KnownVersions } from "./known-versions.ts";
-import type { Probes } from "./update-tests.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { FetchedBundle, ProofRequest } from "./types.ts";
+import type { UpdateTests } from "./update-tests.ts";
 
 const MAX_CACHED_MANIFESTS = 64;
 
@@ -25,7 +25,7 @@ export interface CandidateOptions {
   readonly rules: SignatureRules;
   /** Starts a process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
-  readonly probes: Probes;
+  readonly updateTests: UpdateTests;
   readonly trust: Trust;
   /** Fetches a bundle from another node. */
   readonly fetch: (sha512: string) => Promise<FetchedBundle>;
@@ -105,8 +105,8 @@ export class Candidates {
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
     const source = await closedSource("The plugin", bytes);
     const manifest = await this.readManifest(source);
-    const stray = strayTimeout(manifest);
-    if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
+    const timeoutProblem = unknownTimeoutProblem(manifest);
+    if (timeoutProblem !== undefined) throw new PluginError("plugin-manifest", timeoutProblem);
     const sha512 = this.#options.store.write(bytes);
     setBounded(this.#manifests, sha512, manifest, MAX_CACHED_MANIFESTS);
     const { problem, ...judged } = verifySignatures(
@@ -141,14 +141,14 @@ export class Candidates {
     candidate: RunningPlugin,
     { shadowMs, purpose }: Pick<ProofRequest, "shadowMs" | "purpose"> = { shadowMs: 0 },
   ): Promise<PluginProof> {
-    const { probes, nodeName } = this.#options;
-    const refusal = await probes.refusal(before?.manifest, candidate.manifest);
+    const { updateTests, nodeName } = this.#options;
+    const refusal = await updateTests.refusal(before?.manifest, candidate.manifest);
     if (refusal !== undefined) return refusal;
     if (purpose === "rollback")
       return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };
     if (before?.pluginProcess === undefined)
       return { good: true, text: `it starts; the present version does not run on ${nodeName}.`, comparisons: [] };
-    return await probes.compare(
+    return await updateTests.compare(
       { manifest: before.manifest, pluginProcess: before.pluginProcess },
       candidate,
       shadowMs,

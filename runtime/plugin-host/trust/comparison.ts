@@ -44,7 +44,7 @@ const MAX_DEVICE_CALLS = 32;
 const MAX_DEVICE_ROUNDS = 4;
 
 /** A call that both versions make. */
-type Probe =
+type Query =
   | { readonly kind: "resource-agent"; readonly subject: string; readonly call: AgentCall }
   | { readonly kind: "fence-device"; readonly subject: string; readonly call: DeviceCall };
 
@@ -53,7 +53,7 @@ interface Observation {
   readonly reason?: string;
 }
 
-export interface ProbeOptions {
+export interface UpdateTestOptions {
   readonly deps: InstanceDeps;
   /** The queue of the node's own device calls. */
   readonly enqueue: Bmcs["enqueue"];
@@ -63,12 +63,12 @@ export interface ProbeOptions {
 }
 
 export class Comparison {
-  readonly #options: ProbeOptions;
+  readonly #options: UpdateTestOptions;
   readonly #monitors: ReadonlyMap<string, AgentCall>;
   readonly #cib: () => Element;
 
   /** `monitors` has the last monitor call of each resource. */
-  constructor(options: ProbeOptions, monitors: ReadonlyMap<string, AgentCall>, cib: () => Element) {
+  constructor(options: UpdateTestOptions, monitors: ReadonlyMap<string, AgentCall>, cib: () => Element) {
     this.#options = options;
     this.#monitors = monitors;
     this.#cib = cib;
@@ -95,14 +95,14 @@ export class Comparison {
     const here = configuredUses(this.#cib(), present.manifest).filter(({ node = nodeName }) => node === nodeName);
     const configured = new Map(here.map(({ id, parameters }) => [id, parameters]));
     const records = openStartRecords(states);
-    const probes = [...this.#monitors.values()].flatMap((last): Probe[] => {
+    const queries = [...this.#monitors.values()].flatMap((last): Query[] => {
       const { id, type } = last.resource;
       if (type !== name) return [];
       // The last monitor of a stopped resource may be older than its parameters.
       const parameters = records.mayRun(id) ? last.parameters : configured.get(baseId(id));
       return parameters === undefined ? [] : [{ kind, subject: id, call: { ...last, parameters } }];
     });
-    const compared = await Promise.all(probes.map((probe) => this.#compareOne(probe, present, candidate)));
+    const compared = await Promise.all(queries.map((query) => this.#compareOne(query, present, candidate)));
     return compared.sort((a, b) => (a.subject < b.subject ? -1 : 1));
   }
 
@@ -110,13 +110,13 @@ export class Comparison {
   async #readDevices(present: RunningPlugin, candidate: RunningPlugin): Promise<ProbeComparison[]> {
     const endMs = performance.now() + DEVICE_ROUND_MS;
     const hasCheck = [present, candidate].some(({ manifest }) => manifest.functions.includes("check"));
-    const devices = deviceProbes(this.#cib(), present.manifest.name, this.#options.deps.nodeName, hasCheck);
-    const read = async (probes: readonly Probe[]): Promise<ProbeComparison[]> => {
+    const devices = deviceQueries(this.#cib(), present.manifest.name, this.#options.deps.nodeName, hasCheck);
+    const read = async (queries: readonly Query[]): Promise<ProbeComparison[]> => {
       const compared: ProbeComparison[] = [];
-      for (const probe of probes) {
+      for (const query of queries) {
         const isDue = compared.length < MAX_DEVICE_CALLS && performance.now() < endMs;
-        const unread = { subject: probe.subject, verb: probe.call.verb, present: NOT_READ, candidate: NOT_READ };
-        compared.push(isDue ? await this.#compareOne(probe, present, candidate, endMs) : { ...unread, agree: true });
+        const unread = { subject: query.subject, verb: query.call.verb, present: NOT_READ, candidate: NOT_READ };
+        compared.push(isDue ? await this.#compareOne(query, present, candidate, endMs) : { ...unread, agree: true });
       }
       return compared;
     };
@@ -124,44 +124,44 @@ export class Comparison {
   }
 
   async #compareOne(
-    probe: Probe,
+    query: Query,
     present: RunningPlugin,
     candidate: RunningPlugin,
     endMs = Number.POSITIVE_INFINITY,
   ): Promise<ProbeComparison> {
     const { signal } = this.#options;
-    for (let probes = 1; ; probes += 1) {
-      const first = this.#observe(probe, present);
+    for (let attempts = 1; ; attempts += 1) {
+      const first = this.#observe(query, present);
       // A device is read by one version after the other. The queue alone cannot ensure that: not every plugin names its
       // BMC.
-      if (probe.kind === "fence-device") await first;
-      const [before, after] = await Promise.all([first, this.#observe(probe, candidate, true)]);
+      if (query.kind === "fence-device") await first;
+      const [before, after] = await Promise.all([first, this.#observe(query, candidate, true)]);
       const agree = agrees(before, after);
-      if (agree || probes >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
+      if (agree || attempts >= MAX_ATTEMPTS || performance.now() >= endMs || signal.aborted) {
         const reason = agree ? undefined : (after.reason ?? before.reason);
         const comparison = { present: before.result, candidate: after.result, agree };
-        return { subject: probe.subject, verb: probe.call.verb, ...comparison, ...given({ reason }) };
+        return { subject: query.subject, verb: query.call.verb, ...comparison, ...given({ reason }) };
       }
       await pause(RETRY_MS, signal);
     }
   }
 
-  #plan(probe: Probe, running: RunningPlugin, isCandidate: boolean): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
+  #plan(query: Query, running: RunningPlugin, isCandidate: boolean): CallPlan<AgentOutcome> | CallPlan<DeviceOutcome> {
     const deps = discardingDeps(this.#options.deps);
     const plugins = { load: async () => running };
-    if (probe.kind === "resource-agent") {
-      if (isCandidate) dropRecordedDefaults(deps.states, probe.call.resource.id);
-      return new AgentCalls(plugins, deps).plan(probe.call);
+    if (query.kind === "resource-agent") {
+      if (isCandidate) dropRecordedDefaults(deps.states, query.call.resource.id);
+      return new AgentCalls(plugins, deps).plan(query.call);
     }
     // Queued as a reading, because a `check` that has to be skipped would count as passed.
-    return this.#options.enqueue({ ...probe.call, verb: "power" }, planDeviceCall(probe.call, plugins, deps));
+    return this.#options.enqueue({ ...query.call, verb: "power" }, planDeviceCall(query.call, plugins, deps));
   }
 
-  #observe(probe: Probe, running: RunningPlugin, isCandidate = false): Promise<Observation> {
-    const timeoutMs = Math.min(Math.max(probe.call.timeoutMs, 1), MAX_OBSERVATION_MS);
+  #observe(query: Query, running: RunningPlugin, isCandidate = false): Promise<Observation> {
+    const timeoutMs = Math.min(Math.max(query.call.timeoutMs, 1), MAX_OBSERVATION_MS);
     const late: Observation = { result: "late", reason: `it did not answer within ${Math.round(timeoutMs)} ms` };
     const perform = (signal: AbortSignal): Promise<Observation> => {
-      const response = this.#plan(probe, running, isCandidate).perform(signal);
+      const response = this.#plan(query, running, isCandidate).perform(signal);
       const observed = response.then(observationOf, (error: unknown) => ({ result: "error", reason: String(error) }));
       return unlessAborted(observed, signal).catch(() => late);
     };
@@ -183,7 +183,7 @@ function dropRecordedDefaults(states: StateStore, resource: string): void {
  * The calls for each device that `self` may use: a power reading of each target, and the check. Each node begins with
  * the next node in the list.
  */
-function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolean): Probe[][] {
+function deviceQueries(cib: Element, name: string, self: string, hasCheck: boolean): Query[][] {
   const nodes = nodeNames(cib);
   const own = nodes.indexOf(self);
   const others = [...nodes.slice(own + 1), ...nodes.slice(0, Math.max(0, own))];
@@ -192,15 +192,15 @@ function deviceProbes(cib: Element, name: string, self: string, hasCheck: boolea
     .map((configured) => {
       const device = deviceOn(configured, self);
       const { id, type, parameters } = device;
-      const probe = (subject: string, what: Pick<DeviceCall, "verb" | "target">): Probe => ({
+      const query = (subject: string, what: Pick<DeviceCall, "verb" | "target">): Query => ({
         kind: "fence-device",
         subject,
         call: { id: 0, device: { id, type, parameters }, ...what, timeoutMs: DEVICE_TIMEOUT_MS, isMonitor: true },
       });
       const powers = others
         .filter((node) => canFence(device, node))
-        .map((node) => probe(`${node} through ${id}`, { verb: "power", target: targetName(device, node) }));
-      return hasCheck ? [...powers, probe(id, { verb: "check" })] : powers;
+        .map((node) => query(`${node} through ${id}`, { verb: "power", target: targetName(device, node) }));
+      return hasCheck ? [...powers, query(id, { verb: "check" })] : powers;
     });
 }
 

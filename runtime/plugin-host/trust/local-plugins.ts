@@ -12,7 +12,7 @@ interface Named {
 }
 
 /** The usable plugins of `plugins` and `trustedPlugins`. */
-export class OwnPlugins {
+export class LocalPlugins {
   readonly #pool: Pick<PluginPool, "configured" | "load">;
   readonly #nodeName: string;
 
@@ -28,9 +28,9 @@ export class OwnPlugins {
 
   /** Why no plugin of the cluster can have this kind and name here. Undefined if one can. */
   async objection(named: Named): Promise<string | undefined> {
-    const own = await this.find(named);
-    if (own?.trust !== "full trust") return undefined;
-    return `${this.#nodeName} runs the ${named.kind} ${named.name} with full trust (${own.file} in trustedPlugins), and no plugin of the cluster can replace that.`;
+    const local = await this.find(named);
+    if (local?.trust !== "full trust") return undefined;
+    return `${this.#nodeName} runs the ${named.kind} ${named.name} with full trust (${local.file} in trustedPlugins), and no plugin of the cluster can replace that.`;
   }
 
   /** Throws PluginError `plugin-duplicate` with the objection. */

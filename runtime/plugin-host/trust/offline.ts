@@ -22,8 +22,8 @@ export async function lockedProblems(
 
   const problems: string[] = [];
   for (const plugin of plugins.filter(({ current }) => current.grants !== undefined)) {
-    const idle = { sha512: plugin.current.sha512, isIdle: true, problem: undefined };
-    const { findings } = await verifyPlugin(plugin, idle, { nodeName, rules, store, readManifest });
+    const unused = { sha512: plugin.current.sha512, isUnused: true, problem: undefined };
+    const { findings } = await verifyPlugin(plugin, unused, { nodeName, rules, store, readManifest });
     const fault = findings.find(({ good }) => !good);
     if (fault !== undefined) problems.push(`${displayName(plugin)}: ${fault.text.replace(/\.?$/, ".")}`);
   }

@@ -35,12 +35,14 @@ export function proofOf(comparisons: readonly ProbeComparison[], rounds = 1): Pl
     );
     return { good: false, text: `the new version reports other states than the present one: ${all}.`, comparisons };
   }
+
   if (against.length > 0) {
     const text = `${subjects(against)} could not be compared: the device is busy with other calls. Try again.`;
     return { good: false, text, comparisons };
   }
   if (comparisons.length === 0)
     return { good: true, text: "it starts; there is nothing to compare here.", comparisons };
+
   const open = comparisons.filter(({ present }) => !OBSERVED_STATES.has(present));
   const often = rounds === 1 ? "" : ` in ${rounds} rounds`;
   const same = open.length === comparisons.length ? "" : ` and reports the same states as the present version${often}`;

@@ -10,7 +10,7 @@ import { setBounded } from "../bounded-map.ts";
 import { openStartRecords } from "../calls/started.ts";
 import type { Manifest } from "../catalogue/manifest.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
-import type { ProbeOptions } from "./comparison.ts";
+import type { UpdateTestOptions } from "./comparison.ts";
 import { configuredUses, parameterMismatch, type Use } from "./parameter-fit.ts";
 import { mismatchProof } from "./proof.ts";
 
@@ -18,12 +18,12 @@ import { mismatchProof } from "./proof.ts";
 const MAX_ENTRIES = 1_024;
 
 /** Tracks the uses of plugins on this node, and repeats their observations with any version. */
-export class Probes {
+export class UpdateTests {
   readonly #monitors = new Map<string, AgentCall>();
-  readonly #options: ProbeOptions;
+  readonly #options: UpdateTestOptions;
   #cib: Element = { name: "cib", attributes: {}, children: [] };
 
-  constructor(options: ProbeOptions) {
+  constructor(options: UpdateTestOptions) {
     this.#options = options;
   }
 

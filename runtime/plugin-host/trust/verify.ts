@@ -20,7 +20,7 @@ export interface VerifyDeps {
 export interface RunState {
   readonly sha512: string | undefined;
   /** The plugin is ready, but unused on this node. */
-  readonly isIdle: boolean;
+  readonly isUnused: boolean;
   /** Why the lock's version does not run. */
   readonly problem: PluginError | undefined;
 }
@@ -32,7 +32,7 @@ export async function verifyPlugin(
 ): Promise<PluginVerification> {
   const { current, kind, name } = locked;
   const asAgreed = runs.sha512 === current.sha512;
-  const here = runs.isIdle ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
+  const here = runs.isUnused ? "can run here as agreed, and starts when it is first used" : "runs here as agreed";
   const text = asAgreed ? here : (runs.problem?.message ?? "does not run here yet");
   const findings = [
     ...(await bytesFindings(locked, runs, tools)),
@@ -46,7 +46,7 @@ export async function verifyPlugin(
 async function bytesFindings(
   locked: LockedPlugin,
   { problem }: RunState,
-  { nodeName, store, readManifest: look }: VerifyDeps,
+  { nodeName, store, readManifest }: VerifyDeps,
 ): Promise<PluginFinding[]> {
   const { current } = locked;
   const bytes = store.read(current.sha512);
@@ -57,7 +57,7 @@ async function bytesFindings(
   }
   const here: PluginFinding = { what: "bytes", good: true, text: `${bytes.length} bytes, as agreed` };
   try {
-    const manifest = await look(displayName(locked), bytes);
+    const manifest = await readManifest(displayName(locked), bytes);
     checkManifestMatches(displayName(locked), locked, current, manifest);
     const text = `has the agreed manifest (plugin API ${manifest.api}), and imports nothing but what is allowed`;
     return [here, { what: "manifest", good: true, text }];

@@ -7,14 +7,14 @@ import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
-import { OwnPlugins } from "./local-plugins.ts";
-import type { Probes } from "./update-tests.ts";
+import { LocalPlugins } from "./local-plugins.ts";
 import { bundleDirectory, openBundleStore } from "./store.ts";
+import type { UpdateTests } from "./update-tests.ts";
 
 export function openAgreed(
   options: PluginHostOptions,
   pool: PluginPool,
-  probes: Probes,
+  updateTests: UpdateTests,
   pinned: () => readonly string[],
 ): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
@@ -25,9 +25,9 @@ export function openAgreed(
     apis: options.apis ?? API_VERSIONS,
     rules: signatures ?? { policy: "off", keys: [] },
     start: pool.start,
-    probes,
+    updateTests,
     pinned,
-    own: new OwnPlugins(pool, nodeName),
+    local: new LocalPlugins(pool, nodeName),
     trust: pool.trust,
     fetch: fetchBundle ?? (async () => undefined),
     log,

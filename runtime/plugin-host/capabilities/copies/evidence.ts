@@ -35,7 +35,7 @@ function hasOwnNamespace(thread: number, kind: string): boolean {
 }
 
 /** Whether the process may run the target. This rules out most processes without reading their command lines. */
-export function mayRun(pid: number, { names, isScript, isOpaque }: Target): boolean {
+export function mayRunTarget(pid: number, { names, isScript, isOpaque }: Target): boolean {
   const name = basename(executableOf(pid) ?? "");
   return name === "" || isOpaque || (isScript ? isInterpreter(name) : names.includes(name));
 }

@@ -1,5 +1,6 @@
 // Lets a plugin connect to the addresses that it has found for granted names. Libraries cache them in the plugin's
-// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to them.
+// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to
+// them.
 
 import { endpointOf, ResolvedNames } from "../../../../sdk/grants/names.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";

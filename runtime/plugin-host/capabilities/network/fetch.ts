@@ -78,7 +78,8 @@ function createAgent(
   return new Agent({
     ...AGENT_OPTIONS,
     connect(options, done) {
-      // undici connects again if a socket closes before the request is sent. With the same tunnel, that would never end.
+      // undici connects again if a socket closes before the request is sent. With the same tunnel, that would never
+      // end.
       if (isTunnelUsed) return queueMicrotask(() => done(new Error("the proxy closed the tunnel"), null));
       isTunnelUsed = tunnel !== undefined;
       if (tunnel !== undefined && url.protocol === "http:") return queueMicrotask(() => done(null, tunnel));

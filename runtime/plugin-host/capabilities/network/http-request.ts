@@ -42,13 +42,16 @@ function requestHead(url: URL, { method: written = "GET", headers = [], body }: 
     headers.filter(([name]) => name.toLowerCase() === field).map(([, value]) => value);
   if (method === "CONNECT" || valuesOf("upgrade").length > 0)
     throw invalid(url, "CONNECT and Upgrade need a socket. Use ctx.tcp.connect");
+
   const [host = url.host, ...moreHosts] = valuesOf("host");
   const [declared, ...moreLengths] = valuesOf("content-length");
   if (moreHosts.length + moreLengths.length > 0) throw invalid(url, "it repeats Host or Content-Length");
+
   const actual = body === undefined ? 0 : body instanceof Uint8Array ? body.length : undefined;
   if (declared !== undefined && (!/^\d{1,15}$/.test(declared) || Number(declared) !== (actual ?? Number(declared))))
     throw invalid(url, "Content-Length is not the length of its body");
   const lengthBytes = declared === undefined ? actual : Number(declared);
+
   const fields = ["Host", host, ...headers.filter(([name]) => !SET_BY_HOST.has(name.toLowerCase())).flat()];
   if (lengthBytes === undefined) fields.push("Transfer-Encoding", "chunked");
   else if (lengthBytes > 0 || declared !== undefined || METHODS_WITH_BODY.has(method))

@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { PLUGIN_KINDS } from "../../../../runtime/model/plugin-kinds.ts";
 import { API_VERSIONS } from "../../../../runtime/plugin-host/catalogue/api-version.ts";
 import { createLoader, type Evaluate, type Loader } from "../../../../runtime/plugin-host/catalogue/loader.ts";
-import { checkManifest, strayTimeout } from "../../../../runtime/plugin-host/catalogue/manifest.ts";
+import { checkManifest, unknownTimeoutProblem } from "../../../../runtime/plugin-host/catalogue/manifest.ts";
 import { summarize } from "../../../../runtime/plugin-host/catalogue/summary.ts";
 import { describeInSandbox } from "../../../../runtime/plugin-host/sandbox/describe.ts";
 
@@ -210,10 +210,13 @@ test("a bad manifest names the member", () => {
   );
   assert.equal(problem({ timeouts: { start: "soon" } }), 'a.ts: timeouts.start must be a duration such as "20s".');
   assert.equal(
-    strayTimeout(manifest({ timeouts: { monitr: "5s" } })),
+    unknownTimeoutProblem(manifest({ timeouts: { monitr: "5s" } })),
     'The resource-agent a has a timeout for "monitr", but no such function. Did you mean "monitor"?',
   );
-  assert.equal(strayTimeout(manifest({ timeouts: { migrate: "5s", promote: "5s", reload: "5s" } })), undefined);
+  assert.equal(
+    unknownTimeoutProblem(manifest({ timeouts: { migrate: "5s", promote: "5s", reload: "5s" } })),
+    undefined,
+  );
   assert.equal(problem({ memoryLimitMiB: 1e9 }), "a.ts: memoryLimitMiB must be a whole number from 32 to 4096.");
   assert.match(
     problem({ permissions: { fly: ["up"] } }),
