@@ -16,14 +16,19 @@ test("after eight hung calls of a resource, the next one waits; one that is abor
     void calls.make("fence-device", call, plan);
     await nextTurn();
   };
+
+  // Calls 1 to 8 begin and hang. Call 9 waits for room, and is aborted meanwhile.
   for (let id = 1; id <= 9; id += 1) {
     await make(id, "hangs");
     calls.abort("fence-device", id, "it is late");
   }
+
   await make(10, "hangs");
   await make(11, "other");
-  assert.deepEqual([...begun.keys()].slice(7), [8, 11]);
+  assert.deepEqual([...begun.keys()], [1, 2, 3, 4, 5, 6, 7, 8, 11]);
+
+  // The first hung call returns.
   begun.get(1)?.();
   await nextTurn();
-  assert.deepEqual([...begun.keys()].slice(7), [8, 11, 10]);
+  assert.deepEqual([...begun.keys()], [1, 2, 3, 4, 5, 6, 7, 8, 11, 10]);
 });

@@ -9,21 +9,21 @@ const web = { subject: "web", plugin: "ocf:systole:shop" };
 const capabilityCall = { resource: "web", name: "run", args: ["shopctl", ["status"]], tookMs: 2 };
 
 test("a call is reported to the plugin's subscribers with its capability calls, their results and denials", async () => {
-  const watch = new CallRecorder();
-  await watch.follow("resource-agent", "monitor", web, Promise.resolve({ outcome: "done" }));
-  const { last, calls } = await watch.after("resource-agent", "shop");
+  const recorder = new CallRecorder();
+  await recorder.follow("resource-agent", "monitor", web, Promise.resolve({ outcome: "done" }));
+  const { last, calls } = await recorder.after("resource-agent", "shop");
   assert.deepEqual(calls, [], "nobody had asked yet");
 
-  const news = watch.after("resource-agent", "shop", last);
+  const polled = recorder.after("resource-agent", "shop", last);
   const other = { subject: "db", plugin: "ocf:heartbeat:shop" };
-  await watch.follow("resource-agent", "start", other, Promise.resolve({ outcome: "done" }));
+  await recorder.follow("resource-agent", "start", other, Promise.resolve({ outcome: "done" }));
   const call = Promise.resolve().then(() => {
-    watch.addCapabilityCall({ ...capabilityCall, result: { code: 0 } });
-    watch.addCapabilityCall({ ...capabilityCall, failure: { denied: true, text: "no" } });
+    recorder.addCapabilityCall({ ...capabilityCall, result: { code: 0 } });
+    recorder.addCapabilityCall({ ...capabilityCall, failure: { denied: true, text: "no" } });
     return { outcome: "state", state: "failed", reason: "dark" };
   });
-  await watch.follow("resource-agent", "monitor", web, call);
-  const [seen, ...more] = (await news).calls;
+  await recorder.follow("resource-agent", "monitor", web, call);
+  const [seen, ...more] = (await polled).calls;
   assert.deepEqual(more, []);
   assert.deepEqual([seen?.verb, seen?.outcome, seen?.reason, seen?.good], ["monitor", "failed", "dark", false]);
   const text = 'run("shopctl", ["status"])';
@@ -34,34 +34,34 @@ test("a call is reported to the plugin's subscribers with its capability calls, 
 });
 
 test("long texts and long lists of capability calls are truncated", async () => {
-  const watch = new CallRecorder();
-  const { last } = await watch.after("resource-agent", "shop");
+  const recorder = new CallRecorder();
+  const { last } = await recorder.after("resource-agent", "shop");
   const call = Promise.resolve().then(() => {
     for (let count = 0; count < 1_000; count += 1)
-      watch.addCapabilityCall({ ...capabilityCall, result: "x".repeat(100_000) });
+      recorder.addCapabilityCall({ ...capabilityCall, result: "x".repeat(100_000) });
     return { outcome: "done" };
   });
-  await watch.follow("resource-agent", "start", web, call);
-  const [seen] = (await watch.after("resource-agent", "shop", last)).calls;
+  await recorder.follow("resource-agent", "start", web, call);
+  const [seen] = (await recorder.after("resource-agent", "shop", last)).calls;
   assert.equal((seen?.deeds.length ?? 0) + (seen?.more ?? 0), 1_000);
   assert.ok(JSON.stringify(seen).length < 200_000);
 });
 
 test("a call has the log lines of its resource and of its plugin's console, in order with its capability calls", async () => {
-  const watch = new CallRecorder();
-  const { last } = await watch.after("resource-agent", "shop");
+  const recorder = new CallRecorder();
+  const { last } = await recorder.after("resource-agent", "shop");
   const plugin = "Plugin ocf:systole:shop";
-  watch.log({ level: "info", text: "loaded", plugin });
+  recorder.log({ level: "info", text: "loaded", plugin });
   const call = Promise.resolve().then(() => {
-    watch.addCapabilityCall(capabilityCall);
-    watch.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
-    watch.log({ level: "info", text: "printed", plugin });
-    watch.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });
-    watch.log({ level: "info", text: "of another resource", plugin: "agents/db", resource: "db" });
+    recorder.addCapabilityCall(capabilityCall);
+    recorder.log({ level: "warn", text: "logged", plugin: "agents/shop", resource: "web" });
+    recorder.log({ level: "info", text: "printed", plugin });
+    recorder.log({ level: "info", text: "of another plugin", plugin: "Plugin ocf:systole:db" });
+    recorder.log({ level: "info", text: "of another resource", plugin: "agents/db", resource: "db" });
     return { outcome: "done" };
   });
-  await watch.follow("resource-agent", "start", web, call);
-  assert.deepEqual((await watch.after("resource-agent", "shop", last)).calls[0]?.log, [
+  await recorder.follow("resource-agent", "start", web, call);
+  assert.deepEqual((await recorder.after("resource-agent", "shop", last)).calls[0]?.log, [
     { level: "info", text: "loaded", afterDeeds: 0 },
     { level: "warn", text: "logged", afterDeeds: 1 },
     { level: "info", text: "printed", afterDeeds: 1 },

@@ -8,9 +8,9 @@ import { ReportPublisher } from "../../../../runtime/plugin-host/calls/report-pu
 
 const NAME = reportAttribute("db");
 
-function open(t: TestContext, standing?: string) {
+function open(t: TestContext, initialValue?: string) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const node = { value: standing, writes: 0, reads: 0, nowMs: 0 };
+  const node = { value: initialValue, writes: 0, reads: 0, nowMs: 0 };
   const attributes = {
     get() {
       node.reads += 1;

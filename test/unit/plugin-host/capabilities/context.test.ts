@@ -48,13 +48,13 @@ async function effectiveStop(options: DaemonStop, endsMs: number | undefined) {
     { signal: new AbortController().signal, endsMs },
   );
   await context.daemon?.stop(options);
-  return { told: received, warnings, deadlineMs };
+  return { received, warnings, deadlineMs };
 }
 
 test("a signal has several spellings; an invalid one still stops the service", async () => {
   for (const signal of ["SIGINT", "int", "Sigint", " 2 "])
-    assert.equal((await effectiveStop({ signal }, undefined)).told.signal, "SIGINT", signal);
-  const { told: received, warnings } = await effectiveStop({ signal: "SIGNOTHING" }, undefined);
+    assert.equal((await effectiveStop({ signal }, undefined)).received.signal, "SIGINT", signal);
+  const { received, warnings } = await effectiveStop({ signal: "SIGNOTHING" }, undefined);
   assert.equal(received.signal, "SIGTERM");
   assert.match(warnings.join(), /SIGNOTHING is not a signal that stops a program; SIGTERM is sent instead/);
 });

@@ -22,12 +22,12 @@ function allowed(permissions: Permissions, values: Readonly<Record<string, unkno
 function check(
   permissions: Permissions,
   values: Readonly<Record<string, unknown>>,
-  yes: readonly GrantRequest[],
-  no: readonly GrantRequest[],
+  granted: readonly GrantRequest[],
+  denied: readonly GrantRequest[],
 ): void {
-  for (const request of yes)
+  for (const request of granted)
     assert.ok(allowed(permissions, values, request), `should be allowed: ${JSON.stringify(request)}`);
-  for (const request of no)
+  for (const request of denied)
     assert.ok(!allowed(permissions, values, request), `should be denied: ${JSON.stringify(request)}`);
 }
 
@@ -36,7 +36,7 @@ const url = (written: string): GrantRequest => ({ kind: "net", url: written });
 const udp = (address: string, port: number): GrantRequest => ({ kind: "net", address, port, protocol: "udp" });
 const read = (path: string): GrantRequest => ({ kind: "read", path });
 
-test("commands: a program alone, with argument patterns, with an open end", () => {
+test("a command pattern allows any arguments if it has none, else exactly its own, or more after ...", () => {
   check(
     { run: ["ip", "systemctl is-active {unit}", "ping -c 1 *", "tar -x ..."] },
     { unit: "web.service" },
@@ -73,7 +73,7 @@ test("a parameter is literal: its stars, spaces and dots do not widen a pattern"
   check({ run: ["{program}"] }, {}, [], [run(""), run("sh")]);
 });
 
-test("users, and attributes that all instances of a clone share", () => {
+test("only granted users are allowed, and {resource} in an attribute is the id without the instance number", () => {
   const user = (name: string): GrantRequest => ({ kind: "user", user: name });
   check({ user: ["postgres", "{user}"] }, { user: "db" }, [user("postgres"), user("db")], [user("root"), user("")]);
   check({ run: ["ip"] }, {}, [], [user("root")]);
@@ -171,7 +171,7 @@ test("a list parameter makes one pattern of each value", () => {
   );
 });
 
-test("URLs: origin and path", () => {
+test("URLs: the scheme, host, port and path must all match", () => {
   check(
     { net: ["{ready}", "https://{bmc}/redfish/v1/*", "{bmc}:8443/tcp"] },
     { ready: "http://127.0.0.1:8080/health", bmc: "bmc.example.net" },
@@ -287,7 +287,7 @@ test("equivalent spellings match: paths, commands, addresses, URLs", () => {
   check({ net: ["http://h/{path}"] }, { path: "%EE%80%80" }, [], [url("http://h/anything")]);
 });
 
-test("UDP endpoints, IPv6 among them", () => {
+test("a UDP endpoint matches only with the same address and port, also in IPv6", () => {
   check(
     { net: ["{self}/udp", "[{address}]:{port}/udp"] },
     { self: ["127.0.0.1:7001", "[::1]:7001"], address: "2001:db8::1", port: 623 },
@@ -296,7 +296,7 @@ test("UDP endpoints, IPv6 among them", () => {
   );
 });
 
-test("paths: a file, one directory, everything below", () => {
+test("paths: a literal matches one file, * stays in its directory, and ** matches everything below", () => {
   check(
     { read: ["/etc/app.conf", "{directory}/*.power", "/srv/**"] },
     { directory: "/var/lib/x" },
@@ -313,7 +313,7 @@ test("paths: a file, one directory, everything below", () => {
   );
 });
 
-test("processes by their marker", () => {
+test("a marker of processes must match in its name and its value", () => {
   const processes = (marker: string): GrantRequest => ({ kind: "processes", marker });
   check(
     { processes: ["{marker}=*", "A={node}"] },

@@ -53,7 +53,7 @@ test("attribute changes are rate-limited, and the refusal is reported once", () 
     allowed(500, () => limits.of("agents/x", "r1").count("attributes")),
     100,
   );
-  assert.equal(events.length, 1, "told again only after a while");
+  assert.equal(events.length, 1, "the refusal is not reported again so soon");
   clock.nowMs = 700_000;
   allowed(101, () => one.count("attributes"));
   assert.equal(events.length, 2);
@@ -87,5 +87,5 @@ test("concurrent programs, requests and searches are limited", async () => {
     }),
     /no \/proc/,
   );
-  assert.equal(events.length, 1, "what failed is over");
+  assert.equal(events.length, 1, "the work's own failure is no event");
 });

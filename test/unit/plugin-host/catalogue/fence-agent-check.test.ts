@@ -50,31 +50,28 @@ test("a mistyped, missing or invalid parameter is named", async () => {
     assert.deepEqual(await codes({ ip: "pdu", ...wrong }), ["warning invalid-parameter"]);
 });
 
-test("a fixed plug is flagged on a device that serves several nodes, also where the agent is not installed", async () => {
-  const levels = (second: string) =>
-    `${NODES}<fencing-topology><fencing-level id="a" target="n1" index="1" devices="strip"/><fencing-level id="b" target="n2" index="1" devices="${second}"/></fencing-topology>`;
-  for (const type of ["fence_strip", "fence_elsewhere"]) {
-    for (const [settings, rest, isFlagged] of [
-      [{ plug: "3" }, NODES, true],
-      [{ plug: "3" }, "", true],
-      [{ port: "3", pcmk_host_list: "n1 n2" }, "", true],
-      [{ plug: "3", pcmk_host_map: "n1:3;n2:4" }, NODES, true],
-      [{ plug: "3", pcmk_host_list: "n2", pcmk_host_check: "none" }, NODES, true],
-      [{ plug: "3" }, levels("strip"), true],
-      [{ plug: "3" }, levels("other"), false],
-      [{ plug: "3", pcmk_host_list: "n2" }, levels("strip"), false],
-      [{ plug: "3", pcmk_host_list: "N2" }, NODES, false],
-      [{ plug: "3", pcmk_host_map: "n2:3" }, "", false],
-    ] as const) {
-      const expected = isFlagged ? ["warning shared-plug"] : [];
-      assert.deepEqual(
-        await codes({ ip: "pdu", ...settings }, type, rest),
-        expected,
-        JSON.stringify([type, settings, rest]),
-      );
-    }
-  }
-});
+/** A topology in which the device "strip" fences n1, and `second` fences n2. */
+const levels = (second: string) =>
+  `${NODES}<fencing-topology><fencing-level id="a" target="n1" index="1" devices="strip"/><fencing-level id="b" target="n2" index="1" devices="${second}"/></fencing-topology>`;
+const SHARED = ["warning shared-plug"];
+
+for (const [situation, settings, rest, expected] of [
+  ["two nodes and no host list", { plug: "3" }, NODES, SHARED],
+  ["no nodes and no host list", { plug: "3" }, "", SHARED],
+  ["two nodes in the host list", { port: "3", pcmk_host_list: "n1 n2" }, "", SHARED],
+  ["two nodes in the host map", { plug: "3", pcmk_host_map: "n1:3;n2:4" }, NODES, SHARED],
+  ["a host list that is not checked", { plug: "3", pcmk_host_list: "n2", pcmk_host_check: "none" }, NODES, SHARED],
+  ["levels of two nodes", { plug: "3" }, levels("strip"), SHARED],
+  ["a level of one node", { plug: "3" }, levels("other"), []],
+  ["levels of two nodes, but one in the host list", { plug: "3", pcmk_host_list: "n2" }, levels("strip"), []],
+  ["one node in the host list, in upper case", { plug: "3", pcmk_host_list: "N2" }, NODES, []],
+  ["one node in the host map", { plug: "3", pcmk_host_map: "n2:3" }, "", []],
+] as const) {
+  test(`a fixed plug with ${situation}: ${expected[0] ?? "no problem"}, whether or not the agent is installed`, async () => {
+    for (const type of ["fence_strip", "fence_elsewhere"])
+      assert.deepEqual(await codes({ ip: "pdu", ...settings }, type, rest), expected, type);
+  });
+}
 
 test("fence_sbd is refused by the check, but a stored configuration that has it stays valid", async () => {
   assert.deepEqual(await codes({ devices: "/dev/sdb" }, "fence_sbd"), ["error fence-agent-refused"]);

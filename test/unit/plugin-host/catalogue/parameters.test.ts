@@ -93,7 +93,7 @@ test("only numeric strings are accepted as numbers", () => {
   }
 });
 
-test("durations", () => {
+test("a duration is a whole number with an optional unit, by default seconds", () => {
   const written = {
     "20": 20_000,
     "500ms": 500,
@@ -126,7 +126,7 @@ test("arguments are split as by a shell, without expansion", () => {
   for (const [text, words] of Object.entries(written)) assert.deepEqual(splitArguments(text), words, text);
 });
 
-test("the description of a schema", () => {
+test("the description of a schema has each parameter's type, default and limits", () => {
   const described = describeParameters(schema);
   assert.deepEqual(described[0], {
     name: "port",

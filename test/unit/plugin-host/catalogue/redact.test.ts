@@ -11,23 +11,20 @@ const SECRETS = ["S3cr€t/+ &word"];
 
 const FORMS: readonly (readonly [string, (secret: string) => string])[] = [
   ["as it is", (secret) => secret],
-  ["in an address", encodeURIComponent],
+  ["in a URL", encodeURIComponent],
   ["in a form", (secret) => new URLSearchParams({ p: secret }).toString().slice(2)],
-  [
-    "in small letters after percent signs",
-    (secret) => encodeURIComponent(secret).replace(/%../g, (one) => one.toLowerCase()),
-  ],
+  ["in lowercase percent-encoding", (secret) => encodeURIComponent(secret).replace(/%../g, (one) => one.toLowerCase())],
   ["in Base64", (secret) => Buffer.from(secret).toString("base64")],
   ["in hexadecimal", (secret) => Buffer.from(secret).toString("hex")],
 ];
 
 for (const [name, form] of FORMS) {
-  test(name, () =>
-    assert.match(redact(`before ${form(SECRETS[0] ?? "")} after`, SECRETS), /^before \*{6}.{0,3} after$/),
-  );
+  test(`a secret is redacted ${name}`, () =>
+    assert.match(redact(`before ${form(SECRETS[0] ?? "")} after`, SECRETS), /^before \*{6}.{0,3} after$/));
 }
 
-test("in JSON", () => assert.equal(redact(JSON.stringify({ p: 'a"b\nc' }), ['a"b\nc']), '{"p":"******"}'));
+test("a secret is redacted in JSON", () =>
+  assert.equal(redact(JSON.stringify({ p: 'a"b\nc' }), ['a"b\nc']), '{"p":"******"}'));
 
 test("nothing in the Base64 of a whole header reveals the secret", () => {
   fc.assert(

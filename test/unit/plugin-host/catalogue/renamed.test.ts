@@ -128,7 +128,7 @@ test("exported metadata has each former name, and requires neither", () => {
   ]);
 });
 
-test("two versions differ in each aspect of a parameter, for those that it affects", () => {
+test("a comparison of two versions lists each change of a parameter, with the resources that it affects", () => {
   const optional = Type.Optional(Type.String());
   const before = Type.Object({
     ...{ dir: Type.String(), gone: optional, user: optional, token: Secret("t"), pin: optional, old: optional },

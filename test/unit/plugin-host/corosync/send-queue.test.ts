@@ -22,11 +22,13 @@ test("refused messages are queued and sent in order, and the oldest is dropped w
     new DataView(bytes.buffer).setUint32(0, number);
     queue.send(bytes);
   };
+
   for (let number = 0; number < 4; number += 1) send(number);
   assert.deepEqual(taken, [0]);
   room = 2;
   t.mock.timers.tick(1);
   assert.deepEqual(taken, [0, 1, 2]);
+
   room = 9;
   send(4);
   assert.deepEqual(taken, [0, 1, 2], "nothing overtakes what waits");
@@ -40,7 +42,8 @@ test("refused messages are queued and sent in order, and the oldest is dropped w
   room = 20_000;
   t.mock.timers.tick(1);
   assert.equal(taken.length, 8_192);
-  assert.deepEqual([taken[0], taken.at(-1)], [10_000 - 8_192, 9_999]);
+  assert.deepEqual([taken[0], taken.at(-1)], [1_808, 9_999]);
+
   room = 0;
   send(1);
   queue.close();

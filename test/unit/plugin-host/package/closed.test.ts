@@ -69,7 +69,7 @@ for (const [code, message] of OPEN) {
   });
 }
 
-test("input that is not a module, not text, or too large", async () => {
+test("input that is not a module, not text, or too large is refused", async () => {
   await assert.rejects(check("export default {"), /plugin|does not parse as an ES module/);
   await assert.rejects(check("import defer * as x from 'y';"), /does not parse|imports by/);
   await assert.rejects(check("import source x from 'y';"), /does not parse|imports by/);

@@ -37,7 +37,7 @@ async function refusal(bytes: Uint8Array): Promise<string> {
 
 const GOOD: TarEntry = { path: "package/package.json", text: "{}" };
 
-test("files and directories, long names of both forms", async () => {
+test("files and directories are unpacked, also with long names in the pax and GNU forms", async () => {
   const long = `package/${"a".repeat(60)}/${"b".repeat(60)}.ts`;
   const record = ` path=${long}\n`;
   const pax = `${record.length + 3}${record}`;
@@ -58,8 +58,11 @@ test("files and directories, long names of both forms", async () => {
 
 const BAD: Readonly<Record<string, readonly [TarEntry, RegExp]>> = {
   "an absolute path": [{ path: "/etc/passwd", text: "x" }, /"\/etc\/passwd" has an absolute path/],
-  "a way out": [{ path: "package/../../x", text: "x" }, /"package\/\.\.\/\.\.\/x" leads out of its directory/],
-  "a way out that comes back": [{ path: "package/../x", text: "x" }, /leads out/],
+  "a path that leaves the directory": [
+    { path: "package/../../x", text: "x" },
+    /"package\/\.\.\/\.\.\/x" leads out of its directory/,
+  ],
+  "a path with .. that stays inside": [{ path: "package/../x", text: "x" }, /leads out/],
   "a symbolic link": [{ path: "package/x", type: "2", link: "/etc/passwd" }, /"package\/x" is a link/],
   "a hard link": [{ path: "package/x", type: "1", link: "package/package.json" }, /"package\/x" is a link/],
   "a device": [{ path: "package/x", type: "3" }, /neither a file nor a directory/],
@@ -68,7 +71,7 @@ const BAD: Readonly<Record<string, readonly [TarEntry, RegExp]>> = {
   "a name with backslashes": [{ path: "package\\..\\x", text: "x" }, /an invalid name/],
   "a file twice": [GOOD, /"package\/package.json" twice/],
   "a file in a file": [{ path: "package/package.json/x", text: "x" }, /is a file and a directory in it/],
-  "a size that leads out": [{ path: "x", type: "x", text: "19 size=9999999999\n" }, /./],
+  "a size beyond the end of the archive": [{ path: "x", type: "x", text: "19 size=9999999999\n" }, /./],
 };
 
 for (const [name, [entry, message]] of Object.entries(BAD)) {

@@ -33,7 +33,7 @@ test("a late start is retried; a failed one is not", async () => {
     }
     await loading;
     await assert.rejects(retryLateStart(loads(dead).load, signal), dead);
-    await assert.rejects(retryLateStart(loads(late).load), late, "who has no end does not wait");
+    await assert.rejects(retryLateStart(loads(late).load), late, "without a signal, there is no retry");
   } finally {
     mock.timers.reset();
   }

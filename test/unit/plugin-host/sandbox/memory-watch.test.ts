@@ -16,11 +16,11 @@ const MIB = 1024 * 1024;
 class Guest implements MemoryWatchOptions {
   bytes = 30 * MIB;
   working = false;
-  looks = 0;
+  polls = 0;
   excesses: number[] = [];
   readonly limitBytes = 128 * MIB;
   readonly sample = (): number => {
-    this.looks += 1;
+    this.polls += 1;
     return this.bytes;
   };
   readonly busy = (): boolean => this.working;
@@ -32,31 +32,35 @@ test("an idle guest is polled rarely, a busy or growing one often", (t) => {
   const guest = new Guest();
   const watch = watchMemory(guest);
   const pollsIn = (ms: number, each: () => void = () => undefined): number => {
-    const before = guest.looks;
+    const before = guest.polls;
     for (let passed = 0; passed < ms; passed += 10) {
       t.mock.timers.tick(10);
       each();
     }
-    return guest.looks - before;
+    return guest.polls - before;
   };
   pollsIn(1_000);
-  assert.equal(pollsIn(10_000), 10_000 / IDLE_POLL_MS);
+  assert.equal(pollsIn(10_000), 20);
+
   guest.working = true;
   watch.pollSoon();
   assert.equal(pollsIn(BUSY_POLL_MS), 1);
-  assert.equal(pollsIn(1_000), 1_000 / BUSY_POLL_MS);
+  assert.equal(pollsIn(1_000), 10);
+
   guest.working = false;
   pollsIn(BUSY_POLL_MS + IDLE_POLL_MS);
-  assert.equal(pollsIn(5_000), 5_000 / IDLE_POLL_MS);
-  // Starts to grow while idle, by 1 MiB in 10 ms.
+  assert.equal(pollsIn(5_000), 10);
+
+  // Starts to grow while idle, by half a MiB in 10 ms.
   const often = pollsIn(1_000, () => {
     guest.bytes += 0.5 * MIB;
   });
-  assert.ok(often >= (1_000 - IDLE_POLL_MS) / BUSY_POLL_MS, `${often} looks`);
+  assert.ok(often >= 5, `${often} polls`);
+
   guest.bytes = 129 * MIB;
   pollsIn(2_000);
   assert.deepEqual(guest.excesses, [129 * MIB]);
-  assert.equal(pollsIn(5_000), 0, "nothing is looked at afterwards");
+  assert.equal(pollsIn(5_000), 0, "polling stops at the limit");
   watch.stop();
 });
 
@@ -94,10 +98,10 @@ test("short calls neither add nor delay a poll", (t) => {
   const guest = new Guest();
   const watch = watchMemory(guest);
   for (let ms = 0; ms < 11_000; ms += 10) {
-    if (ms === 1_000) guest.looks = 0;
+    if (ms === 1_000) guest.polls = 0;
     watch.pollSoon();
     t.mock.timers.tick(10);
     watch.cancelPoll();
   }
-  assert.equal(guest.looks, 10_000 / IDLE_POLL_MS);
+  assert.equal(guest.polls, 20);
 });

@@ -32,7 +32,7 @@ const pattern = [`${directory}/open/**`];
 const files = grantedFiles(createGrants("agents/x", "r", { read: pattern, write: pattern }, {}, () => undefined));
 const inOpen = (name: string): string => join(directory, "open", name);
 
-test("writing, reading, removing", async () => {
+test("a granted file is written with mode 0600, read back and removed; a missing one is no error", async () => {
   assert.equal(await files.readText(inOpen("a")), undefined);
   await files.writeText(inOpen("a"), "text");
   assert.equal(await files.readText(inOpen("a")), "text");
