@@ -1,4 +1,5 @@
-// Assembles a node's plugin host from the loader, the sandbox processes and the call planners.
+// Assembles a node's plugin host from the loader, the sandbox processes and the call planners. README.md explains the
+// terms, and follows one call through these parts.
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -49,16 +50,18 @@ import { openPluginPool, type PluginPool } from "./sandbox/plugin-pool.ts";
 import { NOBODY } from "./sandbox/program.ts";
 import { Residency } from "./sandbox/residency.ts";
 import type { AgreedPlugins } from "./trust/agreed.ts";
-import { OwnPlugins } from "./trust/own-plugins.ts";
+import { LocalPlugins } from "./trust/local-plugins.ts";
 import { PinnedCode } from "./trust/pinned-code.ts";
-import { Probes } from "./trust/probes.ts";
 import { bundleDirectory, openBundleStore } from "./trust/store.ts";
+import { UpdateTests } from "./trust/update-tests.ts";
 import { openAgreed, withAgreed } from "./trust/with-agreed.ts";
 import type { NodeAccess, PluginHost, PluginHostOptions } from "./types.ts";
 
 /** How long `close` waits for plugins to notice that their calls are over. */
 const CLOSE_GRACE_MS = 200;
-/** The HTTP client is preloaded, but not during the node's startup, because that blocks the main thread. */
+/**
+ * Delay before the HTTP client is preloaded. Loading blocks the main thread, so it waits until the node has started.
+ */
 const WARM_AFTER_MS = 10_000;
 /** How long `close` waits for daemons that are to be stopped. */
 const STOP_DAEMONS_MS = 15_000;
@@ -77,7 +80,10 @@ function reportProblems(found: readonly FoundPlugin[], onEvent: PluginHostOption
 
 let isWarming = false;
 
-/** Called only if a plugin may need the HTTP client, which costs memory. */
+/**
+ * Schedules the preloading of the HTTP client, once. The client costs memory, so call this only if a plugin may need
+ * it.
+ */
 function warmSoon(log: PluginHostOptions["log"]): void {
   if (isWarming) return;
   isWarming = true;
@@ -85,7 +91,9 @@ function warmSoon(log: PluginHostOptions["log"]): void {
   setTimeout(() => void warmFetch().catch(fail), WARM_AFTER_MS).unref();
 }
 
-/** Starts the plugin to read its manifest. */
+/**
+ * Returns a function that looks up a plugin's manifest, or the reason why there is none. A lookup starts the plugin.
+ */
 function lookupIn(plugins: Pick<PluginPool, "load">): Lookup {
   return async ({ kind, name }) => {
     try {
@@ -153,8 +161,8 @@ function openAlerts(options: PluginHostOptions, plugins: Pick<PluginPool, "load"
 }
 
 /**
- * An operation gets its agent only once the process runs. If that cannot start, the agent was never invoked, and there
- * is nothing to stop.
+ * Wraps `load` so that it also waits for the plugin's process to run. If the process cannot start, the operation then
+ * fails before its start record is written, so there is nothing to stop.
  */
 function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"> {
   return {
@@ -171,14 +179,14 @@ function withProcess(plugins: Pick<PluginPool, "load">): Pick<PluginPool, "load"
 interface AgentParts {
   readonly plugins: Pick<PluginPool, "load" | "start">;
   readonly scripts: ScriptAgents;
-  readonly probes: Probes;
+  readonly updateTests: UpdateTests;
   readonly residency: Residency;
 }
 
 function openAgents(
   options: PluginHostOptions,
   deps: InstanceDeps,
-  { plugins, scripts, probes, residency }: AgentParts,
+  { plugins, scripts, updateTests, residency }: AgentParts,
 ) {
   const source = new PinnedCode(plugins, openBundleStore(bundleDirectory(options.stateDirectory)));
   const watches = new Watches((resource, afterMs) => options.onRecheck?.(resource, afterMs, true));
@@ -186,12 +194,14 @@ function openAgents(
   const pinnedCode = () => calls.records.all().flatMap(([, { code }]) => code ?? []);
 
   const plan: Planners["resource-agent"] = (call, planOptions) => {
-    probes.noteAgent(call);
-    // Nothing has announced this move. The rest of a group need not wait for its agents in turn.
+    updateTests.noteAgent(call);
+    // A resource is being started whose agent has exited for being idle, so nothing has announced this move. All agents
+    // are started together, so that the other members of a group do not wait for theirs one after another.
     if (call.isPartOfStart === true && residency.isIdle(call.resource)) void residency.expectResources();
 
     const planned = calls.plan(call, planOptions);
     if (calls.records.of(call.resource.id)?.code === undefined) return planned;
+    // The call may end the last use of the pinned code, whose process can then exit.
     return { ...planned, perform: (signal) => planned.perform(signal).finally(() => source.release(pinnedCode)) };
   };
   const load = ({ id, type }: ResourceIdentity) =>
@@ -199,7 +209,7 @@ function openAgents(
   return { calls, watches, plan, load, pinnedDigests: () => pinnedCode().map(({ sha512 }) => sha512) };
 }
 
-/** The calls of agents that are no operations. */
+/** Opens the checks: the read-only calls of agents, which bypass the executor and the start records. */
 function openChecks(
   instances: InstanceDeps,
   { plugins, scripts, residency }: Pick<AgentParts, "scripts" | "residency"> & { readonly plugins: AgentSource },
@@ -251,7 +261,9 @@ async function describeNamed(
   return [...(await describeInstalled(name, installed)), ...(await describeFenceAgent(name, fenceAgent))];
 }
 
-/** " Did you mean …?" for an unknown name, among the kinds that its prefix allows. Loads no bundled plugin. */
+/**
+ * Suggests similar names (" Did you mean …?") among the plugin kinds that the prefix allows. Loads no bundled plugin.
+ */
 async function hintFor(reference: string, plugins: Pick<PluginPool, "all">): Promise<string> {
   const name = reference.slice(reference.lastIndexOf(":") + 1);
   const names: string[] = [];
@@ -270,9 +282,9 @@ function openPool(options: PluginHostOptions, directory: string, residency: Resi
 function openDropIns(options: PluginHostOptions, dropInPath: string, pool: PluginPool, agreed: AgreedPlugins): DropIns {
   const { dropInDirectory: directory, signatures: rules, onEvent } = options;
   const scratch = join(dropInPath, "drop-in");
-  const own = new OwnPlugins(pool, options.nodeName);
+  const local = new LocalPlugins(pool, options.nodeName);
   const locked = (kind: string, name: string) => agreed.locked(kind, name);
-  return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, own });
+  return new DropIns({ directory, scratch, rules, start: pool.start, onEvent, locked, local });
 }
 
 function withDropIns(status: PluginsStatus, dropIns: DropIn[]): PluginsStatus {
@@ -297,7 +309,7 @@ function withCopiedLog(
   return { ...options, log };
 }
 
-/** Only the calls of plugins are announced to the log: scripts have no output here. */
+/** Tells the agent log that a call begins. Only plugins write to that log, so the calls of scripts are left out. */
 function announce(agentLog: AgentLog, resource: ResourceIdentity, verb: string): void {
   if (resource.class === "ocf" && resource.provider === "systole") agentLog.begin(resource.id, verb);
 }
@@ -330,33 +342,46 @@ function withTracing(deps: InstanceDeps, recorder: CallRecorder, reports: Report
   };
 }
 
-/** Evaluates the configured plugins in the background, and reports their problems as events. */
+/**
+ * Creates the host. The plugins of the node's configuration are loaded in the background; their problems become events.
+ */
 export function createPluginHost(settings: PluginHostOptions): PluginHost {
   const recorder = new CallRecorder();
   const options = withCopiedLog(settings, recorder, (): AgentLog => daemons.agentLog);
   const directory = join(options.stateDirectory, "plugins");
   const { onEvent } = options;
+
   const states = openStates(options, directory);
   const { deps: untracedDeps, daemons } = openInstanceDeps(options, directory, states);
   const reports = openReports(options);
   const deps = withTracing(untracedDeps, recorder, reports);
+
   const residency: Residency = new Residency(options.timers ?? realTimers, (name) => agents.calls.hasResources(name));
   const pool = openPool(options, directory, residency);
+
   const closing = new AbortController();
   const enqueue: Bmcs["enqueue"] = (call, plan) => devices.bmcs.enqueue(call, plan);
-  const probes = new Probes({ deps: untracedDeps, enqueue, arbiter: () => arbiter.setting, signal: closing.signal });
-  const agreed: AgreedPlugins = openAgreed(options, pool, probes, () => agents.pinnedDigests());
+  const updateTests = new UpdateTests({
+    deps: untracedDeps,
+    enqueue,
+    arbiter: () => arbiter.setting,
+    signal: closing.signal,
+  });
+  const agreed: AgreedPlugins = openAgreed(options, pool, updateTests, () => agents.pinnedDigests());
   const plugins = withAgreed(pool, agreed);
   const dropIns = openDropIns(options, directory, pool, agreed);
+
   const { resourceClasses, fenceAgents, installed } = builtInClasses(options, deps.childEnvironment);
   const sources: AgentSources = { lookup: lookupIn(plugins), installed: (agent) => installed.lookup(agent) };
   const alerts = openAlerts(options, plugins, deps);
   const devices = openDevices(fenceAgents, plugins, deps);
-  // A node needs the arbiter to get the quorum that tells it which secrets are current.
+  // The arbiter gets no secrets of the cluster: a node knows which are current only with quorum, which needs the
+  // arbiter.
   const arbiter: ArbiterCalls = new ArbiterCalls(options.arbiter, plugins, { ...deps, readSecret: undefined });
+
   const scripts = new ScriptAgents(resourceClasses, deps);
   const started = { ...withProcess(plugins), start: pool.start };
-  const agents = openAgents(options, deps, { plugins: started, scripts, probes, residency });
+  const agents = openAgents(options, deps, { plugins: started, scripts, updateTests, residency });
   const planners = withAnnouncements(daemons.agentLog, {
     "resource-agent": agents.plan,
     "fence-device": devices.plan,

@@ -9,11 +9,11 @@ import type { DropIn } from "../../model/status/schema.ts";
 import { errorText } from "../../os/errors.ts";
 import { bundledFiles } from "../catalogue/bundled.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
-import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
+import { type Manifest, unknownTimeoutProblem } from "../catalogue/manifest.ts";
 import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
-import type { OwnPlugins } from "../trust/own-plugins.ts";
+import type { LocalPlugins } from "../trust/local-plugins.ts";
 import { type SignatureRules, verifySignatures } from "../trust/signature.ts";
 import type { PluginEvent } from "../types.ts";
 import type { DropInBundle } from "./bundle.ts";
@@ -33,7 +33,7 @@ const EVENT_OF_STATE = {
 } as const;
 
 export interface DropInOptions {
-  /** There are no drop-ins without it. */
+  /** The drop-in directory. Without it, there are no drop-ins. */
   readonly directory: string | undefined;
   /** A directory of the node for temporary files. */
   readonly scratch: string;
@@ -41,7 +41,7 @@ export interface DropInOptions {
   /** Starts a sandboxed process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
   readonly locked: (kind: string, name: string) => LockedPlugin | undefined;
-  readonly own: Pick<OwnPlugins, "objection">;
+  readonly local: Pick<LocalPlugins, "objection">;
   readonly onEvent: (event: PluginEvent) => void;
 }
 
@@ -104,7 +104,7 @@ export class DropIns {
     return this.#all().filter(({ state }) => NEEDS_ATTENTION.has(state));
   }
 
-  /** Scans first, because a script may approve a file right after copying it. */
+  /** Lists the drop-ins after a new scan, because a script may approve a file right after copying it. */
   async list(): Promise<DropIn[]> {
     this.#requested ??= this.#serialize(() => {
       this.#requested = undefined;
@@ -152,7 +152,10 @@ export class DropIns {
     this.#timer = setTimeout(poll, POLL_INTERVAL_MS).unref();
   }
 
-  /** `settled`: skips files that changed since the last scan, as they may be half-written. Never rejects. */
+  /**
+   * Scans the directory, and evaluates new files. A `settled` scan skips those that changed since the last one, because
+   * they may be half-written. Never rejects.
+   */
   async #scan(when: "now" | "settled"): Promise<void> {
     const { directory } = this.#options;
     if (directory === undefined) return;
@@ -160,6 +163,7 @@ export class DropIns {
     const before = this.#stamps;
     this.#stamps = new Map(entries.map(({ path, stamp }) => [path, stamp]));
     for (const [path, { stamp }] of this.#known) if (this.#stamps.get(path) !== stamp) this.#known.delete(path);
+
     for (const entry of entries) {
       const { path, stamp } = entry;
       if (this.#closing.signal.aborted) return;
@@ -191,9 +195,10 @@ export class DropIns {
       await pluginProcess.close();
       const { kind, name, summary } = manifest;
       const evaluated = { ...bundle, sha512: digestOf(bundle.bytes), manifest: { kind, name, summary } };
-      const taken = await this.#options.own.objection(manifest);
+
+      const taken = await this.#options.local.objection(manifest);
       if (taken !== undefined) return { problem: `${taken} Give this one another name.` };
-      const objection = strayTimeout(manifest) ?? this.#objection(path, evaluated);
+      const objection = unknownTimeoutProblem(manifest) ?? this.#objection(path, evaluated);
       return objection === undefined ? evaluated : { problem: objection };
     } catch (error) {
       const isFinal = (error instanceof DropInRefusal || error instanceof PluginError) && !error.isTransient;

@@ -40,6 +40,7 @@ export interface BundleOptions {
   readonly onInputs?: (files: readonly string[]) => void;
 }
 
+/** The optional parts of the standard APIs (sdk/standard/) that a package uses. */
 interface Needs {
   readonly standardApis: boolean;
   readonly dollar: boolean;
@@ -62,7 +63,10 @@ const DEFINE = {
 };
 /** Dynamic loads. Libraries use them for optional parts; in an author's own file they can only fail. */
 const OPEN_LOADS = { "unsupported-dynamic-import": "warning", "unsupported-require-call": "warning" } as const;
-/** Declared at the top: see sdk/standard/real-global.ts, and `missingModule` there. */
+/**
+ * The first line of a bundle with the standard APIs. It keeps the real global object (sdk/standard/real-global.ts), and
+ * declares a `require` that always throws.
+ */
 const BANNER = `var systoleGlobal=globalThis,require=Object.assign((name)=>{throw Object.assign(new Error("Cannot find module '"+name+"'. A plugin has only the modules that it imports by a fixed name."),{code:"MODULE_NOT_FOUND"})},{resolve:(name)=>require(name),cache:{}});`;
 
 /** The debugger stops here when all files are loaded: only then can it set breakpoints in them. */
@@ -80,7 +84,7 @@ export async function bundlePackage(
 ): Promise<Bundle> {
   if (source.isPacked === true) return await closedBundle(readPacked(source), source);
 
-  const needs = await survey(source, options);
+  const needs = await findNeeds(source, options);
   const entry = `${forDebugger ? DEBUGGER_STOP : ""}${entryOf(source, needs, options)}`;
   const { outputFiles = [], metafile } = await build(source, new Resolver(source, false, needs.legacyCiphers), entry, {
     metafile: options.onInputs !== undefined,
@@ -115,7 +119,7 @@ function readPacked({ directory, entry, shown }: PackageSource): Uint8Array {
 }
 
 /** Compiles the package's own code alone, to see what it refers to. */
-async function survey(source: PackageSource, options: BundleOptions): Promise<Needs> {
+async function findNeeds(source: PackageSource, options: BundleOptions): Promise<Needs> {
   const resolver = new Resolver(source, true);
   const watched = options.realGlobals === true ? [] : [...INJECTED_GLOBALS, ...WEB_GLOBALS];
   const entry = entryOf(source, { standardApis: false, dollar: false }, options);

@@ -21,7 +21,7 @@ const readySchema = closed({
   }),
 });
 
-/** The method's arguments are checked in host-calls.ts. */
+/** A capability request. Its arguments are checked in host-calls.ts. */
 const requestSchema = closed({
   ...version,
   id,
@@ -46,9 +46,9 @@ const logSchema = closed({
   method: Type.Literal("log"),
   params: closed({
     call: Type.Optional(id),
-    /** The resource that has caused it, in case there is no call, or that has ended. */
+    /** The resource that has caused the line. It is used if the line has no call, or the call has ended. */
     origin: Type.Optional(Type.String()),
-    /** Otherwise a line break in the text becomes a space. */
+    /** Keeps the line breaks of the text. Otherwise each becomes a space. */
     keepsLines: Type.Optional(Type.Boolean()),
     level: Type.Enum(["debug", "info", "warn", "error"]),
     text: Type.String(),
@@ -75,7 +75,7 @@ type Params<Schema extends Type.TSchema> = Static<Schema> extends { params: infe
 
 export type GuestLine =
   | { readonly kind: "ready"; readonly runtime: string }
-  | ({ readonly kind: "question" } & Static<typeof requestSchema>)
+  | ({ readonly kind: "request" } & Static<typeof requestSchema>)
   | ({ readonly kind: "result" } & Static<typeof resultSchema>)
   | ({ readonly kind: "failure" } & Static<typeof failureSchema>)
   | ({ readonly kind: "log" } & Params<typeof logSchema>)
@@ -84,7 +84,7 @@ export type GuestLine =
   | ({ readonly kind: "datagram" } & Params<typeof datagramSchema>);
 
 const ready = Compile(readySchema);
-const pending = Compile(requestSchema);
+const request = Compile(requestSchema);
 const result = Compile(resultSchema);
 const failure = Compile(failureSchema);
 const log = Compile(logSchema);
@@ -92,12 +92,12 @@ const pong = Compile(pongSchema);
 const begun = Compile(begunSchema);
 const datagram = Compile(datagramSchema);
 
-/** Undefined for an invalid line. */
+/** Parses and classifies a line from the guest. Undefined if it matches no schema. */
 export function readGuestLine(text: string): GuestLine | undefined {
   const message = tryParseJson(text);
   if (typeof message !== "object" || message === null) return undefined;
   if ("id" in message) {
-    if (pending.Check(message)) return { kind: "question", ...message };
+    if (request.Check(message)) return { kind: "request", ...message };
     if (result.Check(message)) return { kind: "result", ...message };
     if (failure.Check(message)) return { kind: "failure", ...message };
     return undefined;

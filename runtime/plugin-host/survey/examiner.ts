@@ -1,4 +1,6 @@
-// Examines the files and directories of one resource: their state, access and keyed digest.
+// Examines the files and directories of one resource: their state, access and keyed digest. Files that neither a
+// directory's summary nor a drill's proof covers, such as logs, are listed as "extras". See
+// docs/internals/file-surveys.md.
 
 import { createHmac } from "node:crypto";
 import { join } from "node:path";
@@ -16,7 +18,7 @@ import { ANYBODY, accessChecker, accessText, accountOf, EXECUTE, READ } from "./
 import { contentHash, WHOLE_FILE_BYTES } from "./digest.ts";
 
 export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
-  /** Who needs it. By default root. */
+  /** The user who needs the file. Default: root. */
   readonly user?: string | undefined;
   /** It is not listed if it is missing. */
   readonly isOptional?: boolean;
@@ -30,7 +32,9 @@ export interface WantedFile extends Pick<SurveyedFile, "path" | "kind"> {
   readonly namesAll?: boolean;
   /** Each node has its own content. */
   readonly isIndividual?: boolean;
-  /** The node reads what is at or below this path without links, and otherwise only what every user may read. */
+  /**
+   * At or below this path, without links, the node reads any file. Elsewhere it reads only what every user may read.
+   */
   readonly granted: string | undefined;
 }
 
@@ -42,23 +46,26 @@ export interface Examined {
 interface FoundName {
   readonly name: string;
   readonly type: FileFacts["type"];
-  /** Not even a declaration of its directory names it. */
-  readonly isStray: boolean;
+  /** It is a leftover or a backup, which not even a declaration of its directory names. */
+  readonly isLeftover: boolean;
   readonly isExtra: boolean;
 }
 
 /** A directory with more files is summarised. */
 export const MAX_LISTED_FILES = 64;
-/** Files and subdirectories below one directory. */
+/** The most files and subdirectories below one directory. */
 export const MAX_TREE_ENTRIES = 2_000;
-/** Of one resource. */
+/** The most extras of one resource. */
 export const MAX_EXTRAS = 64;
 const MAX_READ_BYTES = 256 * 1024 * 1024;
-/** 96 bits. */
+/** The length of a digest in Base64, which gives 96 bits. */
 const DIGEST_CHARACTERS = 16;
-/** Reading these can have effects. */
+/** The directories in which no file is read, because reading can have effects. */
 const KERNEL_DIRECTORIES = ["/proc", "/sys"];
-/** These are extras, so that a log or a checkout neither ends the proof of a drill nor exhausts the limits. */
+/**
+ * Names of leftovers. They are extras, so that a log or a checkout neither voids a drill's proof nor exhausts the
+ * limits.
+ */
 const LEFTOVER =
   /(~|\.(sw[a-p]|bak|old|orig|tmp|log|pid|lock|(dpkg|ucf)-\w+|rpm(new|save|orig)))$|^(\.git|__pycache__|acme-challenge|lost\+found)$/;
 /** Stands for the bytes of a link's target that are no UTF-8. */
@@ -66,7 +73,7 @@ const REPLACEMENT_CHARACTER = "\ufffd";
 const UNREAD = { isUnread: true } as const;
 
 /** Whether the name is that of a neighbour with something added, as in `shop.conf.2026-03-01` and `#shop.conf#`. */
-function isCopy(name: string, neighbours: ReadonlySet<string>): boolean {
+function isBackup(name: string, neighbours: ReadonlySet<string>): boolean {
   const bare = name.replace(/^[.#]+/, "");
   return [...bare.matchAll(/[^\p{L}\p{N}]/gu)].some(({ index }) => {
     const original = bare.slice(0, index);
@@ -111,7 +118,7 @@ export class Examiner {
     return hmac.digest("base64url").slice(0, DIGEST_CHARACTERS);
   }
 
-  /** The path itself, and at most `room` entries below it. Never settles while its file system hangs. */
+  /** Examines the path itself, and lists at most `room` entries below it. Never settles while its file system hangs. */
   async examine(wanted: WantedFile, room: number): Promise<Examined> {
     this.#signal.throwIfAborted();
     const realPath = await followLinks(wanted.path);
@@ -190,7 +197,10 @@ export class Examiner {
     return { digest, ...(whole === undefined ? UNREAD : { fullDigest: this.digest(path, whole) }) };
   }
 
-  /** Relative names of all but the directories that it enters. It enters no other file system, and follows no link. */
+  /**
+   * Lists the entries below a directory by relative name, except the subdirectories that it enters. It enters no other
+   * file system, and follows no link.
+   */
   async #namesBelow(wanted: WantedFile, root: string): Promise<FoundName[]> {
     const skipped = new Set([...this.#request.ignored, ...this.#request.mountPoints]);
     const mounted = new Set(this.#mounts.map(({ point }) => point));
@@ -202,7 +212,7 @@ export class Examiner {
       this.#signal.throwIfAborted();
       const path = join(root, directory);
       if (!(await this.#mayRead(wanted, path, await fileCall("describe", path, true)))) {
-        found.push({ name: directory, type: "directory", isStray: false, isExtra: true });
+        found.push({ name: directory, type: "directory", isLeftover: false, isExtra: true });
         continue;
       }
 
@@ -217,9 +227,9 @@ export class Examiner {
 
         const isOrdinary = ["file", "symlink", "directory"].includes(type) && !LEFTOVER.test(base);
         const isApart = !isOrdinary || mounted.has(join(root, name));
-        const isStray = !isOrdinary || isCopy(base, files);
+        const isLeftover = !isOrdinary || isBackup(base, files);
         if (type === "directory" && !isApart) directories.push(name);
-        else found.push({ name, type, isStray, isExtra: isApart || !isPrintable(name) });
+        else found.push({ name, type, isLeftover, isExtra: isApart || !isPrintable(name) });
       }
     }
     return found.sort((left, right) => compareText(left.name, right.name));
@@ -230,7 +240,7 @@ export class Examiner {
     const extras: SurveyedFile[] = [];
     for (const found of await this.#namesBelow(wanted, root)) {
       this.#signal.throwIfAborted();
-      const file = { ...wanted, path: join(wanted.path, found.name), isUnnamed: !wanted.namesAll || found.isStray };
+      const file = { ...wanted, path: join(wanted.path, found.name), isUnnamed: !wanted.namesAll || found.isLeftover };
       if (!found.isExtra) entries.push(await this.#examineBelow(file, root, found));
       else if (extras.length <= MAX_EXTRAS)
         // A leftover may be gone or replaced by now, which says nothing about the other files.
@@ -240,7 +250,8 @@ export class Examiner {
   }
 
   async #examineBelow(file: WantedFile, root: string, { name, type }: FoundName): Promise<SurveyedFile> {
-    // A mount may hang, and only a link whose name is text can be followed.
+    // A directory here is not examined, because it may be a mount that hangs. A link is followed only if its name is
+    // text.
     if (type === "directory" || (type === "symlink" && !isPrintable(name))) return unexamined(file);
 
     const realPath = type === "symlink" ? await followLinks(join(root, name)) : join(root, name);

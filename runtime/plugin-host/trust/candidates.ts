@@ -1,21 +1,21 @@
-// Fetches, evaluates and tests plugin versions before they are activated. Each process started for that is closed
-// again.
+// Fetches, evaluates and tests candidates: the versions of plugins that are not active yet. Each process that is
+// started for that is closed again.
 
 import type { PluginDescription, PluginOffer, PluginProof, Trust } from "../../model/plugins/schema.ts";
 import type { PluginVersion } from "../../model/records/plugin-lock.ts";
 import { setBounded } from "../bounded-map.ts";
 import { describePlugin } from "../catalogue/describe.ts";
 import type { PluginSource } from "../catalogue/loader.ts";
-import { type Manifest, strayTimeout } from "../catalogue/manifest.ts";
+import { type Manifest, unknownTimeoutProblem } from "../catalogue/manifest.ts";
 import { checkClosed } from "../package/closed-check.ts";
 import { digestOf } from "../package/digest.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { RunningPlugin } from "../sandbox/plugin-pool.ts";
 import type { KnownVersions } from "./known-versions.ts";
-import type { Probes } from "./probes.ts";
 import { type SignatureRules, verifySignatures } from "./signature.ts";
 import type { BundleStore } from "./store.ts";
 import type { FetchedBundle, ProofRequest } from "./types.ts";
+import type { UpdateTests } from "./update-tests.ts";
 
 const MAX_CACHED_MANIFESTS = 64;
 
@@ -25,7 +25,7 @@ export interface CandidateOptions {
   readonly rules: SignatureRules;
   /** Starts a process for these bytes. Rejects with PluginError. */
   readonly start: (source: PluginSource) => Promise<RunningPlugin>;
-  readonly probes: Probes;
+  readonly updateTests: UpdateTests;
   readonly trust: Trust;
   /** Fetches a bundle from another node. */
   readonly fetch: (sha512: string) => Promise<FetchedBundle>;
@@ -38,7 +38,7 @@ export interface Baseline {
   readonly pluginProcess: RunningPlugin["pluginProcess"] | undefined;
 }
 
-/** Throws PluginError unless the bundle is closed. */
+/** Turns a bundle into a source to run. Throws PluginError unless it is closed: self-contained (package/closed.ts). */
 export async function closedSource(shown: string, bytes: Uint8Array): Promise<PluginSource> {
   await checkClosed(bytes, shown);
   return { shown, module: "", text: new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes) };
@@ -47,7 +47,7 @@ export async function closedSource(shown: string, bytes: Uint8Array): Promise<Pl
 export class Candidates {
   readonly #options: CandidateOptions;
   readonly #known: KnownVersions;
-  /** By digest. */
+  /** The manifests that were read, by digest. */
   readonly #manifests = new Map<string, Manifest>();
 
   /** `known` records each version that passed. */
@@ -63,7 +63,7 @@ export class Candidates {
     return manifest;
   }
 
-  /** Of a bundle that was offered, or that the lock names. Throws PluginError. */
+  /** The manifest of a bundle that was offered, or that the lock names. Throws PluginError. */
   async manifestOf(sha512: string): Promise<Manifest> {
     const known = this.#manifests.get(sha512);
     if (known !== undefined) return known;
@@ -80,7 +80,7 @@ export class Candidates {
     return describePlugin({ origin: "agreed", file: sha512, kind, name, trust: this.#options.trust, manifest });
   }
 
-  /** From this node's store, or another node's. Throws PluginError. */
+  /** The bytes of a bundle, from this node's store or else from another node. Throws PluginError. */
   async bytesOf(shown: string, version: Pick<PluginVersion, "sha512">): Promise<Uint8Array> {
     const { store, fetch, nodeName } = this.#options;
     const here = store.read(version.sha512);
@@ -105,8 +105,8 @@ export class Candidates {
   async offer(bytes: Uint8Array, signatures: readonly string[]): Promise<PluginOffer> {
     const source = await closedSource("The plugin", bytes);
     const manifest = await this.readManifest(source);
-    const stray = strayTimeout(manifest);
-    if (stray !== undefined) throw new PluginError("plugin-manifest", stray);
+    const timeoutProblem = unknownTimeoutProblem(manifest);
+    if (timeoutProblem !== undefined) throw new PluginError("plugin-manifest", timeoutProblem);
     const sha512 = this.#options.store.write(bytes);
     setBounded(this.#manifests, sha512, manifest, MAX_CACHED_MANIFESTS);
     const { problem, ...judged } = verifySignatures(
@@ -135,20 +135,20 @@ export class Candidates {
     }
   }
 
-  /** The same for a version that was started. */
+  /** Tests a candidate that already runs: it must accept the parameters in use, and observe the same as `before`. */
   async test(
     before: Baseline | undefined,
     candidate: RunningPlugin,
     { shadowMs, purpose }: Pick<ProofRequest, "shadowMs" | "purpose"> = { shadowMs: 0 },
   ): Promise<PluginProof> {
-    const { probes, nodeName } = this.#options;
-    const refusal = await probes.refusal(before?.manifest, candidate.manifest);
+    const { updateTests, nodeName } = this.#options;
+    const refusal = await updateTests.refusal(before?.manifest, candidate.manifest);
     if (refusal !== undefined) return refusal;
     if (purpose === "rollback")
       return { good: true, text: "it starts and accepts the parameters that are in use.", comparisons: [] };
     if (before?.pluginProcess === undefined)
       return { good: true, text: `it starts; the present version does not run on ${nodeName}.`, comparisons: [] };
-    return await probes.compare(
+    return await updateTests.compare(
       { manifest: before.manifest, pluginProcess: before.pluginProcess },
       candidate,
       shadowMs,

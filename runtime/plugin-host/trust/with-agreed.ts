@@ -7,14 +7,14 @@ import { PluginError } from "../plugin-error.ts";
 import type { PluginPool } from "../sandbox/plugin-pool.ts";
 import type { PluginHostOptions } from "../types.ts";
 import { AgreedPlugins } from "./agreed.ts";
-import { OwnPlugins } from "./own-plugins.ts";
-import type { Probes } from "./probes.ts";
+import { LocalPlugins } from "./local-plugins.ts";
 import { bundleDirectory, openBundleStore } from "./store.ts";
+import type { UpdateTests } from "./update-tests.ts";
 
 export function openAgreed(
   options: PluginHostOptions,
   pool: PluginPool,
-  probes: Probes,
+  updateTests: UpdateTests,
   pinned: () => readonly string[],
 ): AgreedPlugins {
   const { nodeName, stateDirectory, signatures, fetchBundle, log, onEvent } = options;
@@ -25,9 +25,9 @@ export function openAgreed(
     apis: options.apis ?? API_VERSIONS,
     rules: signatures ?? { policy: "off", keys: [] },
     start: pool.start,
-    probes,
+    updateTests,
     pinned,
-    own: new OwnPlugins(pool, nodeName),
+    local: new LocalPlugins(pool, nodeName),
     trust: pool.trust,
     fetch: fetchBundle ?? (async () => undefined),
     log,
@@ -35,7 +35,10 @@ export function openAgreed(
   });
 }
 
-/** Locked plugins take priority, because they are the same on every node. See own-plugins.ts for the exceptions. */
+/**
+ * The pool with the agreed plugins added. They take priority, because they are the same on every node. local-plugins.ts
+ * has the exceptions.
+ */
 export function withAgreed(
   pool: PluginPool,
   agreed: AgreedPlugins,

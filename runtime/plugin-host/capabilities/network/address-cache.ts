@@ -1,5 +1,6 @@
 // Lets a plugin connect to the addresses that it has found for granted names. Libraries cache them in the plugin's
-// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to them.
+// process, across calls and resources. The node caches only the answers of DNS: each call applies its own grants to
+// them.
 
 import { endpointOf, ResolvedNames } from "../../../../sdk/grants/names.ts";
 import { normalizeHost } from "../../../../sdk/grants/normalize.ts";
@@ -8,10 +9,10 @@ import { setBounded } from "../../bounded-map.ts";
 import type { InstanceGrants } from "../grants.ts";
 import { addressesOf, coveredAddresses, SYSTEM_RESOLVER } from "./names.ts";
 
-/** Twice as long as nodemailer caches. Asking each time would fail for a name with rotating addresses. */
+/** How long an answer is reused: twice as long as nodemailer caches. A new lookup would fail for rotating addresses. */
 const ANSWER_LIFETIME_MS = 10 * 60_000;
 const MAX_ANSWERS = 1_024;
-/** Of one answer, for each of which a route is looked up. */
+/** The most addresses that are taken from one answer, because a route is looked up for each. */
 const MAX_USABLE_ADDRESSES = 64;
 
 interface Answer {
@@ -27,7 +28,7 @@ export interface CallGrants extends InstanceGrants {
 
 const answersByPlugin = new Map<string, Map<string, Answer>>();
 
-/** The grants of one call. */
+/** Extends an instance's grants, for one call, to the addresses to which granted names have been resolved. */
 export function withResolvedNames(grants: InstanceGrants, signal: AbortSignal, resolver = SYSTEM_RESOLVER): CallGrants {
   const answers = answersByPlugin.get(grants.plugin) ?? new Map<string, Answer>();
   answersByPlugin.set(grants.plugin, answers);

@@ -1,4 +1,5 @@
-// Reports reach their attribute promptly, and a fast monitor does not flood the CIB.
+// Tests that reports reach their attribute promptly, and that a fast monitor does not flood the CIB. `open` gives a
+// publisher with a fake clock, and a node whose one attribute counts its reads and writes.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
@@ -7,9 +8,9 @@ import { ReportPublisher } from "../../../../runtime/plugin-host/calls/report-pu
 
 const NAME = reportAttribute("db");
 
-function open(t: TestContext, standing?: string) {
+function open(t: TestContext, initialValue?: string) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const node = { value: standing, writes: 0, reads: 0, nowMs: 0 };
+  const node = { value: initialValue, writes: 0, reads: 0, nowMs: 0 };
   const attributes = {
     get() {
       node.reads += 1;

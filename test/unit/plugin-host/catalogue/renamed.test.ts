@@ -1,4 +1,5 @@
-// Tests renamed and deprecated parameters: how they are read, checked, redacted, compared and exported.
+// Tests renamed and deprecated parameters: how they are read, checked, redacted, compared and exported. The fixture is
+// the agent `lamp`, which has renamed three parameters and deprecated a fourth.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -127,7 +128,7 @@ test("exported metadata has each former name, and requires neither", () => {
   ]);
 });
 
-test("two versions differ in each aspect of a parameter, for those that it affects", () => {
+test("a comparison of two versions lists each change of a parameter, with the resources that it affects", () => {
   const optional = Type.Optional(Type.String());
   const before = Type.Object({
     ...{ dir: Type.String(), gone: optional, user: optional, token: Secret("t"), pin: optional, old: optional },

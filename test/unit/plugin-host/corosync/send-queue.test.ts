@@ -1,3 +1,6 @@
+// Tests the queue of messages for a congested Corosync daemon. The fake daemon accepts `room` more messages, each of
+// which is a number.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SendQueue } from "../../../../runtime/plugin-host/corosync/send-queue.ts";
@@ -19,11 +22,13 @@ test("refused messages are queued and sent in order, and the oldest is dropped w
     new DataView(bytes.buffer).setUint32(0, number);
     queue.send(bytes);
   };
+
   for (let number = 0; number < 4; number += 1) send(number);
   assert.deepEqual(taken, [0]);
   room = 2;
   t.mock.timers.tick(1);
   assert.deepEqual(taken, [0, 1, 2]);
+
   room = 9;
   send(4);
   assert.deepEqual(taken, [0, 1, 2], "nothing overtakes what waits");
@@ -37,7 +42,8 @@ test("refused messages are queued and sent in order, and the oldest is dropped w
   room = 20_000;
   t.mock.timers.tick(1);
   assert.equal(taken.length, 8_192);
-  assert.deepEqual([taken[0], taken.at(-1)], [10_000 - 8_192, 9_999]);
+  assert.deepEqual([taken[0], taken.at(-1)], [1_808, 9_999]);
+
   room = 0;
   send(1);
   queue.close();

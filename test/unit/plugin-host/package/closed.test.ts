@@ -1,4 +1,5 @@
-// The final check that a bundle is self-contained, whoever built it.
+// Tests the final check that a bundle is self-contained, whoever built it. CLOSED lists modules that pass, and OPEN
+// those that are refused, each with its message.
 
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -68,7 +69,7 @@ for (const [code, message] of OPEN) {
   });
 }
 
-test("input that is not a module, not text, or too large", async () => {
+test("input that is not a module, not text, or too large is refused", async () => {
   await assert.rejects(check("export default {"), /plugin|does not parse as an ES module/);
   await assert.rejects(check("import defer * as x from 'y';"), /does not parse|imports by/);
   await assert.rejects(check("import source x from 'y';"), /does not parse|imports by/);

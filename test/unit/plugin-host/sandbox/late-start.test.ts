@@ -1,4 +1,4 @@
-// A call waits for a plugin that is slow to start, but not for one that has failed.
+// Tests that a call waits for a plugin whose start is late on a busy machine, but not for one that has failed.
 
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
@@ -33,7 +33,7 @@ test("a late start is retried; a failed one is not", async () => {
     }
     await loading;
     await assert.rejects(retryLateStart(loads(dead).load, signal), dead);
-    await assert.rejects(retryLateStart(loads(late).load), late, "who has no end does not wait");
+    await assert.rejects(retryLateStart(loads(late).load), late, "without a signal, there is no retry");
   } finally {
     mock.timers.reset();
   }

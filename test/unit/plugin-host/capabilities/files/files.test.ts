@@ -1,4 +1,5 @@
-// File access for plugins: grants, and no bypass through links.
+// Tests `ctx.fs` on real files: it obeys the grants, and links do not bypass them. `files` may read and write below
+// open/ in a temporary directory, and closed/secret is the file that it must not reach.
 
 import assert from "node:assert/strict";
 import {
@@ -31,7 +32,7 @@ const pattern = [`${directory}/open/**`];
 const files = grantedFiles(createGrants("agents/x", "r", { read: pattern, write: pattern }, {}, () => undefined));
 const inOpen = (name: string): string => join(directory, "open", name);
 
-test("writing, reading, removing", async () => {
+test("a granted file is written with mode 0600, read back and removed; a missing one is no error", async () => {
   assert.equal(await files.readText(inOpen("a")), undefined);
   await files.writeText(inOpen("a"), "text");
   assert.equal(await files.readText(inOpen("a")), "text");
