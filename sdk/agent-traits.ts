@@ -1,5 +1,5 @@
-// Validates what a plugin declares: its traits, and an agent's clone meta attributes, exclusivity, reloadable parameters
-// and actions. Shared by the node and the conformance kit.
+// Validates what a plugin declares: its traits, and an agent's clone meta attributes, exclusivity, reloadable
+// parameters and actions. Shared by the node and the conformance kit.
 
 import type { TObject } from "typebox";
 import type { FenceTraits } from "./fence-device.ts";
@@ -15,7 +15,7 @@ export interface ActionDescription {
   readonly warning?: string;
 }
 
-/** See sdk/resource-agent.ts. Undeclared members are absent. */
+/** The optional declarations of a resource agent, after validation. resource-agent.ts describes each member. */
 export interface AgentTraits {
   readonly cloneMeta?: Readonly<Record<string, string>>;
   readonly exclusive?: Exclusive;
@@ -25,7 +25,10 @@ export interface AgentTraits {
   readonly actions?: readonly ActionDescription[];
 }
 
-/** A node gets the specification without its functions, so they are checked by path. */
+/**
+ * Whether the definition has a function at this path, such as `promotion.veto`. A node gets the definition without its
+ * functions, so it cannot look at the member itself.
+ */
 type IsFunction = (path: string) => boolean;
 
 const ACTION_NAME = /^(?=.{1,64}$)[a-z][a-z0-9]*(-[a-z0-9]+)*$/;
@@ -107,7 +110,9 @@ function readActions(actions: unknown, isFunction: IsFunction): AgentTraits["act
   return read.length === 0 ? undefined : read.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Throws an Error whose message is a clause. */
+/**
+ * Validates the optional declarations of an agent. Throws an Error whose message is a clause for the caller's message.
+ */
 export function readAgentTraits(
   spec: Readonly<Record<string, unknown>>,
   parameters: TObject,
@@ -133,7 +138,7 @@ export function readAgentTraits(
 
 export type Traits = ResourceTraits & FenceTraits;
 
-/** A list holds the allowed values. */
+/** The type of a trait's value. `parameter`: the name of one of the plugin's parameters. A list: the allowed values. */
 type TraitType = "parameter" | "duration" | "text" | readonly unknown[];
 
 const DURATION = /^\d{1,6}(ms|s|m|min)$/;
@@ -159,12 +164,15 @@ const TRAIT_TYPES: Readonly<Record<string, Readonly<Record<string, TraitType>>>>
   } satisfies Record<keyof FenceTraits, TraitType>,
 };
 
-/** Omits unknown traits, which may be those of a later release. Throws an Error whose message is a clause. */
+/**
+ * Validates the `traits` of a plugin, and throws like `readAgentTraits`. Omits unknown traits, because they may be
+ * those of a later release.
+ */
 export function readTraits(kind: string, declared: unknown, { properties }: TObject): Traits | undefined {
   const types = new Map(Object.entries(TRAIT_TYPES[kind] ?? {}));
   const known = readEntries(declared, "traits").filter(([name]) => types.has(name));
 
-  // The values of these parameters appear in messages.
+  // A trait must not name a secret parameter, because the value of that parameter appears in messages.
   const isPublic = (name: unknown): boolean =>
     Object.entries(properties).some(([key, schema]) => key === name && Reflect.get(schema, "systole") !== "secret");
   for (const [name, value] of known) {

@@ -32,8 +32,9 @@ export interface AlertFacts {
   /** The event as one human-readable sentence. */
   readonly text: string;
   /**
-   * Set if a degradation or a risk is an expected effect of planned work. If it outlasts that work, the alert is sent
-   * again without this. (CRM_alert_planned, which Pacemaker does not set)
+   * Set if the degradation or failover risk that the alert reports is an expected effect of planned work. If the
+   * condition outlasts that work, the alert is sent again without `planned`. (CRM_alert_planned, which Pacemaker does
+   * not set)
    */
   readonly planned?: true;
 }
@@ -54,8 +55,8 @@ export interface NodeAlert extends AlertFacts {
    */
   readonly primary: boolean;
   /**
-   * Only in an alert about readiness, whose `node` is the sender: true when a new fault endangers a failover, false
-   * when none is left.
+   * Set only in an alert about failover readiness, whose `node` is the sender. True: a new problem endangers a
+   * failover. False: no such problem is left.
    */
   readonly atRisk?: boolean;
 }
@@ -155,11 +156,14 @@ export interface AlertSinkSpec<Schema extends TObject = TObject, P extends Permi
   readonly parameters: Schema;
   readonly permissions?: P;
   /**
-   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
-   * in every new plugin.
+   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
+   * unsupported option is ignored with a warning. Set it in every new plugin.
    */
   readonly strict?: boolean;
-  /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
+  /**
+   * Memory limit of the plugin's process, for all instances together. A process that exceeds it is restarted. Default
+   * 128.
+   */
   readonly memoryLimitMiB?: number;
   /** Suggested timeout, such as "10s". The meta attribute `timeout` in the CIB applies (default 30s). */
   readonly timeouts?: Partial<Record<"deliver", string>>;

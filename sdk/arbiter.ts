@@ -37,13 +37,16 @@ export interface ArbiterSpec<Schema extends TObject = TObject, P extends Permiss
   readonly parameters: Schema;
   readonly permissions?: P;
   /**
-   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
-   * in every new plugin.
+   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
+   * unsupported option is ignored with a warning. Set it in every new plugin.
    */
   readonly strict?: boolean;
-  /** Memory limit of the plugin's process. It is restarted above that. Default 128. */
+  /** Memory limit of the plugin's process. A process that exceeds it is restarted. Default 128. */
   readonly memoryLimitMiB?: number;
-  /** Informational. The cluster allows 1.5 s for a call from a waiting partition, and 5 s for others. */
+  /**
+   * Timeouts that are only informational. The cluster allows 1.5 s for a call from a partition that waits for the
+   * arbiter, and 5 s for other calls.
+   */
   readonly timeouts?: Partial<Record<"read" | "replace", string>>;
   /** Returns the current content, or undefined only if the register is empty. Rejects when in doubt. */
   read(ctx: Context<Static<Schema>, P>): Promise<RegisterContent | undefined>;

@@ -1,7 +1,9 @@
-// The capabilities of `ctx`. Each exists only if the plugin declares its permission (permissions.ts).
+// The types of `ctx`, the context that every plugin function gets. Its members that do I/O are called capabilities, and
+// most exist only if the plugin declares their permission (permissions.ts).
 //
-// A capability is an asynchronous call with plain data, which the host performs after a permission check, so the plugin
-// can run in another process. When `ctx.signal` fires, pending calls reject, and what they started is terminated.
+// A capability is an asynchronous call with plain data, which the plugin host performs after a permission check, so the
+// plugin can run in another process. When `ctx.signal` fires, pending calls reject, and what they started is
+// terminated.
 
 import type { Dollar } from "./dollar.ts";
 import type { FileReader, FileWriter } from "./files.ts";
@@ -35,7 +37,7 @@ export interface RunOptions extends ProgramOptions {
 }
 
 /**
- * `ctx.run`, for a plugin that must save the memory of `ctx.$`.
+ * `ctx.run`, which needs less memory than `ctx.$`. Use it only in a plugin that must save that memory.
  *
  * Runs a command without a shell, in its own process group, and waits for its exit. Rejects with AgentError:
  * `not-installed` (no such program), `privileges` (not executable), `generic` (non-zero exit code without
@@ -69,8 +71,8 @@ export interface DaemonStop {
    */
   readonly to?: "group" | "leader";
   /**
-   * Grace period before SIGKILL; 0 kills at once. Without it: 5,000, renewed for as long as the daemon visibly saves
-   * data. Either ends at 80% of the call's remaining time.
+   * Grace period before SIGKILL; 0 kills at once. The default is 5,000, and is renewed for as long as the daemon
+   * visibly saves data. Any grace period ends at 80% of the call's remaining time.
    */
   readonly graceMs?: number;
 }
@@ -81,13 +83,18 @@ export interface DaemonState {
   readonly identity?: ProcessIdentity;
   /** Present while a signal, such as SIGSTOP, has stopped that process. */
   readonly isFrozen?: true;
-  /** Pids that outlived the daemon: those in its process group or with its marker. */
+  /**
+   * The pids of processes that outlived the daemon: those in its process group, or with the marker that the host gave
+   * it.
+   */
   readonly leftBehind: readonly number[];
-  /** Without `identity`: how it exited, as far as the host knows, with its last lines of output. */
+  /**
+   * Set only if `identity` is absent: how the daemon exited, as far as the host knows, with its last lines of output.
+   */
   readonly ended?: string;
   /**
-   * With `ended`: up to 16 KiB of its last output, for a program whose last lines do not name the cause. Quote it with
-   * `quotedOutput`.
+   * Set only with `ended`: up to 16 KiB of the daemon's last output, for a program whose last lines do not name the
+   * cause. Quote it with `quotedOutput`.
    */
   readonly output?: string;
 }
@@ -285,9 +292,9 @@ export interface Cluster {
 
 /**
  * One text that all instances of a resource share, in the replicated configuration. It survives a restart of all nodes,
- * and `undo`, `restore` and `apply` never roll it back. Where it could be outdated, it is removed: by `cib recover`, and
- * by a restore onto new machines. Each change is written to every node's disk, so use it for
- * facts that rarely change.
+ * and `undo`, `restore` and `apply` never roll it back. `cib recover` and a restore onto new machines remove it,
+ * because it could then be outdated. Each change is written to every node's disk, so use the record for facts that
+ * rarely change.
  */
 export interface SharedRecord {
   /** The last committed value that this node knows; undefined if it was never written. */
@@ -343,18 +350,24 @@ export interface Log {
 /** What the configuration says about a resource on this node, at the time of the call. */
 export interface Placement {
   /**
-   * Its constraints keep it off this node for good, or it is deleted. A similar server here is then another service.
-   * Moves, standby, and rules on dates or transient attributes do not count.
+   * True if the resource is deleted, or its constraints keep it off this node for good. A similar server on this node
+   * is then another service. Moves, standby, and rules on dates or transient attributes do not count.
    */
   readonly isExcluded: boolean;
-  /** In a monitor: it is unmanaged, in maintenance or deleted. A service that is found running must be left as it is. */
+  /**
+   * True in a monitor if the resource is unmanaged, in maintenance or deleted. The agent must then leave a running
+   * service as it is.
+   */
   readonly isUnmanaged: boolean;
   /**
-   * Set while it is unmanaged or in maintenance, and in the first operation afterwards. What the agent finds may then be
-   * an administrator's deliberate work.
+   * Set while the resource is unmanaged or in maintenance, and in the first operation afterwards. What the agent finds
+   * may then be an administrator's deliberate work.
    */
   readonly wasUnmanaged?: true;
-  /** The addresses that groups and mandatory colocations tie to it, unless they could be meant for another server. */
+  /**
+   * The virtual IPs that groups and mandatory colocations tie to the resource, unless they could be meant for another
+   * server.
+   */
   readonly virtualIps: readonly string[];
   /** Only for a systemd unit: the sum of its timeouts for stop and start. */
   readonly restartTimeoutMs?: number;
@@ -368,7 +381,10 @@ export interface BaseContext<Parameters> {
   readonly node: string;
   /** Id of the resource or fence device. A clone instance has its number, as in `db:0`. */
   readonly resource: string;
-  /** Only for the operations of a resource agent. Absent on a node of 0.2.0. */
+  /**
+   * What the configuration says about this resource. Set only in the operations of a resource agent, and absent on a
+   * node of 0.2.0.
+   */
   readonly placement?: Placement | undefined;
   /** Fires at the call's deadline, or when the call is cancelled. */
   readonly signal: AbortSignal;
@@ -381,6 +397,7 @@ export interface BaseContext<Parameters> {
   sleep(ms: number): Promise<void>;
 }
 
+/** Whether the permissions `P` declare this kind. */
 type Has<P, Kind extends keyof Permissions> = P extends { readonly [K in Kind]: NonNullable<Permissions[Kind]> }
   ? true
   : false;

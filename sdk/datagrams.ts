@@ -49,6 +49,7 @@ export type DatagramContext = Pick<BaseContext<unknown>, "sleep" | "signal"> & {
 
 const MAX_ADDRESSES = 4;
 
+/** One address of the peer, and the socket that sends to it. */
 interface Route {
   readonly address: string;
   readonly socket: UdpSocket;
@@ -74,7 +75,7 @@ export async function connectUdp(
       let response: Answer | undefined;
       const responded = new Promise<void>((resolve) => {
         onDatagram = (bytes, address) => {
-          const route = routes.find((one) => one.address === address);
+          const route = routes.find((candidate) => candidate.address === address);
           if (route === undefined || response !== undefined) return;
           response = decode(bytes);
           if (response === undefined) return;
@@ -120,21 +121,23 @@ async function openRoutes(
       return { address, socket };
     }),
   );
-  const routes = opened.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+  const routes = opened.flatMap((attempt) => (attempt.status === "fulfilled" ? [attempt.value] : []));
   const [first] = opened;
   if (routes.length === 0 && first?.status === "rejected") throw first.reason;
   return routes;
 }
 
-/** IPv6 addresses have several spellings, and link-local ones carry a zone. */
-function sameAddress(one: string, other: string): boolean {
-  if (one === other) return true;
+/**
+ * Compares two IP addresses. IPv6 addresses have several spellings, and the zone of a link-local address is ignored.
+ */
+function sameAddress(first: string, second: string): boolean {
+  if (first === second) return true;
   const plain = (address: string): string => {
     const bare = address.replace(/%.*$/, "");
     return bare.includes(":") ? new URL(`http://[${bare}]/`).hostname : bare;
   };
   try {
-    return plain(one) === plain(other);
+    return plain(first) === plain(second);
   } catch {
     return false;
   }

@@ -1,11 +1,11 @@
-// What a promoted instance reports about its own loss, and its parser. Shared by the node, the conformance kit and the
-// prediction.
+// The report in which a promoted instance says what would happen if its node were lost, and the parser of that report.
+// Shared by the node, the conformance kit and the failover prediction.
 
 /**
- * Why no replica could be promoted. Any but `no-replica` is a fault in `status`.
- * - `no-replica`: none with data is running
- * - `out-of-sync`: all lack too many writes
- * - `followers-absent`: one that may have the newest writes is missing
+ * Why no replica could be promoted. `status` shows any cause but `no-replica` as a problem.
+ * - `no-replica`: no replica with data is running
+ * - `out-of-sync`: all replicas lack too many writes
+ * - `followers-absent`: a replica that may have the newest writes is missing
  */
 export type FailoverCause = "no-replica" | "out-of-sync" | "followers-absent";
 
@@ -43,9 +43,9 @@ function membersOf(value: unknown): Record<string, unknown> {
   return typeof value === "object" ? { ...value } : {};
 }
 
-/** Sorted, so that another order is no change to publish. */
+/** Parses a list of node names. Sorts it, so that a mere change of order is not published as a new report. */
 function parseNodes(value: unknown): string[] | undefined {
-  const isName = (one: unknown): one is string => typeof one === "string" && one.length <= MAX_NAME_LENGTH;
+  const isName = (name: unknown): name is string => typeof name === "string" && name.length <= MAX_NAME_LENGTH;
   return Array.isArray(value) && value.length <= MAX_NODES && value.every(isName) ? value.toSorted() : undefined;
 }
 
@@ -55,14 +55,17 @@ function parseWriteQuorum(value: unknown): WriteQuorum | undefined {
   return typeof count === "number" && Number.isInteger(count) && count > 0 && nodes ? { count, nodes } : undefined;
 }
 
-/** Returns undefined if any member is invalid: the rest could promise too much. */
+/**
+ * Parses a report. Returns undefined if any member is invalid or unknown, because the other members alone could promise
+ * too much.
+ */
 export function parseFailoverReport(value: unknown): FailoverReport | undefined {
   const written = membersOf(value);
   const { reason, isAsynchronous } = written;
   const candidates = parseNodes(written["candidates"]);
   if (candidates === undefined) return undefined;
 
-  const cause = CAUSES.find((one) => one === written["cause"]);
+  const cause = CAUSES.find((known) => known === written["cause"]);
   const dependsOn = parseNodes(written["dependsOn"]);
   const writeQuorum = parseWriteQuorum(written["writeQuorum"]);
   const report = {

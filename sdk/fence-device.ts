@@ -42,15 +42,15 @@ export interface FenceTarget {
 /** What the cluster may assume about a fence device. */
 export interface FenceTraits {
   /**
-   * How long a machine may keep running after `setPower` off is called, with the login and any queue, such as "30s".
-   * The head start in the fence race of two nodes and the default timeout cover it. Default and minimum: "4s".
-   * `pcmk_switch_time` overrides it.
+   * How long a machine may keep running after `setPower` off is called, including the login and any queue in the
+   * device, such as "30s". The cluster allows for this time in the default timeout, and in the head start that one of
+   * two nodes gets when they race to fence each other. Default and minimum: "4s". `pcmk_switch_time` overrides it.
    */
   readonly switchTime?: string;
   /**
-   * The outage that takes down a target, and also the device's ability to fence it: the loss of its `power` for a BMC,
-   * of its `host` for a hypervisor, of its `zone` for a cloud. The assessment warns if a node has only such devices.
-   * Default: `nothing`, as for an outlet.
+   * The outage that takes down both a target and the device's ability to fence it: the loss of the target's `power` for
+   * a BMC, of its `host` for a hypervisor, of its `zone` for a cloud. The failover assessment warns if a node has only
+   * such devices. Default: `nothing`, as for a switched outlet.
    */
   readonly failsWith?: "nothing" | "power" | "host" | "zone";
 }
@@ -68,11 +68,14 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
   readonly parameters: Schema;
   readonly permissions?: P;
   /**
-   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
-   * in every new plugin.
+   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
+   * unsupported option is ignored with a warning. Set it in every new plugin.
    */
   readonly strict?: boolean;
-  /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
+  /**
+   * Memory limit of the plugin's process, for all instances together. A process that exceeds it is restarted. Default
+   * 128.
+   */
   readonly memoryLimitMiB?: number;
   /** Suggested timeouts, such as "5s". */
   readonly timeouts?: Partial<Record<"power" | "setPower" | "check", string>>;
@@ -93,7 +96,10 @@ export interface FenceDeviceSpec<Schema extends TObject = TObject, P extends Per
    * `ADDRESS/ANYTHING` occupies only that address.
    */
   readonly bmcParameter?: string;
-  /** Traits count once the plugin is in the cluster's plugin lock, and approved. */
+  /**
+   * What the cluster may assume about the device. The cluster uses it only once the plugin is approved and in the
+   * plugin lock, the cluster's list of plugins.
+   */
   readonly traits?: FenceTraits;
   /** Reads the power, without side effects. Rejects or returns "unknown" when in doubt. */
   power(target: string, ctx: Context<Static<Schema>, P>): Promise<Power>;

@@ -77,8 +77,8 @@ export interface WriteOptions {
   /** Resolves only when the file and its name are on the disk. */
   readonly flush?: boolean;
   /**
-   * A name for appends that belong together. One rejects with `unimplemented` if the file is not that of the previous
-   * one in this call.
+   * A name that groups several appends to one file. An append rejects with `unimplemented` if the file is no longer the
+   * one to which the previous append of the series wrote in this call, as after a rename.
    */
   readonly series?: string;
 }
@@ -98,7 +98,7 @@ export interface FileWriter extends Partial<SystemFlushes>, Partial<SystemChange
   rename(from: string, to: string): Promise<void>;
   /** Permission bits up to 0o777, of a regular file, or of a directory whose whole content may be written. */
   chmod(path: string, mode: number): Promise<void>;
-  /** Changes the owner of what `chmod` may change. Always present on a node; optional in fakes. */
+  /** Changes the owner or group, of the same paths as `chmod`. Always present on a node; optional in fakes. */
   chown?(path: string, owner: FileOwner): Promise<void>;
   /**
    * Like `remove` or `removeDirectory`, but a missing one rejects with the system code `ENOENT`. Always present on a

@@ -4,7 +4,7 @@ import type { BaseContext, FetchResult } from "./context.ts";
 import { backoff } from "./poll.ts";
 
 const DELAYS = backoff(250, 4_000);
-/** Left of the call's time after the last delay, for one more request. */
+/** The time that must remain after a delay, so that one more request fits before the call's deadline. */
 const RESERVE_MS = 1_000;
 
 /**

@@ -1,4 +1,4 @@
-// Reads JSON from outside. TypeBox's own validator would make each plugin six times as large.
+// Parses untrusted JSON and checks its types. TypeBox's own validator would make each plugin six times as large.
 
 import type { Static, TSchema } from "typebox";
 
@@ -9,11 +9,11 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
 function conforms(schema: unknown, value: unknown): boolean {
   if (!isRecord(schema)) return false;
   const { type, anyOf, enum: values, items, properties, required } = schema;
-  if (Array.isArray(anyOf)) return anyOf.some((one) => conforms(one, value));
+  if (Array.isArray(anyOf)) return anyOf.some((alternative) => conforms(alternative, value));
   if (Array.isArray(values)) return values.includes(value);
   if ("const" in schema) return value === schema["const"];
   if (type === "integer") return Number.isInteger(value);
-  if (type === "array") return Array.isArray(value) && value.every((one) => conforms(items, one));
+  if (type === "array") return Array.isArray(value) && value.every((element) => conforms(items, element));
   if (type !== "object") return typeof value === type;
   if (!isRecord(value) || !isRecord(properties)) return false;
   return Object.entries(properties).every(([name, member]) =>

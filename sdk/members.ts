@@ -1,5 +1,5 @@
-// Finds the unknown members of a plugin's definition, such as a misspelled `user`. Nothing checks types when a plugin is
-// loaded, so they would silently have no effect. Shared by the node and the conformance kit.
+// Finds the unknown members of a plugin's definition, such as a misspelled `user`. Nothing checks types when a plugin
+// is loaded, so they would silently have no effect. Shared by the node and the conformance kit.
 
 import type { AlertSinkSpec } from "./alert.ts";
 import type { ArbiterSpec } from "./arbiter.ts";
@@ -44,7 +44,9 @@ const PERMISSIONS = shapeOf<Permissions>({
   corosync: true,
 });
 
+/** The members of every kind of plugin. */
 const COMMON = { name: true, summary: true, parameters: true, permissions: PERMISSIONS, strict: true } as const;
+/** The members of every kind but transports, which run in the node's own process. */
 const SANDBOXED = { ...COMMON, memoryLimitMiB: true } as const;
 
 const AGENT = {
@@ -165,11 +167,14 @@ const SYNONYMS = new Map([
   ["port", "address"],
 ]);
 
-/** As deep as `actions.NAME.run`. */
+/** How deep a definition nests its functions: as deep as `actions.NAME.run`. */
 const FUNCTION_DEPTH = 3;
-/** Code that hands its definition on, or calls that of another plugin, may use any member. */
+/**
+ * Matches code that may use any member without naming it: code that passes on or indexes `this`, or that calls the
+ * definition of another plugin.
+ */
 const USES_ANY_MEMBER = /(?:[(,=]|\.\.\.)\s*this\s*[,;)}\n]|\bthis\[|\.spec\b/;
-/** A property of anything but the context, the parameters or a global. */
+/** Matches a property access such as `this.probe`, except on the context, the parameters or a global. */
 const PROPERTY = /(?<!\b(?:ctx|params|process|AbortSignal)\d*|\.\.)\.([A-Za-z$][\w$]*)/g;
 
 /** Whether the names differ in one short stretch, in two swapped letters, or only by an ending. */
@@ -187,7 +192,10 @@ function isNear(written: string, known: string): boolean {
   return isSwap || stretch.length <= Math.max(1, longer.length / 3);
 }
 
-/** A sentence that begins with a space, or nothing. `prefix`: the path of the object, such as `promotion.`. */
+/**
+ * Suggests what an unknown member may stand for. Returns a sentence that begins with a space, or "". `prefix`: the path
+ * of the member's object, such as `promotion.`.
+ */
 function hintFor(name: string, prefix: string, shape: Shape, root: Shape): string {
   if (shape === AGENT && Object.hasOwn(DAEMON, name)) return " It is a member of defineDaemon.";
 
@@ -200,6 +208,8 @@ function hintFor(name: string, prefix: string, shape: Shape, root: Shape): strin
     .filter((other) => isNear(name, other) || SYNONYMS.get(name.toLowerCase()) === other)
     .sort((a, b) => distance(a) - distance(b));
 
+  // In order of preference: the same name one level down, a similar name on this level, the same name on the top level,
+  // and a similar name one level down.
   const meant =
     nested.find(([member]) => member === name)?.[1] ??
     (sibling && prefix + sibling) ??
@@ -221,10 +231,11 @@ function isHelper(name: string, value: unknown, hasHint: boolean, definitions: r
   const code = sources.filter((source) => !itself.includes(source)).join("\n");
 
   if ([...code.matchAll(PROPERTY)].some(([, property]) => property === name)) return true;
+  // Code that may use any member excuses this one, unless its name looks like a typo and appears nowhere in the code.
   return USES_ANY_MEMBER.test(code) && (!hasHint || code.split(/[^\w$]+/).includes(name));
 }
 
-/** Messages by path. `definitions` hold the functions that may use a helper. */
+/** Returns the path and a message for each unknown member. `definitions` hold the functions that may use a helper. */
 function findUnknown(definition: unknown, root: Shape, definitions: readonly unknown[]): [string, string][] {
   const visit = (owner: unknown, shape: Shape, prefix: string): [string, string][] => {
     if (!isRecord(owner)) return [];
@@ -253,7 +264,8 @@ export function unknownMembers(kind: string, spec: unknown): string[] {
   const declarations: unknown = Reflect.get(Object(spec), Symbol.for("systole.daemon"));
   const definitions = [spec, declarations];
 
-  // An agent inherits the unknown members of its daemon, whose suggestions are the better ones.
+  // An agent that `defineDaemon` has built inherits the unknown members of its declarations. For those, the message
+  // about the declarations wins, because it has the better suggestion.
   const ofAgent = findUnknown(spec, SHAPES[kind] ?? { "*": true }, definitions);
   return [...new Map([...ofAgent, ...findUnknown(declarations, DAEMON, definitions)]).values()];
 }

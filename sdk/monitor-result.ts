@@ -20,9 +20,12 @@ const DEPTHS = {
   figures: 1,
   failover: 3,
 };
-/** Above every valid number of members and length of a name, so that an excess stays visible. */
+/**
+ * The limit for the entries of a copied object, and for the length of their names. It is above every valid value, so
+ * that the parser still sees an excess in the truncated copy.
+ */
 const MAX_ENTRIES = 65;
-/** Of each member. All together fit into one message from the sandbox. */
+/** The longest text of a member. At this length, all members together fit into one message from the sandbox. */
 const MAX_LENGTH = 16_384;
 /** Replaces what JSON cannot carry. It is valid nowhere in a result. */
 const MALFORMED = [null];
@@ -36,6 +39,7 @@ export type MonitorResult =
   | { readonly state: "failed"; readonly reason: string; readonly final?: true }
   | { readonly state: "running" | "promoted"; readonly report?: ReportContent; readonly problems: readonly string[] };
 
+/** Copies the value that `read` returns, down to `depth` levels. What JSON cannot carry becomes MALFORMED. */
 function plainValue(read: () => unknown, depth: number): unknown {
   try {
     const written = read();
@@ -55,16 +59,19 @@ function plainValue(read: () => unknown, depth: number): unknown {
 }
 
 /**
- * A bounded copy of a monitor's result that JSON can carry. A BigInt, a cycle or a throwing getter spoils only its own
- * part. An unreadable `failed` spoils all, because it may hide a failure; the copy is then a text that says why.
+ * Makes a bounded copy of a monitor's result that JSON can carry. A BigInt, a cycle or a throwing getter invalidates
+ * only the member that contains it. But if reading `failed` throws, a failure may be hidden: the whole copy is then a
+ * text with the error.
  */
 export function plainMonitorResult(result: unknown): unknown {
   try {
     if (typeof result === "number" && !Number.isFinite(result)) return `<${result}>`;
     if (["bigint", "symbol", "function"].includes(typeof result)) return `<${typeof result}>`;
     if (typeof result !== "object" || result === null || Array.isArray(result)) return plainValue(() => result, 1);
+    // Throws if the getter of `failed` does.
     Reflect.get(result, "failed");
 
+    // Keep one unknown member, so that the parser can report it.
     const unknown = Object.keys(result).find((name) => !Object.hasOwn(DEPTHS, name));
     const depths = unknown === undefined ? DEPTHS : { ...DEPTHS, [unknown.slice(0, MAX_ENTRIES)]: 0 };
     const entries = Object.entries(depths).map(([name, depth]) => [
@@ -77,7 +84,7 @@ export function plainMonitorResult(result: unknown): unknown {
   }
 }
 
-/** A result as a message quotes it. */
+/** Formats a monitor's result for a message. */
 export function formatMonitorResult(result: unknown): string {
   const text = JSON.stringify(plainMonitorResult(result)) ?? "nothing";
   return text.replaceAll(JSON.stringify(MALFORMED), "<invalid>");
@@ -115,6 +122,7 @@ function readReport(result: object, problems: string[]): ReportContent {
   };
   if (Object.keys(unknown).length > 0)
     problems.push("it has members besides state, degraded, unavailable, warning, detail, figures and failover");
+
   const report: { degraded?: string; unavailable?: string; warning?: string; detail?: string } = {};
   if (typeof degraded === "string" && degraded.trim() !== "") report.degraded = degraded;
   else if (degraded !== undefined) {
@@ -122,10 +130,12 @@ function readReport(result: object, problems: string[]): ReportContent {
     // A warning without a reason is better than a green status.
     if (degraded !== null && degraded !== false && degraded !== "") report.degraded = "The agent gave no reason.";
   }
+
   if (typeof unavailable === "string" && unavailable.trim() !== "") {
     report.unavailable = unavailable;
     report.degraded ??= unavailable;
   } else if (unavailable !== undefined) problems.push("unavailable is not a reason");
+
   if (typeof warning === "string" && warning.trim() !== "") report.warning = warning;
   else if (warning !== undefined) problems.push("warning is not a text");
   if (typeof detail === "string" && detail.trim() !== "") report.detail = detail;
@@ -139,12 +149,14 @@ export function parseMonitorResult(answer: unknown): MonitorResult | undefined {
   if (result === "stopped") return { state: result };
   if (result === "running" || result === "promoted") return { state: result, problems: [] };
   if (typeof result !== "object" || result === null) return undefined;
+
   if ("failed" in result && typeof result.failed === "string") {
     const failure = { state: "failed", reason: result.failed } as const;
     return "final" in result && result.final === true ? { ...failure, final: true } : failure;
   }
   if ("unknown" in result && !("state" in result))
     return typeof result.unknown === "string" ? { state: "unknown", reason: result.unknown } : undefined;
+
   if (!("state" in result) || (result.state !== "running" && result.state !== "promoted")) return undefined;
   const problems: string[] = [];
   return { state: result.state, report: readReport(result, problems), problems };

@@ -65,7 +65,10 @@ export function Deprecated<Schema extends Type.TSchema>(advice: string, schema: 
   return annotated(schema, { deprecated: advice });
 }
 
-/** TypeBox keeps the kind of a schema in members that a spread would lose. */
+/**
+ * Copies a schema and adds members. Copies the descriptors, because a spread would lose the hidden members in which
+ * TypeBox keeps the kind of a schema.
+ */
 function annotated<Schema extends object>(schema: Schema, members: object): Schema {
   return Object.assign(Object.create(Object.prototype, Object.getOwnPropertyDescriptors(schema)), members);
 }
@@ -84,7 +87,7 @@ export function renamesOf({ properties }: Type.TObject): Renames {
   );
 }
 
-/** Each value also under its former names, for the placeholders of permissions. */
+/** Adds each parameter's value under its former names, which the placeholders of permissions may still use. */
 export function withFormerNames(
   schema: Type.TObject,
   values: Readonly<Record<string, unknown>>,

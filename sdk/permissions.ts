@@ -23,7 +23,10 @@ export interface Permissions {
    * permission.
    */
   readonly env?: readonly string[];
-  /** Users that `ctx.run` and `ctx.daemon` may start programs as, and `ctx.fs` make system calls as: `"postgres"`, `"{user}"`. */
+  /**
+   * Users that `ctx.run` and `ctx.daemon` may start programs as, and `ctx.fs` make system calls as: `"postgres"`,
+   * `"{user}"`.
+   */
   readonly user?: readonly string[];
   /** Groups that `ctx.daemon` may start a program with: `"www-data"`, `"{group}"`. */
   readonly group?: readonly string[];
@@ -47,7 +50,8 @@ export interface Permissions {
   readonly read?: readonly string[];
   /**
    * Files that `ctx.fs` may write and remove, in the form of `read`. Writing does not include reading.
-   * `"flush /srv/**"` allows only the calls of `SystemFlushes`. Each of `SystemChanges` has its own word.
+   * `"flush /srv/**"` allows only the calls of `SystemFlushes`. A call of `SystemChanges` needs a pattern that begins
+   * with its name, such as `"unlink /srv/*.pid"`.
    */
   readonly write?: readonly string[];
   /**

@@ -10,6 +10,7 @@ export interface Plugin<Kind extends string = string, Spec = unknown> {
   readonly spec: Spec;
 }
 
+/** Wraps a definition in the envelope of a plugin. */
 export function brand<Kind extends string, Spec>(kind: Kind, spec: Spec): Plugin<Kind, Spec> {
   return { kind, api: API_VERSION, spec };
 }

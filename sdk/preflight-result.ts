@@ -1,8 +1,8 @@
 // The result of `preflight`, and its parser. Shared by the node and the conformance kit.
 
 /**
- * What a node lacks. The node reports "unknown" instead of "not ready" while a resource that could supply it does not
- * run there.
+ * What a node lacks for a start. If another resource could supply the missing thing and does not run on that node, the
+ * node reports "unknown" instead of "not ready".
  * - `file`: a file, directory or device
  * - `address`: a local IP address
  * - `interface`: a network interface
@@ -15,7 +15,9 @@ export type PreflightCause = "file" | "address" | "interface" | "service" | "loc
 export interface NotReady {
   /** One sentence: what is wrong, and what to do. */
   readonly notReady: string;
-  /** Without it, any resource that this one depends on could be the cause. */
+  /**
+   * The kind of thing that the node lacks. If it is omitted, any resource that this one depends on could be the cause.
+   */
   readonly cause?: PreflightCause;
   /** For the cause `file`: its absolute path. Without it, any file system could be the cause. */
   readonly path?: string;
@@ -25,7 +27,8 @@ export interface NotReady {
 
 /**
  * The result of `preflight`. `unknown` says what cannot be checked before a start, and may name what the node lacks.
- * With `needsStart`, nothing doubtful was found, so the failover verdict can still be `survives`.
+ * Add `needsStart` if the check found nothing doubtful and only a start can tell more: the failover verdict can then
+ * still be `survives`.
  */
 export type PreflightResult =
   | "ready"
@@ -43,13 +46,13 @@ function isAddressList(list: unknown): list is string[] {
   return Array.isArray(list) && list.length <= MAX_ADDRESSES && list.every(isSentence);
 }
 
-/** Undefined if the members are invalid. */
+/** Parses the members that say what the node lacks. Returns undefined if they are invalid. */
 function parseLack({
   cause: written,
   path,
   addresses,
 }: Record<string, unknown>): Omit<NotReady, "notReady"> | undefined {
-  const cause = CAUSES.find((one) => one === written);
+  const cause = CAUSES.find((known) => known === written);
   if (cause !== written) return undefined;
 
   if (path !== undefined)

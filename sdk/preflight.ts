@@ -33,7 +33,7 @@ export async function checkFile({ fs }: { readonly fs: FileReader }, path: strin
 }
 
 /**
- * For `start`, which can so share a check with `preflight`: throws an AgentError if the result is not ready. An unknown
+ * Throws an AgentError if the result is not ready, so that `start` can share a check with `preflight`. An unknown
  * result passes.
  */
 export function requireReady(result: PreflightResult): void {

@@ -1,8 +1,8 @@
 // The resource limits that a daemon can be started with. Source: getrlimit(2), prlimit(1).
 
 /**
- * The names of prlimit(1). Missing are `rtprio` and `nice`, which would let a service preempt the node, and `locks`, by
- * which the node marks its processes.
+ * The resource limits that a daemon can be given, named as in prlimit(1). `rtprio` and `nice` are left out because they
+ * would let a service preempt the node, and `locks` because the node marks its processes with that limit.
  */
 export const LIMIT_NAMES = [
   "as",

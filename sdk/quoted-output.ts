@@ -19,14 +19,14 @@ export function asQuoted(text: string): string {
 }
 
 /**
- * A clause that continues a sentence with the end of `output`, on one line. Read-only users do not see the quote. Empty
- * if there is no output.
+ * Quotes the end of a service's `output` in a message. Returns a one-line clause to append to a sentence, or "" if
+ * there is no output. Read-only users do not see the quote.
  */
 export function quotedOutput(output: string): string {
   const line = asQuoted(output);
   if (line === "") return "";
 
-  // The rest of a word that the cut divides may be that of a secret.
+  // Drop the word that the cut divides, because it may be the tail of a secret.
   const end = line.length <= QUOTED_CHARACTERS ? line : `…${line.slice(-QUOTED_CHARACTERS).replace(/^\S* /, " ")}`;
   return `; its last output: \`${end}\``;
 }

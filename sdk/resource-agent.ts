@@ -95,18 +95,24 @@ export interface Exclusive {
   readonly unless?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** What the cluster may assume about an agent's resources. Each `…Parameter` names one of the agent's parameters. */
+/**
+ * What the cluster may assume about an agent's resources. Each `…Parameter` holds the name of one of the agent's
+ * parameters, and its comment says what that parameter contains.
+ */
 export interface ResourceTraits {
-  /** The service keeps no data, so two instances damage nothing. The unfenced mode allows it. */
+  /** The service keeps no data, so two instances damage nothing. The cluster's unfenced mode allows such a resource. */
   readonly stateless?: boolean;
   /** The agent only observes, so another cluster manager on the machine may run the same resource. */
   readonly passive?: boolean;
   /**
-   * All that a running resource adds to its node, for the preflight checks of those that depend on it. A `service` adds
-   * sockets and runtime files. Default: anything but the operating system's software.
+   * The only kind of thing that a running resource adds to its node. The preflight checks of dependent resources use it
+   * to tell whether a missing thing will appear. A `service` adds sockets and runtime files. Default: anything but the
+   * operating system's software.
    */
   readonly supplies?: "address" | "device" | "mount" | "service";
-  /** IP addresses, separated by spaces, with optional prefix lengths. With `supplies: "address"`, they are virtual IPs. */
+  /**
+   * IP addresses, separated by spaces, with optional prefix lengths. With `supplies: "address"`, they are virtual IPs.
+   */
   readonly addressParameter?: string;
   /** The network interface of those addresses. Without one, their subnet decides. */
   readonly interfaceParameter?: string;
@@ -123,8 +129,8 @@ export interface ResourceTraits {
   /** The node attribute in which the agent publishes the node's connectivity. */
   readonly pingParameter?: string;
   /**
-   * A boolean that is false by default, and that commands set to true in a new resource. With it, the service's own
-   * configuration replaces the defaults that older resources rely on.
+   * A boolean that makes the service's own configuration supply the defaults of other parameters. It is false by
+   * default, so that existing resources keep the agent's fixed defaults. Commands set it to true in a new resource.
    */
   readonly siteDefaultsParameter?: string;
 }
@@ -137,9 +143,9 @@ export interface ResourcePaths {
   readonly configuration?: readonly string[];
   /** Configuration that is listed only where it exists. */
   readonly optional?: readonly string[];
-  /** What must exist, but has content that differs between nodes, such as a host's certificate. */
+  /** Paths that must exist, but whose content differs between nodes, such as a host's certificate. */
   readonly individual?: readonly string[];
-  /** The files and directories that it reads as it serves, such as documents and extensions. */
+  /** The files and directories that the service reads as it serves, such as documents and extensions. */
   readonly content?: readonly string[];
   /** The user who must be able to use all of these. By default root. */
   readonly user?: string;
@@ -150,17 +156,20 @@ export interface ResourcePaths {
   /** The id of each container image on this node, by the name that the service uses. */
   readonly images?: Readonly<Record<string, string>>;
   /**
-   * The directories, files and devices that hold its state, and that it needs after a failover. They need no
-   * permission. The cluster warns of those that are local to a node.
+   * The directories, files and devices that hold the service's state, and that it needs after a failover. The agent
+   * needs no permission to list them. The cluster warns of those that are local to a node.
    */
   readonly data?: readonly string[];
   /** Data that the instances of a clone replicate among themselves. Outside a clone, it counts as `data`. */
   readonly replicated?: readonly string[];
-  /** Data files that the agent has found missing or unusable. Each is a fault of this node, and fails no resource. */
+  /**
+   * Data files that the agent has found missing or unusable. Each is reported as a problem of this node, but does not
+   * fail the resource.
+   */
   readonly damaged?: readonly string[];
-  /** Data that it should have checked for damage, but could not. */
+  /** Data that the agent should have checked for damage, but could not. */
   readonly unchecked?: readonly string[];
-  /** Set if there may be more: one sentence that says why they cannot be listed here. */
+  /** Set if the lists may be incomplete: one sentence that says why the other paths cannot be listed here. */
   readonly incomplete?: string;
 }
 
@@ -216,11 +225,14 @@ export interface ResourceAgentSpec<
   readonly parameters: Schema;
   readonly permissions?: P;
   /**
-   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
-   * in every new plugin.
+   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
+   * unsupported option is ignored with a warning. Set it in every new plugin.
    */
   readonly strict?: boolean;
-  /** Memory limit of the plugin's process, for all instances together. It is restarted above that. Default 128. */
+  /**
+   * Memory limit of the plugin's process, for all instances together. A process that exceeds it is restarted. Default
+   * 128.
+   */
   readonly memoryLimitMiB?: number;
   /** Timeouts to suggest to configuration tools, such as "20s". The operation's timeout in the CIB applies. */
   readonly timeouts?: AgentTimeouts;
@@ -231,7 +243,10 @@ export interface ResourceAgentSpec<
   readonly cloneMeta?: Readonly<Record<string, string>>;
   /** If set, a clone with more than one instance is refused. */
   readonly exclusive?: Exclusive;
-  /** Traits count once the plugin is in the cluster's plugin lock, and approved. */
+  /**
+   * What the cluster may assume about the agent's resources. The cluster uses it only once the plugin is approved and
+   * in the plugin lock, the cluster's list of plugins.
+   */
   readonly traits?: ResourceTraits;
   /**
    * The parameters that change without a restart. `reload` is called, if there is one, and every later call gets the
@@ -244,8 +259,8 @@ export interface ResourceAgentSpec<
   monitor(ctx: Context<Static<Schema>, P>): Promise<Answer>;
   /**
    * Lists what the node should watch while the service runs: a change triggers the recurring monitor at once.
-   * `ctx.daemon` is watched without this. Called after a monitor has found the service running: first, and again after
-   * each event or change. Changes no state.
+   * `ctx.daemon` is watched without this. It is first called when a monitor has found the service running, and again
+   * after each event or change. Changes no state.
    */
   watch?(ctx: Context<Static<Schema>, P>): Promise<readonly Watch[]>;
   /**
@@ -260,9 +275,10 @@ export interface ResourceAgentSpec<
    */
   restartCheck?(ctx: Context<Static<Schema>, P>): Promise<PreflightResult>;
   /**
-   * Called periodically where the resource is stopped. Resolves with one sentence on what it has found if the service
-   * provably runs here, healthy or not, and otherwise with undefined. It must not disturb that copy. Without it, the
-   * node calls `monitor`, and counts only `running` and `promoted`. In both, writes to `ctx.state` and to attributes are
+   * Looks for a copy of the service on a node where the resource is stopped, and is called there periodically. Resolves
+   * with one sentence on what it has found if the service provably runs here, healthy or not, and otherwise with
+   * undefined. It must not disturb that copy. If the agent has no `strayCheck`, the node calls `monitor` instead, and
+   * counts only `running` and `promoted` as a copy. During either call, writes to `ctx.state` and to attributes are
    * dropped, and other changes are refused.
    */
   strayCheck?(ctx: Context<Static<Schema>, P>): Promise<string | undefined>;
@@ -313,7 +329,7 @@ export interface ResourceAgentSpec<
   notify?(ctx: Context<Static<Schema>, P>, notification: Notification): Promise<void>;
 }
 
-/** Any resource agent. Without an argument, one whose monitor can always tell. */
+/** The definition of any resource agent. Without the type argument, its monitor never returns an `UnknownState`. */
 export type AnyResourceAgentSpec<Unknown extends UnknownState = never> = ResourceAgentSpec<
   TObject,
   Permissions,

@@ -36,8 +36,8 @@ export interface SubprocessOptions extends ProgramOptions {
    */
   readonly inheritEnv?: boolean;
   /**
-   * These streams end only when the processes that the program leaves running have closed them too. Others end soon
-   * after its exit.
+   * The output streams to read until every process has closed them, including those that the program leaves running.
+   * Other streams end soon after the program's exit.
    */
   readonly awaitedOutput?: readonly ("stdout" | "stderr")[];
 }

@@ -1,5 +1,6 @@
-// The system calls of `ctx.fs`: what programs such as `stat`, `df` and `mv` would be run for. They follow symbolic
-// links, as those programs do, so each needs a pattern that begins with its use, such as `status`.
+// The system calls of `ctx.fs`, which replace programs such as `stat`, `df` and `mv`. Like those programs, they follow
+// symbolic links. So a plain path in `permissions` does not allow them: each needs a pattern that names its use, such
+// as `"status /srv/**"`.
 
 import { AgentError } from "./errors.ts";
 
@@ -67,17 +68,26 @@ export interface ProbeFailure {
 export interface SystemReads {
   /** Undefined for a missing file. */
   status(path: string, options?: StatusOptions): Promise<InodeStatus | undefined>;
-  /** The space that an ordinary user may still use. The server of a share has to respond. */
+  /**
+   * The free space on the path's file system that an ordinary user may use. On a network share, the server has to
+   * respond.
+   */
   freeBytes(path: string, options?: SystemCallOptions): Promise<number>;
-  /** Asks the kernel, which knows groups, ACLs and read-only mounts. False for a missing file. */
+  /**
+   * Whether the user has this access. The kernel decides, so groups, ACLs and read-only mounts count. False for a
+   * missing file.
+   */
   canAccess(path: string, access: "read" | "write", options?: SystemCallOptions): Promise<boolean>;
-  /** Without symbolic links. The path need not exist. */
+  /** The path with all symbolic links resolved. The path need not exist. */
   realPath(path: string, options?: SystemCallOptions): Promise<string>;
   /** The sorted names in a directory; undefined for a missing one. */
   listNames(path: string, options?: SystemCallOptions): Promise<readonly string[] | undefined>;
-  /** Follows no link at or below the path, and omits what it cannot read. Undefined for a missing file. */
+  /**
+   * The size of a path and all that is below it. Follows no link at or below the path, and omits what it cannot read.
+   * Undefined for a missing file.
+   */
   treeSize(path: string, options?: SystemCallOptions): Promise<TreeSize | undefined>;
-  /** Of a regular file, and shorter at its end. Undefined for a missing file. */
+  /** Reads a part of a regular file. The result is shorter if the file ends first. Undefined for a missing file. */
   readRange(path: string, range: ByteRange, options?: SystemCallOptions): Promise<Uint8Array | undefined>;
 }
 
@@ -86,8 +96,9 @@ export interface SystemFlushes {
   /** Writes one file or directory to its disk, with fsync(2). */
   flush(path: string, options?: SystemCallOptions): Promise<void>;
   /**
-   * Tests whether disks take writes: sets the access time of each path, and flushes it. A probe that times out goes on,
-   * and stands in for the next: that rejects at once while the disk hangs, and else has the late result.
+   * Tests whether disks take writes: sets the access time of each path, and flushes it. A probe that times out keeps
+   * running, and the next call does not start another. That call rejects at once if the disk still hangs, and otherwise
+   * returns the late result.
    */
   probeWrites(paths: readonly string[], options?: SystemCallOptions): Promise<readonly ProbeFailure[]>;
 }
@@ -107,9 +118,10 @@ export interface ModeChange extends SystemCallOptions {
 }
 
 /**
- * Under `permissions.write`: the name of the call and a pattern, as in `"unlink /srv/*.pid"`, or two patterns, as in
- * `"move /srv/*.new -> /srv/*"`. The changes of an operation are made one at a time. One that is given up is killed, and
- * later changes of its paths wait until it has ended.
+ * The system calls that change files. Each needs an entry in `permissions.write` with the name of the call and a
+ * pattern, as in `"unlink /srv/*.pid"`, or two patterns, as in `"move /srv/*.new -> /srv/*"`. The changes of an
+ * operation are made one at a time. A change that is given up is killed, and later changes of the same paths wait until
+ * it has ended.
  */
 export interface SystemChanges {
   /** Creates an empty file. An existing one keeps its content. */
@@ -118,13 +130,13 @@ export interface SystemChanges {
   overwrite(path: string, text: string, options?: SystemCallOptions): Promise<void>;
   /** Rejects with the system code `EEXIST` if the path exists. */
   createDirectory(path: string, options?: DirectoryOptions): Promise<void>;
-  /** Keeps the other bits. */
+  /** Adds and removes permission bits, and keeps the others. */
   changeMode(path: string, change: ModeChange): Promise<void>;
   /** Removes anything but a directory. A missing file is no error. */
   unlink(path: string, options?: SystemCallOptions): Promise<void>;
-  /** A missing one is no error. */
+  /** A missing directory is no error. */
   removeEmptyDirectory(path: string, options?: SystemCallOptions): Promise<void>;
-  /** Removes a path and all that is below it, and follows no link there. A missing one is no error. */
+  /** Removes a path and all that is below it, and follows no link there. A missing path is no error. */
   removeTree(path: string, options?: SystemCallOptions): Promise<void>;
   /** With rename(2): it is atomic, replaces `to`, and rejects with the system code `EXDEV` across file systems. */
   move(from: string, to: string, options?: SystemCallOptions): Promise<void>;
@@ -135,8 +147,9 @@ export interface SystemChanges {
   /** Copies the content and the mode of a file over `to`, and flushes it. */
   copyFile(from: string, to: string, options?: SystemCallOptions): Promise<void>;
   /**
-   * Copies a path and all that is below it to the new path `to`, and flushes the copies. Keeps symbolic links, modes and
-   * times, and as far as the user may set them, owners, ACLs and extended attributes. Hard links become separate files.
+   * Copies a path and all that is below it to the new path `to`, and flushes the copies. Keeps symbolic links, modes
+   * and times, and as far as the user may set them, owners, ACLs and extended attributes. Hard links become separate
+   * files.
    */
   copyTree(from: string, to: string, options?: SystemCallOptions): Promise<void>;
 }
@@ -144,7 +157,9 @@ export interface SystemChanges {
 /** All system calls of `ctx.fs`. */
 export type SystemCalls = SystemReads & SystemFlushes & SystemChanges;
 
-/** The system calls of `ctx.fs`, made as `user` if there is one. Those that a fake lacks reject with `unimplemented`. */
+/**
+ * The system calls of `ctx.fs`, made as `user` if there is one. Those that a fake lacks reject with `unimplemented`.
+ */
 export function systemCalls({ fs }: { readonly fs: Partial<SystemCalls> }, user?: string): SystemCalls {
   const asUser = user === undefined ? {} : { user };
   const absent = (name: string): Promise<never> =>

@@ -1,8 +1,8 @@
 // The contract of a transport, which carries datagrams between the configured nodes.
 //
 // A transport runs in the network thread and must never block. It detects failures only if it declares `views: true`,
-// as corosync does; the kernel supplies whatever `provides` lacks. Datagrams are encrypted: a transport never sees
-// plaintext.
+// as corosync does; Systole's membership kernel supplies whatever `provides` lacks. Datagrams are encrypted: a
+// transport never sees plaintext.
 
 import type { Static, TObject } from "typebox";
 import type { BaseContext, Capabilities } from "./context.ts";
@@ -23,8 +23,8 @@ export interface TransportSink {
   /** Delivers a whole datagram from a configured peer on a link (0, 1, ...). The sink takes ownership of the bytes. */
   datagram(from: string, link: number, bytes: Uint8Array): void;
   /**
-   * May be given a datagram from any other address. The node reads only announcements of the node list in it, and so
-   * finds peers whose new address it has missed.
+   * Optionally, pass on a datagram from an address that belongs to no configured peer. The node reads only
+   * announcements of the node list from it, so that it finds a peer whose change of address it has missed.
    */
   unknownSender?(bytes: Uint8Array): void;
 }
@@ -108,8 +108,8 @@ export interface TransportSpec<
   readonly parameters: Schema;
   readonly permissions?: P;
   /**
-   * The standard APIs work as in Node.js, or throw. Without it, an unsupported option is ignored with a warning. Set it
-   * in every new plugin.
+   * Makes the standard APIs (`fetch`, `node:fs`, ...) either work as in Node.js or throw. Without `strict`, an
+   * unsupported option is ignored with a warning. Set it in every new plugin.
    */
   readonly strict?: boolean;
   readonly provides: TransportProvides<Views>;

@@ -35,7 +35,7 @@ function readWatch(entry: unknown): Watch | undefined {
   return undefined;
 }
 
-/** Parses the result of `watch`. Throws an Error whose message is a clause. */
+/** Parses the result of `watch`. Throws an Error whose message is a clause for the caller's message. */
 export function parseWatches(result: unknown): readonly Watch[] {
   if (!Array.isArray(result) || result.length > MAX_WATCHES)
     throw new Error(`it must return a list of at most ${MAX_WATCHES} entries`);

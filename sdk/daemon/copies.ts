@@ -1,4 +1,6 @@
-// Decides what another process with a daemon's command or address means. docs/plugins/daemon-agents.md has the table.
+// Handles copies of a daemon: processes that the cluster did not start, and that have the daemon's command, files or
+// address. A proven copy fails the monitor and is stopped. A possible copy, or any process that occupies a declared
+// address, only prevents a start. docs/reference/daemon-copies.md has the rules.
 
 import type { DaemonStop } from "../context.ts";
 import { AgentError, isAgentError } from "../errors.ts";
@@ -9,9 +11,9 @@ import { addressesOf, commandOf, fill, formatAddress, unitTemplate } from "./dec
 import { checkTimeMs, problemOf } from "./findings.ts";
 import type { AnyDaemonSpec, DaemonCommand, DaemonContext } from "./spec.ts";
 
-/** Supervisors restart a service after 0.1 to 1 s by default. */
+/** How long to wait for a stopped copy to return. Supervisors restart a service after 0.1 to 1 s by default. */
 const RESPAWN_MS = 1_500;
-/** A copy may fork while it is stopped. One that outlasts these rounds has a supervisor. */
+/** Stopping takes several rounds, because a copy may fork meanwhile. A copy that outlasts them all has a supervisor. */
 const MAX_STOP_ROUNDS = 3;
 const REMEDY = "Stop it, and disable its systemd unit if it has one.";
 const LIKENESSES = {
@@ -28,13 +30,19 @@ const DOUBTS = {
   other: "it may be another service. If it is this one, stop it. Otherwise give each its own address and data.",
 };
 
-/** Undefined if there is no search, as on a node of 0.2.0. */
+/**
+ * The agent's further conditions for a copy. Undefined if no search is made: the agent has turned it off, or the node
+ * runs 0.2.0 and cannot search.
+ */
 function criteriaOf(spec: AnyDaemonSpec, ctx: DaemonContext): CopyCriteria | undefined {
   if (ctx.daemon.findCopies === undefined) return undefined;
   return spec.copies === undefined ? {} : spec.copies(ctx);
 }
 
-/** Parameters that give no command fail the start. They must not fail the stop too. */
+/**
+ * The daemon's command, or undefined if the parameters give none. That error fails the start, and must not fail the
+ * stop too.
+ */
 function validCommand(spec: AnyDaemonSpec, ctx: DaemonContext): DaemonCommand | undefined {
   try {
     return commandOf(spec, ctx);
@@ -69,7 +77,7 @@ function describe({ identity, name = "A process", unit, startedBy, match, addres
   return `${subject} ${activity}, but ${startedBy === "cluster" ? "belongs to another resource" : "the cluster did not start it"}.`;
 }
 
-/** Undefined if there is no proven copy. */
+/** A sentence that describes a proven copy, or undefined if there is none. */
 export async function describeProvenCopy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
   const copy = (await search(spec, ctx)).find(isStoppableCopy);
   return copy && describe(copy);
@@ -81,6 +89,10 @@ export async function stateOfCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Pr
   return failed === undefined ? "stopped" : { failed };
 }
 
+/**
+ * Whether the process prevents a start: Systole did not start it, or it occupies an address and is not this instance's
+ * daemon.
+ */
 function isObstacle({ startedBy, addresses }: DaemonCopy): boolean {
   return startedBy === "other" || (startedBy !== "instance" && addresses.length > 0);
 }
@@ -101,21 +113,28 @@ function vacancyBeside(obstacle: DaemonCopy | undefined): PreflightResult {
     : { notReady: `${describe(obstacle)} ${remedyFor(obstacle)}`, cause: "local" };
 }
 
+/** Not ready if one of these processes prevents a start. */
 export function checkVacancyOf(found: readonly DaemonCopy[]): PreflightResult {
   return vacancyBeside(found.find(isObstacle));
 }
 
-/** The daemon itself may not notice a taken address: it can share a port, or replace a Unix socket. */
+/**
+ * Not ready if another process prevents a start. The daemon itself may not notice a taken address: it can share a port,
+ * or replace a Unix socket.
+ */
 export async function checkVacancy(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
   return checkVacancyOf(await search(spec, ctx));
 }
 
-/** No monitor reports a possible copy, so every start has to look for one. */
+/** Not ready if a possible copy runs. No monitor reports such a process, so every start has to look for one. */
 export async function checkPossibleCopies(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<PreflightResult> {
   return vacancyBeside((await search(spec, ctx)).find(isPossibleCopy));
 }
 
-/** Undefined if the daemon has all its addresses. Without root, the holder of a socket may be invisible. */
+/**
+ * Names an address on which the daemon does not listen; undefined if it listens on all. A socket with an unknown holder
+ * counts as the daemon's, because a node without root may not see the holder.
+ */
 export async function whyNotListening(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
   const wanted = addressesOf(spec, ctx).map(formatAddress);
   if (wanted.length === 0 || criteriaOf(spec, ctx) === undefined) return undefined;
@@ -129,7 +148,7 @@ export async function whyNotListening(spec: AnyDaemonSpec, ctx: DaemonContext): 
 async function terminate(spec: AnyDaemonSpec, ctx: DaemonContext, copy: DaemonCopy, { to: _, ...options }: DaemonStop) {
   ctx.log.warn(`${describe(copy)} Stopping it.`);
 
-  // Otherwise systemd may restart it. The next search shows whether this has worked.
+  // Stop the copy's unit too, or systemd may restart the copy. The next search shows whether this has worked.
   const unit = fill(ctx, unitTemplate(spec)).find((name) => name === copy.unit);
   if (unit !== undefined)
     await ctx

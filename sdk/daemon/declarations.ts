@@ -1,4 +1,5 @@
-// Reads the declarations of a daemon: derives permissions and reloadable parameters, and fills in placeholders.
+// Reads the declarations that an author gives to `defineDaemon`: validates them, derives permissions and reloadable
+// parameters, and fills in placeholders such as `{port}`.
 
 import { AgentError } from "../errors.ts";
 import { PERMISSION_KINDS, type Permissions } from "../permissions.ts";
@@ -15,14 +16,17 @@ function listOf(...templates: readonly Templates[]): string[] {
   return templates.flatMap((template) => template ?? []);
 }
 
+/** The names of the placeholders in these templates. */
 function namesIn(...templates: readonly Templates[]): string[] {
   return listOf(...templates).flatMap((template) => [...template.matchAll(PLACEHOLDER)].map(([, name = ""]) => name));
 }
 
+/** A keyword of a parameter's schema, such as `default`. */
 function keywordOf({ parameters }: AnyDaemonSpec, name: string, keyword: string): unknown {
   return Reflect.get(Object(parameters.properties[name]), keyword);
 }
 
+/** The first placeholder that names a secret parameter. */
 function secretIn(spec: AnyDaemonSpec, templates: Templates): string | undefined {
   return namesIn(templates).find((name) => keywordOf(spec, name, "systole") === "secret");
 }
@@ -33,17 +37,21 @@ function mayBeUnset(spec: AnyDaemonSpec, name: string): boolean {
   return preset === undefined ? name in spec.parameters.properties && !required.includes(name) : preset === "";
 }
 
-/** None for a computed command. */
+/** The words of the declared command, with their placeholders. Empty if a function computes the command. */
 function wordsOf({ command }: AnyDaemonSpec): readonly string[] {
   if (typeof command === "function") return [];
   return typeof command === "string" ? command.trim().split(/\s+/) : command;
 }
 
+/** The declared addresses, or else the address of a health URL on loopback. */
 function addressTemplates({ address, health }: AnyDaemonSpec): string[] {
   const origin = typeof health === "string" ? LOOPBACK_URL.exec(health)?.[1] : undefined;
   return listOf(address ?? (origin && `${origin}/tcp`));
 }
 
+/**
+ * The systemd unit of the daemon's package: the declared one, or `PROGRAM.service` for a fixed program with an address.
+ */
 export function unitTemplate(spec: AnyDaemonSpec): string | undefined {
   const program = /(?:^|\/)([\w.-]+)$/.exec(wordsOf(spec)[0] ?? "")?.[1];
   const hasDefault = program !== undefined && addressTemplates(spec).length > 0;
@@ -56,12 +64,13 @@ function fixedNames(spec: AnyDaemonSpec): string[] {
   return namesIn(wordsOf(spec), user, Object.values(env), directory, addressTemplates(spec), data);
 }
 
-/** A mistake in the definition, as a clause. */
+/** Describes the first contradiction in the declarations, as a clause; undefined if there is none. */
 export function definitionProblem(spec: AnyDaemonSpec): string | undefined {
   const words = wordsOf(spec);
   const secret = secretIn(spec, words);
   if (secret !== undefined) return `every user of a node could read the secret {${secret}} in command. Pass it in env`;
 
+  // With `-p {port}` and no port, `-p` would be left without its value.
   const isOptional = (word: string) => namesIn(word).some((name) => word === `{${name}}` && mayBeUnset(spec, name));
   const option = words.find((word, index) => /^-[^=]+$/.test(word) && isOptional(words[index + 1] ?? ""));
   if (option !== undefined)
@@ -78,13 +87,19 @@ export function definitionProblem(spec: AnyDaemonSpec): string | undefined {
   return lacksStream ? "its health check needs a TCP address or a Unix socket in address" : undefined;
 }
 
-/** A function may pass any parameter to the process, so its author has to name the reloadable ones. */
+/**
+ * The default of `reloadable`: the parameters that a running process can change. It is empty if `command` or `start` is
+ * a function, which may pass any parameter to the process.
+ */
 export function reloadableOf(spec: AnyDaemonSpec): readonly string[] {
   if (typeof spec.command === "function" || spec.start !== undefined) return [];
   return Object.keys(spec.parameters.properties).filter((name) => !fixedNames(spec).includes(name));
 }
 
-/** A pattern has one word per argument, so it is open from the first word that may not be exactly one. */
+/**
+ * The pattern for `permissions.daemon`. A pattern has one word per argument, so it ends with `...` at the first word
+ * that may not yield exactly one argument, such as a list or an optional parameter.
+ */
 function commandPattern(spec: AnyDaemonSpec): string[] {
   const words = wordsOf(spec);
   const varies = (name: string) => mayBeUnset(spec, name) || keywordOf(spec, name, "type") === "array";
@@ -92,6 +107,7 @@ function commandPattern(spec: AnyDaemonSpec): string[] {
   return words.length === 0 ? [] : [(end < 0 ? words : [...words.slice(0, end), "..."]).join(" ")];
 }
 
+/** The author's permissions, merged with those that the declarations need. */
 export function permissionsOf(spec: AnyDaemonSpec): Permissions {
   const { permissions = {}, health, user, env = {}, directory, configuration, data } = spec;
   const addresses = addressTemplates(spec);
@@ -112,7 +128,10 @@ export function permissionsOf(spec: AnyDaemonSpec): Permissions {
   return { ...permissions, ...Object.fromEntries(merged) };
 }
 
-/** Values are not searched for further placeholders. */
+/**
+ * Fills in placeholders. A list parameter yields one text per value, and an unset parameter yields none. Values are not
+ * searched for further placeholders.
+ */
 export function fill(ctx: DaemonContext, templates: Templates, format: (value: unknown) => string = String): string[] {
   const values: Readonly<Record<string, unknown>> = { ...ctx.params, node: ctx.node, resource: ctx.resource };
   const valuesOf = (name: string) => (values[name] === "" ? [] : [values[name] ?? []].flat().map(format));
@@ -125,7 +144,7 @@ export function fill(ctx: DaemonContext, templates: Templates, format: (value: u
   );
 }
 
-/** Puts an IPv6 address into brackets. */
+/** Fills in a URL, with brackets around an IPv6 address. Undefined if one of its parameters is unset. */
 export function fillUrl(ctx: DaemonContext, template: string): string | undefined {
   return fill(ctx, template, (value) => String(value).replace(/^[\da-f]*:[\da-f]*:[\da-f:.]*$/i, "[$&]"))[0];
 }
@@ -149,7 +168,10 @@ export function commandOf(spec: AnyDaemonSpec, ctx: DaemonContext): DaemonComman
   return { ...options, program, args: fill(ctx, rest) };
 }
 
-/** A hash (FNV-1a) of the command. Secrets are left out, because it is stored. */
+/**
+ * A hash (FNV-1a) of the command, by which a monitor notices that it has changed. Secrets are left out, because the
+ * hash is stored.
+ */
 export function commandDigest(spec: AnyDaemonSpec, ctx: DaemonContext): string {
   const variables = Object.entries(spec.env ?? {}).map(([name, value]) => [name, secretIn(spec, value) ? "" : value]);
   const text = JSON.stringify(commandOf({ ...spec, env: Object.fromEntries(variables.sort()) }, ctx));

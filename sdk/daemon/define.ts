@@ -11,6 +11,7 @@ import { withRoleNotes } from "./role.ts";
 import type { AnyDaemonSpec, DaemonContext, DaemonPermissions, DaemonSpec } from "./spec.ts";
 import { monitorDaemon, reloadBySignal, standardVerbs, startDaemon, strayCheck } from "./verbs.ts";
 
+/** The names of the `{placeholders}` in a text. Braces around other text, such as JSON, do not count. */
 type Placeholders<Text> = Text extends `${string}{${infer Name}}${infer Rest}`
   ? Exclude<Name, "" | `${string}${'"' | " " | ":" | "," | "{"}${string}`> | Placeholders<Rest>
   : never;
@@ -23,14 +24,14 @@ type KnownPlaceholders<Schema extends TObject, Used extends string> = {
   > as `a parameter for {${Name}}`]: never;
 };
 
-/** The members that an agent has too. */
+/** Removes the members that only a daemon's definition has, which leaves those of an ordinary agent. */
 function withoutDeclarations(spec: AnyDaemonSpec): object {
   const declarations =
     /^(command|user|env|directory|address|health|isFull|configuration|data|validate|shutdown|unit|copies)$/;
   return Object.fromEntries(Object.entries(spec).filter(([name]) => !declarations.test(name)));
 }
 
-/** A missing command is probably misspelled. */
+/** Reports a missing `command`. It is probably misspelled, so the message lists the unknown members too. */
 function commandProblem(spec: AnyDaemonSpec): string | undefined {
   if (spec.command !== undefined) return undefined;
   return ["it has no command.", ...unknownMembers("resource-agent", { [Symbol.for("systole.daemon")]: spec })].join(
@@ -58,13 +59,14 @@ export function defineDaemon(spec: AnyDaemonSpec): Plugin<"resource-agent"> {
     throw Object.assign(new Error(`The daemon ${spec.name} is invalid: ${problem}`), { code: "plugin-manifest" });
 
   const { reload, promotion } = spec;
+  // The resources that have been started, and not monitored since.
   const starting = new Set<string>();
   const standard = (ctx: DaemonContext) => standardVerbs(spec, ctx, starting);
   const verb = (name: "preflight" | "stop") => (ctx: DaemonContext) =>
     spec[name] === undefined ? standard(ctx)[name]() : spec[name](ctx, standard(ctx));
 
   return brand("resource-agent", {
-    // The conformance kit derives a fake world from it.
+    // Keeps the declarations, from which the conformance kit derives fake files and a fake server.
     [Symbol.for("systole.daemon")]: spec,
     strict: true,
     strayCheck: (ctx: DaemonContext) => strayCheck(spec, ctx),

@@ -11,6 +11,7 @@ export interface HealthProblem {
   readonly symptom?: Symptom | "busy" | undefined;
 }
 
+/** What a health check returns: a state, a report, or a problem that `assess` has yet to interpret. */
 export type Finding = Exclude<ResourceState, "stopped"> | ResourceReport | HealthProblem;
 
 export interface HealthCheck<State = Finding> {
@@ -32,7 +33,7 @@ const SLOW_MS = 2_000;
 /** Time reserved for diagnosing and reporting a problem: at most this long, and at most this share of the call. */
 const REPORTING_MS = 1_500;
 const REPORTING_SHARE = 0.1;
-/** For a call without a deadline. */
+/** The time limit of a check in a call without a deadline. */
 export const MAX_TIMEOUT_MS = 3_600_000;
 
 export function reportingTimeMs(remainingMs: number): number {
@@ -44,7 +45,7 @@ export function checkTimeMs(remainingMs: number): number {
   return Math.max(1, Math.floor(Math.min(remainingMs - reportingTimeMs(remainingMs), MAX_TIMEOUT_MS)));
 }
 
-/** The standard APIs wrap the error of a capability. */
+/** The symptom behind an error. Follows `cause`, because the standard APIs wrap the error of a capability. */
 function symptomOf(error: unknown): Symptom | undefined {
   if (isAgentError(error)) return SYMPTOMS[error.systemCode ?? ""];
   return error instanceof Error ? symptomOf(error.cause) : undefined;
@@ -58,7 +59,7 @@ export function isProblem(finding: Finding): finding is HealthProblem {
   return typeof finding === "object" && "reason" in finding;
 }
 
-/** Undefined if the service serves. */
+/** Why the service does not serve; undefined if it does. */
 export function whyNotServing(finding: Finding): string | undefined {
   if (typeof finding === "string") return undefined;
   if (isProblem(finding)) return finding.reason;
@@ -66,8 +67,9 @@ export function whyNotServing(finding: Finding): string | undefined {
 }
 
 /**
- * A busy service is degraded, because a restart would only interrupt its clients. `roleOf` gives its role, with or
- * without an answer to the check.
+ * Runs a health check, and turns its finding into the result of a monitor. A slow or busy service is only degraded,
+ * because a restart would just interrupt its clients. `isFull`: whether the symptom means that the service is out of
+ * connections. `roleOf`: the role to report for a degraded service, given whether it has answered the check.
  */
 export async function assess<State extends Exclude<Finding, HealthProblem>>(
   subject: string,

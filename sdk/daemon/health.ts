@@ -1,4 +1,5 @@
-// Runs the health check of a daemon, in any of its three forms, within a time limit.
+// Runs the health check of a daemon within a time limit. The check is a URL, an exchange of bytes on a socket, or a
+// function.
 
 import { isAgentError } from "../errors.ts";
 import type { ListenAddress } from "../processes/types.ts";
@@ -12,6 +13,7 @@ export interface Connector extends Pick<DaemonContext, "unix"> {
   readonly tcp: Pick<DaemonContext["tcp"], "connect">;
 }
 
+/** Sends `script.send`, and checks that the reply begins with `script.expect`. */
 async function exchange(
   ctx: Connector,
   address: ListenAddress,
@@ -44,13 +46,19 @@ function findingOf(health: DaemonHealth): Finding {
   return typeof health === "object" && "busy" in health ? { reason: health.busy, symptom: "busy" } : health;
 }
 
-/** Such as a missing tool, a denial or a bug. It says nothing about the daemon, and waiting does not cure it. */
+/**
+ * Whether the error is the agent's own, such as a missing tool, a denial or a bug. Such an error says nothing about the
+ * daemon, and waiting does not cure it.
+ */
 function isFaultOfAgent(error: unknown): boolean {
   if (isAgentError(error)) return error.code !== "generic" || error.denied === true;
   return error instanceof ReferenceError || (error instanceof TypeError && error.cause === undefined);
 }
 
-/** What a late check has opened ends with the call. */
+/**
+ * Runs a check, and turns its timeout or error into a problem. A late check is not cancelled: its connections are
+ * closed when the call ends.
+ */
 async function within<Found>(timeoutMs: number, check: () => Promise<Found>): Promise<Found | HealthProblem> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const late = new Promise<HealthProblem>((resolve) => {
@@ -71,7 +79,7 @@ export function urlCheck(ctx: Pick<DaemonContext, "fetch">, url: string): Health
   return { subject: url, run: async (timeoutMs) => (await urlProblem(ctx.fetch, url, { timeoutMs })) ?? "running" };
 }
 
-/** Undefined without a TCP address or Unix socket. */
+/** The check by an exchange at the first TCP address or Unix socket; undefined if there is no such address. */
 export function exchangeCheck(
   ctx: Connector,
   addresses: readonly ListenAddress[],
@@ -86,7 +94,9 @@ export function exchangeCheck(
   };
 }
 
-/** Undefined if there is none with these parameters. */
+/**
+ * The daemon's health check; undefined if none is declared, or if its URL or address needs a parameter that is unset.
+ */
 export function healthCheckOf(spec: AnyDaemonSpec, ctx: DaemonContext): HealthCheck | undefined {
   const { health } = spec;
   if (health === undefined) return undefined;

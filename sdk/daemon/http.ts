@@ -18,8 +18,8 @@ export interface ExpectedResponse {
 
 const SHOWN_CHARACTERS = 60;
 /**
- * Unauthorized and Too Many Requests. Health pages report a failure with 503, and web servers a lost directory with
- * 403.
+ * The statuses of a server that works but refuses the check: Unauthorized and Too Many Requests. 503 and 403 are not
+ * among them, because health pages report a failure with 503, and web servers a lost directory with 403.
  */
 const BUSY_STATUSES = [401, 429];
 
@@ -55,8 +55,8 @@ export async function urlProblem(
 }
 
 /**
- * The result of a monitor that checks a URL. A slow or busy server is degraded. `isFull`: whether the symptom means that
- * it is out of connections.
+ * The result of a monitor that checks a URL. A slow or busy server is degraded. `isFull`: whether the symptom means
+ * that it is out of connections.
  */
 export function urlHealth(
   fetch: Fetch,

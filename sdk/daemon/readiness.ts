@@ -8,20 +8,21 @@ import { isProblem, MAX_TIMEOUT_MS, reportingTimeMs, whyNotServing } from "./fin
 import { healthCheckOf } from "./health.ts";
 import type { AnyDaemonSpec, DaemonContext } from "./spec.ts";
 
-/** A program that takes longer to start is polled less often. */
+/** Polls are frequent during this first period of a start, and SLOW_POLL_MS apart afterwards. */
 const FAST_POLL_PERIOD_MS = 1_000;
 const SLOW_POLL_MS = 100;
 /**
- * The first requests that time out, since a starting program may never serve an early connection. Later ones get all
- * the time that is left.
+ * The timeout of the health check is the first of these values, and the second once a check has timed out. They are
+ * short, because a starting program may never serve an early connection. Later checks get all the time that is left.
  */
 const EARLY_TIMEOUTS_MS = [1_000, 4_000];
 
-/** Short at first, because this wait is part of every failover. */
+/** The delay before the next poll. It is short at first, because this wait is part of every failover. */
 function delayAfter(waitedMs: number): number {
   return waitedMs < FAST_POLL_PERIOD_MS ? backoff(2, 8)(waitedMs) : SLOW_POLL_MS;
 }
 
+/** Throws if the daemon has exited. `goal` completes "before ..." in the message. */
 async function requireAlive({ daemon }: DaemonContext, goal: string): Promise<void> {
   const { identity, ended = "It exited", leftBehind } = await daemon.adopt();
   if (identity !== undefined) return;
@@ -49,7 +50,8 @@ export async function untilReady(spec: AnyDaemonSpec, ctx: DaemonContext): Promi
       throw new AgentError("generic", finding.failed);
     if (isProblem(finding) && finding.symptom === "silent") timeouts += 1;
 
-    // The answer may have come from another server.
+    // A passed check is not enough: the answer may have come from another server, so the daemon must hold its addresses
+    // too.
     const problem = whyNotServing(finding) ?? (await whyNotListening(spec, ctx));
     if (problem === undefined) return;
     // A request that the deadline cut short is less informative than the previous one.

@@ -1,4 +1,5 @@
-// Remembers the role of a promotable daemon, which it keeps while it is too busy to tell.
+// Stores the role of a promotable daemon in `ctx.state`. A monitor reports the stored role when the daemon is too busy
+// to say which role it has.
 
 import type { AnyDaemonSpec, DaemonContext } from "./spec.ts";
 
@@ -13,6 +14,7 @@ export async function noteRole(ctx: DaemonContext, role: "running" | "promoted" 
   await (role === "promoted" ? ctx.state.set(ROLE_KEY, "true") : ctx.state.remove(ROLE_KEY));
 }
 
+/** Wraps `promote` and `demote` so that each stores the new role when it has succeeded. */
 export function withRoleNotes(promotion: NonNullable<AnyDaemonSpec["promotion"]>): AnyDaemonSpec["promotion"] {
   return {
     ...promotion,

@@ -10,9 +10,12 @@ import { assess, checkTimeMs, whyNotServing } from "./findings.ts";
 import { type Connector, exchangeCheck, urlCheck } from "./health.ts";
 import type { DaemonContext, DaemonExchange, Symptom } from "./spec.ts";
 
-/** A starting program may never serve an early connection. */
+/**
+ * The timeout of one health check during a start. It is short, because a starting program may never serve an early
+ * connection.
+ */
 const READY_TIMEOUT_MS = 4_000;
-/** It holds the sockets of socket units. */
+/** systemd holds the sockets of socket units, so it does not count as another process on the address. */
 const SYSTEMD_PID = 1;
 
 interface Service {
@@ -23,17 +26,19 @@ interface Service {
 
 /**
  * Checks the `address` and `health` of a service as `defineDaemon` does, for an agent that does not start the process
- * itself. Needs `daemon: []`, and `net` or `unix` for both.
+ * itself. Needs the permission `daemon: []`, and entries in `net` or `unix` for the addresses and the health check.
  */
 export function serviceChecks(
   ctx: Connector & Pick<DaemonContext, "daemon" | "fetch" | "remainingMs">,
   { address, health, isFull }: Service,
 ): {
-  /** For a monitor. */
+  /** The result for a monitor. */
   health(): Promise<"running" | ResourceReport | { readonly failed: string }>;
   /** Not ready if another process has one of the addresses. */
   vacancy(): Promise<PreflightResult>;
-  /** For the end of a start. Undefined once the service listens on all addresses, and is healthy. */
+  /**
+   * For the end of a start: what is still missing. Undefined once the service listens on all addresses, and is healthy.
+   */
   whyNotReady(): Promise<string | undefined>;
 } {
   const addresses = address.map(parseAddress);

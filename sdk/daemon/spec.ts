@@ -24,10 +24,10 @@ export interface DaemonExchange {
   readonly expect: string;
 }
 
-/** `dropped`: the server closed the connection without a response. `silent`: the request timed out. */
+/** How a health check got no response. `dropped`: the server closed the connection. `silent`: the request timed out. */
 export type Symptom = "dropped" | "silent";
 
-/** What `defineDaemon` does by default, for a function that overrides it. */
+/** The default operations of `defineDaemon`. A function that overrides one of them gets these, and can call them. */
 export interface StandardVerbs {
   monitor(): Promise<ResourceState | ResourceReport>;
   preflight(): Promise<PreflightResult>;
@@ -52,7 +52,7 @@ export interface DaemonSpec<
   Url extends string = string,
   Ctx = Context<Static<Schema>, DaemonPermissions<P>>,
 > extends Omit<ResourceAgentSpec<Schema, DaemonPermissions<P>>, keyof StandardVerbs | "reload" | "permissions"> {
-  /** What your own functions need. The permissions for the declarations are added. */
+  /** The permissions that your own functions need. `defineDaemon` adds those that the declarations need. */
   readonly permissions?: P;
   /**
    * The program and its arguments, separated by spaces or as a list. It must stay in the foreground. No shell is
@@ -72,13 +72,19 @@ export interface DaemonSpec<
   readonly address?: Address | readonly Address[];
   /** A URL that responds with a status below 400, an exchange, or a function. A rejection or a timeout is a failure. */
   readonly health?: Url | DaemonExchange | ((ctx: Ctx) => Promise<DaemonHealth>);
-  /** Whether a health check without a response means that it is out of connections. Default: if it was dropped. */
+  /**
+   * Decides whether a health check without a response means that the daemon is out of connections, and so degraded
+   * instead of failed. Default: true for the symptom `dropped`.
+   */
   isFull?(ctx: Ctx, symptom: Symptom): Promise<boolean>;
   /** Its configuration files. They must exist before a start. */
   readonly configuration?: string | readonly string[];
   /** The files and directories with its data. */
   readonly data?: string | readonly string[];
-  /** Rejects if a start would fail. The standard start, reload and preflight call it, so it changes nothing. */
+  /**
+   * Validates the configuration, and rejects if a start would fail. It must change nothing, because the standard start,
+   * reload and preflight all call it.
+   */
   validate?(ctx: Ctx): Promise<unknown>;
   /** The signal that makes it read its files again, or a function that does the whole reload. */
   readonly reload?: "SIGHUP" | "SIGUSR1" | "SIGUSR2" | ((ctx: Ctx, standard: StandardVerbs) => Promise<void>);
@@ -89,7 +95,10 @@ export interface DaemonSpec<
    * address and a fixed program.
    */
   readonly unit?: string;
-  /** Further conditions for a copy. Undefined if nothing identifies one, so that none is searched. */
+  /**
+   * Further conditions for a copy, that is, a process of this service that the cluster did not start. Return undefined
+   * if nothing identifies a copy: the agent then does not search for one.
+   */
   copies?(ctx: Ctx): CopyCriteria | undefined;
   monitor?(ctx: Ctx, standard: StandardVerbs): Promise<ResourceState | ResourceReport | UnknownState>;
   preflight?(ctx: Ctx, standard: StandardVerbs): Promise<PreflightResult>;
@@ -97,6 +106,9 @@ export interface DaemonSpec<
   stop?(ctx: Ctx, standard: StandardVerbs): Promise<void>;
 }
 
-/** Inside the SDK, `ctx` has every capability. The node denies those that no declaration has granted. */
+/**
+ * The `ctx` of a daemon inside the SDK, typed with every capability. The node still denies those that no declaration
+ * has granted.
+ */
 export type DaemonContext = Context<Readonly<Record<string, unknown>>, Required<Permissions>>;
 export type AnyDaemonSpec = DaemonSpec<TObject, Permissions, string, string, string, DaemonContext>;

@@ -1,4 +1,5 @@
-// The standard verbs of a daemon.
+// The default operations ("standard verbs") of an agent that `defineDaemon` builds, and the wrappers that call either
+// them or the author's overrides.
 
 import { isAgentError } from "../errors.ts";
 import { backoff, pollUntil } from "../poll.ts";
@@ -18,17 +19,19 @@ type Observation = ResourceState | ResourceReport;
 /** The key in `ctx.state` of the digest of the declared command with which the daemon was started. */
 const COMMAND_KEY = "daemon:command";
 
+/** The standard monitor. `followsStart`: this is the first monitor after a start. */
 async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: boolean): Promise<Observation> {
   const { identity, leftBehind, ended, isFrozen } = await ctx.daemon.adopt();
   if (leftBehind.length > 0)
     return { failed: `${ended ?? "It exited"}, and left pids ${leftBehind.join(", ")} behind` };
-  // Otherwise the start would wait for it until its timeout.
+  // The daemon has exited right after its start. Without `final`, the node would keep polling until the start times
+  // out.
   if (followsStart && ended !== undefined) return { failed: ended, final: true };
   if (identity === undefined) return await stateOfCopies(spec, ctx);
 
   const timeoutMs = checkTimeMs(ctx.remainingMs());
   if (isFrozen && spec.health === undefined) {
-    // It may be frozen only briefly, as for a core dump.
+    // Wait for it to resume: it may be frozen only briefly, as for a core dump.
     const hasThawed = async () => (await ctx.daemon.adopt()).isFrozen !== true;
     if (await pollUntil(ctx, { interval: backoff(10, 500), timeoutMs }, hasThawed))
       return await monitor(spec, ctx, followsStart);
@@ -38,6 +41,8 @@ async function monitor(spec: AnyDaemonSpec, ctx: DaemonContext, followsStart: bo
   const check = healthCheckOf(spec, ctx);
   if (check === undefined) return "running";
 
+  // A health function reports the role itself, so its answer "running" means unpromoted. Otherwise the stored role
+  // holds.
   const tellsRole = typeof spec.health === "function" && spec.monitor === undefined;
   return await assess(
     check.subject,
@@ -52,7 +57,8 @@ async function checkValidity(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<P
     await spec.validate?.(ctx);
     return "ready";
   } catch (error) {
-    // Other errors have their own meaning, or show that the validation could not run.
+    // Only a plain `generic` error means an invalid configuration. Other errors have their own meaning, or show that
+    // the validation could not run.
     if (!isAgentError(error) || error.code !== "generic" || error.systemCode !== undefined) throw error;
     return { notReady: error.message };
   }
@@ -63,7 +69,9 @@ function checkConfiguration(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<Pr
   return checkAll(...files, () => checkValidity(spec, ctx));
 }
 
-/** The daemon may create what is missing. */
+/**
+ * Checks that a data path exists. A missing path is "unknown" instead of not ready, because the daemon may create it.
+ */
 async function checkData(ctx: DaemonContext, path: string): Promise<PreflightResult> {
   if ((await checkFile(ctx, path)) === "ready") return "ready";
   return { unknown: `${path} does not exist on this node now.`, cause: "file", path };
@@ -84,7 +92,7 @@ async function launch(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<void> {
   requireReady(await checkConfiguration(spec, ctx));
   requireReady(await checkVacancy(spec, ctx));
 
-  // It reaches the disk with the record of the daemon.
+  // `lazy` saves a disk write: the digest is written together with the daemon's identity, which `daemon.start` stores.
   if (typeof spec.command !== "function") await ctx.state.set(COMMAND_KEY, commandDigest(spec, ctx), { lazy: true });
   await ctx.daemon.start(program, args, options);
 }
@@ -97,7 +105,7 @@ async function stop(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<void> {
   if (typeof spec.command !== "function") await ctx.state.remove(COMMAND_KEY);
 }
 
-/** `starting`: the resources whose start no monitor has followed yet. */
+/** The standard verbs for one call. `starting`: the resources that have been started, and not monitored since. */
 export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting: Set<string>): StandardVerbs {
   return {
     monitor: () => monitor(spec, ctx, starting.delete(ctx.resource)),
@@ -115,7 +123,10 @@ export function standardVerbs(spec: AnyDaemonSpec, ctx: DaemonContext, starting:
   };
 }
 
-/** An agent's own monitor may recognise a copy that the declarations do not identify. */
+/**
+ * Looks for a copy on a node where the resource is stopped. Asks the author's own monitor if there is one, because it
+ * may recognise a copy that the declarations do not identify.
+ */
 export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promise<string | undefined> {
   if (spec.monitor === undefined) return await describeProvenCopy(spec, ctx);
 
@@ -124,7 +135,10 @@ export async function strayCheck(spec: AnyDaemonSpec, ctx: DaemonContext): Promi
   return typeof seen === "object" && "failed" in seen ? await describeProvenCopy(spec, ctx) : "Its monitor finds it.";
 }
 
-/** An agent's own start is refused beside a possible copy too, because it may not call the standard one. */
+/**
+ * Runs the author's `start`, or else the standard one. Refuses the author's start if a possible copy runs, because that
+ * function may never call the standard start, which checks this.
+ */
 export async function startDaemon(spec: AnyDaemonSpec, ctx: DaemonContext, standard: StandardVerbs): Promise<void> {
   if (spec.start === undefined) return await standard.start();
 
@@ -146,6 +160,7 @@ function isUnknown(seen: Observation | UnknownState): seen is UnknownState {
   return typeof seen === "object" && "unknown" in seen;
 }
 
+/** Runs the author's `monitor`, or else the standard one, and stores the role that it has seen. */
 export async function monitorDaemon(
   spec: AnyDaemonSpec,
   ctx: DaemonContext,
@@ -158,7 +173,10 @@ export async function monitorDaemon(
   return await withCommandWarning(spec, ctx, seen);
 }
 
-/** The update of a plugin stops no service, so the operator chooses the time of that restart. */
+/**
+ * Reports a running daemon as degraded if its declared command has changed since its start. An update of the plugin
+ * restarts no service, so the operator has to choose the time for that.
+ */
 async function withCommandWarning(spec: AnyDaemonSpec, ctx: DaemonContext, seen: Observation): Promise<Observation> {
   if (seen === "stopped" || typeof spec.command === "function") return seen;
   const report = typeof seen === "string" ? { state: seen } : seen;

@@ -9,15 +9,18 @@ export function isInterpreter(name: string): boolean {
   return INTERPRETER.test(name);
 }
 
+/** Whether a permission of this kind, with this pattern, lets the plugin run arbitrary commands. */
 export function canRunAnything(kind: string, pattern: string): boolean {
   if (kind === "shell") return true;
   if (kind !== "run" && kind !== "daemon") return false;
   const [program = "", ...args] = pattern.trim().split(/\s+/);
   const name = program.split("/").at(-1) ?? "";
-  // A bare wildcard, or one in a system bin directory.
+  // The program is a bare wildcard, or a wildcard in a system bin directory.
   if (/^((\/usr)?(\/local)?\/s?bin\/)?\*+$/.test(program)) return true;
   if (!isInterpreter(name)) return false;
-  // The first argument after the options is either a fixed script or something that the plugin controls.
+  // The first argument after the options and numbers says what the interpreter runs. The plugin controls it if it is
+  // missing or a wildcard. Otherwise it is a fixed script or another command, as in `timeout 5 sh`, which is checked in
+  // turn.
   const subject = args.find((word) => !word.startsWith("-") && !/^\d+[a-z]?$/.test(word));
   return (
     subject === undefined ||

@@ -1,6 +1,8 @@
-// The permission matcher, shared by the host and the conformance kit. Plugins do not import it.
+// Decides whether a plugin's permissions allow a request. Shared by the plugin host and the conformance kit; plugins do
+// not import it.
 //
-// Patterns come from the manifest. Placeholders are filled with parameters as literal text: a `*` in a parameter is
+// Patterns come from the manifest (the plugin's `permissions`). A pattern is first expanded: its placeholders are
+// filled in, and each `*` becomes the character ANY. Parameters are filled in as literal text: a `*` in a parameter is
 // never a wildcard, so a parameter cannot widen a permission.
 
 import { isIP } from "node:net";
@@ -27,7 +29,7 @@ export function placeholders(pattern: string): string[] {
 /** One value for a scalar parameter, several for a list, none if it is unset. */
 function valuesOf(value: unknown, isAddress: boolean): string[] {
   if (value === undefined || value === null || value === "") return [];
-  if (Array.isArray(value)) return value.flatMap((one) => valuesOf(one, isAddress));
+  if (Array.isArray(value)) return value.flatMap((element) => valuesOf(element, isAddress));
   return [toLiteral(value, isAddress)];
 }
 
@@ -48,10 +50,11 @@ function expand(piece: string, values: Values, isAddress = false): string[] {
 }
 
 /**
- * Glob match, in which ANY matches any text without a character of `without`. A regular expression with several
- * wildcards could backtrack catastrophically on a plugin's long input, so each literal is matched at its first
- * occurrence. That is always as good as a later one: a forbidden character is either inside a literal, or the next
- * wildcard can cover the literal and everything before it.
+ * Glob match, in which ANY matches any text that has no character of `without`.
+ *
+ * A regular expression with several wildcards could backtrack catastrophically on a plugin's long input, so each
+ * literal is matched at its first occurrence. That is always as good as a later one: a forbidden character is either
+ * inside a literal, or the next wildcard can cover the literal and everything before it.
  */
 function globMatches(expanded: string, subject: string, without: string): boolean {
   const [first = "", ...rest] = expanded.split(ANY);
@@ -60,9 +63,11 @@ function globMatches(expanded: string, subject: string, without: string): boolea
   if (subject.length > MAX_SUBJECT_LENGTH) return false;
   if (subject.length < first.length + last.length || !subject.startsWith(first) || !subject.endsWith(last))
     return false;
+
   const end = subject.length - last.length;
   const isWildcardText = (from: number, to: number): boolean =>
-    without === "" || ![...without].some((one) => subject.slice(from, to).includes(one));
+    without === "" || ![...without].some((character) => subject.slice(from, to).includes(character));
+
   let position = first.length;
   for (const piece of rest) {
     const found = subject.indexOf(piece, position);
@@ -85,7 +90,9 @@ function commandMatches(pattern: string, program: string, args: readonly string[
     !expand(first, values).some((expanded) => globMatches(normalizeArgument(expanded), normalizeArgument(program), "/"))
   )
     return false;
+  // A program alone allows any arguments.
   if (rest.length === 0) return true;
+
   const open = rest.at(-1) === "...";
   const words = open ? rest.slice(0, -1) : rest;
   if (open ? args.length < words.length : args.length !== words.length) return false;
@@ -99,7 +106,11 @@ const DEFAULT_PORTS: Readonly<Record<string, string>> = { "http:": "80", "https:
 /** A pattern of digits, dots and wildcards, such as `192.0.2.*`. */
 const IPV4_PATTERN = /^(?=.*\d)[\d.\uE000]+$/;
 
-/** Both are normalized. A wildcard makes no name look like an address, and no address with a zone look like a name. */
+/**
+ * Matches two normalized hosts. A pattern such as `192.0.2.*` matches only addresses, and not the name
+ * `192.0.2.example.com`. The zone of an IPv6 address is ignored unless the pattern has one, so that
+ * `fe80::1%x.example.com` cannot match `*.example.com`.
+ */
 function hostMatches(expanded: string, host: string): boolean {
   if (!expanded.includes(ANY)) return expanded === host;
   if (IPV4_PATTERN.test(expanded) && isIP(host) !== 4) return false;
@@ -112,12 +123,17 @@ function urlMatches(expanded: string, url: URL): boolean {
   if (match === null) return false;
   const [, scheme = "", authority = "", path = ""] = match;
   if (scheme.toLowerCase() !== url.protocol) return false;
+
   const port = /:(\d+|\uE000)$/.exec(authority);
   const host = port === null ? authority : authority.slice(0, port.index);
   if (!hostMatches(normalizeHost(host, true), normalizeHost(url.hostname, true))) return false;
+
   const wanted = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
   if (!globMatches(port?.[1] ?? DEFAULT_PORTS[url.protocol] ?? "", wanted, "")) return false;
+
   const wantedPath = normalizeUrlPath(path);
+  // The path must match both as it is sent and as a lax server would read it, so that an encoded `..` cannot leave the
+  // pattern.
   return urlPathMatches(wantedPath, url.pathname) && globMatches(laxPath(wantedPath), laxPath(url.pathname), "?#");
 }
 
@@ -128,8 +144,8 @@ function urlPathMatches(expanded: string, path: string): boolean {
 }
 
 /**
- * The request has exactly the pattern's fields, in any order. Placeholders are filled last, so that a value adds no
- * field.
+ * Whether the URL's query has exactly the pattern's fields, in any order. Placeholders are filled in after the pattern
+ * is split, so that a parameter cannot add a field.
  */
 function queryMatches(pattern: string, { searchParams }: URL, values: Values): boolean {
   if (pattern === "*") return true;
@@ -175,13 +191,16 @@ function nameMatches(expanded: string, name: string): boolean {
 }
 
 function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, values: Values): boolean {
-  // A grant for a URL allows no CONNECT, and one for a proxy no request to the proxy itself.
+  // A `proxy` pattern matches only the use of a proxy, and other patterns never do. So a grant for a URL allows no
+  // CONNECT, and a grant for a proxy allows no request to the proxy itself.
   if (pattern.startsWith(PROXY_PREFIX) !== "isProxy" in request) return false;
 
   const expanded = expand("isProxy" in request ? pattern.slice(PROXY_PREFIX.length) : pattern, values, true);
-  if ("name" in request) return expanded.some((one) => nameMatches(one, request.name));
+  if ("name" in request) return expanded.some((expansion) => nameMatches(expansion, request.name));
   if (!("url" in request)) {
-    return expanded.some((one) => endpointMatches(one, request.address, `${request.port}`, request.protocol));
+    return expanded.some((expansion) =>
+      endpointMatches(expansion, request.address, `${request.port}`, request.protocol),
+    );
   }
 
   const url = new URL(request.url);
@@ -189,27 +208,27 @@ function netMatches(pattern: string, request: GrantRequest & { kind: "net" }, va
   if (query !== undefined && !queryMatches(query, url, values)) return false;
 
   const port = url.port === "" ? (DEFAULT_PORTS[url.protocol] ?? "") : url.port;
-  return expanded.some((one) =>
-    one.includes("://") ? urlMatches(one, url) : endpointMatches(one, url.hostname, port, "tcp"),
+  return expanded.some((expansion) =>
+    expansion.includes("://") ? urlMatches(expansion, url) : endpointMatches(expansion, url.hostname, port, "tcp"),
   );
 }
 
-/** `/` has only the empty first segment of all absolute paths. */
+/** Splits an absolute path. The first segment is always empty, and `/` has no other. */
 function segmentsOf(path: string): string[] {
   return path === "/" ? [""] : path.split("/");
 }
 
-/** Fills in a path pattern. `everything`: it ended with `/**`, which the expansions lack. */
+/** Fills in a path pattern. `everything`: the pattern ends with `/**`, which is cut off the expansions. */
 function expandPath(pattern: string, values: Values): { everything: boolean; expansions: string[] } {
   const everything = pattern.endsWith("/**");
   const expansions = expand(everything ? pattern.slice(0, -3) : pattern, values);
-  return { everything, expansions: expansions.map((one) => one && normalizePath(one)) };
+  return { everything, expansions: expansions.map((expansion) => expansion && normalizePath(expansion)) };
 }
 
-/** Begins a pattern for a system call that matches in any directory. */
+/** The prefix that lets a pattern for a system call match below any directory. */
 const ANY_DIRECTORY = "/**/";
 
-/** For a system call, a tree includes its top. */
+/** Matches one path of a system call. Unlike in other patterns, `/srv/**` also matches `/srv` itself. */
 function callPathMatches(pattern: string, path: string, values: Values): boolean {
   const isFloating = pattern.startsWith(ANY_DIRECTORY);
   const { everything, expansions } = expandPath(isFloating ? pattern.slice(ANY_DIRECTORY.length - 1) : pattern, values);
@@ -218,6 +237,8 @@ function callPathMatches(pattern: string, path: string, values: Values): boolean
   return expansions.some((expanded) => {
     const depth = segmentsOf(expanded).length - 1;
     const lastStart = requested.length - depth;
+    // Compare the pattern with `depth` segments of the path, from `start` on. Only a floating pattern may begin below
+    // the root, and only one with `/**` may end before the path does.
     for (let start = 0; start <= (isFloating ? lastStart : Math.min(0, lastStart)); start += 1) {
       if (!everything && start < lastStart) continue;
       const part = ["", ...requested.slice(start, start + depth)].join("/");
@@ -240,16 +261,19 @@ function systemCallMatches(line: string, { use, source, path }: PathRequest, val
 
 /** The expansions of a pattern that grant the request, cut to the depth of its path and without `/**`. */
 function matchingPaths(pattern: string, { path, scope }: PathRequest, values: Values): string[] {
+  // A pattern that begins with a word, as in `status /srv/**`, is for system calls only.
   if (/^\w+ /.test(pattern)) return [];
 
   const { everything, expansions } = expandPath(pattern, values);
   const requested = segmentsOf(path);
   return expansions.flatMap((expanded) => {
     const granted = segmentsOf(expanded);
+    // Which scopes of a request (see PathRequest) the two depths allow.
     const itself = everything ? requested.length > granted.length : requested.length === granted.length;
     const content = everything || requested.length < granted.length;
     const tree = everything && requested.length >= granted.length;
     if (!{ itself, content, tree, visible: itself || content }[scope ?? "itself"]) return [];
+
     const depth = Math.min(requested.length, granted.length);
     const common = granted.slice(0, depth).join("/");
     return globMatches(common, requested.slice(0, depth).join("/"), "/") ? [common] : [];
@@ -262,7 +286,10 @@ function literalPrefix(expanded: string): string {
   return star < 0 ? expanded : expanded.slice(0, Math.max(0, expanded.lastIndexOf("/", star)));
 }
 
-/** Clone instances share an attribute, and attribute names cannot contain a colon. */
+/**
+ * The values for patterns of attributes: `{resource}` loses its instance number. Clone instances share an attribute,
+ * and attribute names cannot contain a colon.
+ */
 function forAttributes(values: Values): Values {
   const { resource } = values;
   return typeof resource === "string" ? { ...values, resource: resource.replace(/:\d+$/, "") } : values;
@@ -288,8 +315,8 @@ function allows(
     case "net":
       return netMatches(pattern, request, values);
     case "listen":
-      return expand(pattern, values, true).some((one) =>
-        endpointMatches(one, request.address, `${request.port}`, "tcp"),
+      return expand(pattern, values, true).some((expanded) =>
+        endpointMatches(expanded, request.address, `${request.port}`, "tcp"),
       );
     case "read":
     case "write":
@@ -306,7 +333,9 @@ function allows(
 
 /** Whether a pattern of `net` is a URL once it is filled in. One whose parameter is unset grants nothing. */
 export function grantsUrl(permissions: Permissions, values: Values): boolean {
-  return (permissions.net ?? []).some((pattern) => expand(pattern, values, true).some((one) => one.includes("://")));
+  return (permissions.net ?? []).some((pattern) =>
+    expand(pattern, values, true).some((expanded) => expanded.includes("://")),
+  );
 }
 
 /** The host name in a pattern of `net`, before or after its expansion. */
@@ -330,7 +359,7 @@ export function findGrant(
 ): { readonly kind: keyof Permissions; readonly pattern?: string } | undefined {
   if (needsFlag(request)) return permissions[request.kind] === true ? { kind: request.kind } : undefined;
 
-  const pattern = permissions[request.kind]?.find((one) => allows(one, request, values));
+  const pattern = permissions[request.kind]?.find((candidate) => allows(candidate, request, values));
   if (pattern !== undefined) return { kind: request.kind, pattern };
 
   // A shell can start any command anyway.
@@ -340,5 +369,5 @@ export function findGrant(
 /** The longest prefix of a granted path that the manifest or a parameter names literally. */
 export function grantedLiteralPrefix(permissions: Permissions, request: PathRequest, values: Values): string {
   const found = (permissions[request.kind] ?? []).flatMap((pattern) => matchingPaths(pattern, request, values));
-  return found.map(literalPrefix).reduce((longest, one) => (one.length > longest.length ? one : longest), "");
+  return found.map(literalPrefix).reduce((longest, prefix) => (prefix.length > longest.length ? prefix : longest), "");
 }

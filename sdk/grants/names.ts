@@ -1,5 +1,5 @@
-// DNS under `permissions.net`, shared by the node and the conformance kit. A query tells its name to servers outside,
-// so the name must be granted.
+// Permission checks for DNS, shared by the node and the conformance kit. A query reveals its name to outside servers,
+// so `permissions.net` must allow that name.
 
 import { isIP } from "node:net";
 import type { Endpoint } from "../streams.ts";
@@ -39,24 +39,28 @@ export interface Dns {
   resolve(name: string, type: RecordType, options: DnsQueryOptions): Promise<unknown>;
 }
 
+/** The permissions that a query needs: for its name, and for each server that the plugin has chosen. */
 export function dnsRequests(name: string, servers: readonly Endpoint[] = []): GrantRequest[] {
   const ofServers = servers.map(({ address, port }): GrantRequest => ({ kind: "net", address, port, protocol: "udp" }));
   return [{ kind: "net", name }, ...ofServers];
 }
 
-/** The addresses in a result of `lookup`, or of a query. Those from servers of the plugin's choice prove nothing. */
+/**
+ * The addresses in a result of `lookup` or `resolve`. Empty if the plugin chose the servers, whose answers must not
+ * widen its permissions.
+ */
 export function addressesIn(result: unknown, { servers }: DnsQueryOptions = {}): string[] {
   if (!Array.isArray(result) || servers !== undefined) return [];
-  return result.map((one) => String(one.address ?? one)).filter((one) => isIP(one) !== 0);
+  return result.map((entry) => String(entry.address ?? entry)).filter((entry) => isIP(entry) !== 0);
 }
 
-/** A transport's call lasts as long as the node. */
+/** Bounds the addresses and names that are remembered, because the call of a transport lasts as long as the node. */
 const MAX_ADDRESSES = 1_024;
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { "http:": 80, "https:": 443 };
 
 /**
- * The names that a plugin has resolved. Libraries then connect to an address, which `NAME:PORT/tcp` and `NAME:PORT/udp`
- * must allow as they allow the name.
+ * Remembers the addresses of the names that a plugin has resolved. Libraries resolve a name and then connect to the
+ * address, so a permission `NAME:PORT/tcp` or `NAME:PORT/udp` must allow that address too.
  */
 export class ResolvedNames {
   readonly #namesOf = new Map<string, Set<string>>();

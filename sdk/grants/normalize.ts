@@ -4,11 +4,14 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { posix } from "node:path";
 
-/** The wildcard in an expanded pattern. It is stripped from parameters. */
+/** Stands for `*` in an expanded pattern. It is a private-use character, and is stripped from parameters. */
 export const ANY = "\uE000";
 const ANY_IN_URL = "%EE%80%80";
 
-/** Such a pattern would match like one with `*`, but the approval would not show that. */
+/**
+ * Whether a pattern contains ANY itself. It would match like `*`, but the operator who approves it would see no
+ * wildcard.
+ */
 export function hasHiddenWildcard(pattern: string): boolean {
   return pattern.includes(ANY) || pattern.includes(ANY_IN_URL);
 }
@@ -19,7 +22,7 @@ export function toLiteral(value: unknown, isAddress: boolean): string {
   return isAddress && isIPv6(text) ? `[${text}]` : text;
 }
 
-/** As files.ts opens it: without repeated slashes, `..` or a trailing slash. */
+/** Normalizes a path as the host does before it opens a file: without repeated slashes, `..` or a trailing slash. */
 export function normalizePath(path: string): string {
   const plain = posix.normalize(path);
   return plain.length > 1 && plain.endsWith("/") ? plain.slice(0, -1) : plain;
@@ -34,8 +37,8 @@ export function normalizeArgument(word: string): string {
 const PLAIN_HOST = /^[^\s/\\@?#:%[\]]+$/;
 
 /**
- * Lower-case ASCII for names, the shortest form for addresses, and plain IPv4 for a mapped address. 127.1 is an address
- * in a URL, and a name elsewhere.
+ * Normalizes a host: lower-case ASCII for a name, the shortest form for an address, and plain IPv4 for an IPv4-mapped
+ * address. `inUrl` matters for a spelling such as 127.1, which is an address in a URL, and a name elsewhere.
  */
 export function normalizeHost(written: string, inUrl = false): string {
   const bare = written.replace(/^\[+|\]+$/g, "").toLowerCase();

@@ -1,5 +1,5 @@
-// Permission requests of capability calls, and the manifest entries that would grant them. Shared by the host and the
-// conformance kit.
+// Translates capability calls into permission requests (GrantRequest), which matcher.ts checks, and words the entry of
+// `permissions` that would allow a denied request. Shared by the plugin host and the conformance kit.
 
 import { isIPv6 } from "node:net";
 import { AgentError } from "../errors.ts";
@@ -16,11 +16,11 @@ export interface PathRequest {
   readonly kind: PathKind;
   readonly path: string;
   /**
-   * Default: the path itself. `content`: something below it; `visible`: the path or something below it; `tree`:
-   * everything below it.
+   * What the request is for; by default, the path itself. `content`: something below the path. `visible`: the path or
+   * something below it. `tree`: everything below the path.
    */
   readonly scope?: "content" | "visible" | "tree";
-  /** Of a system call. Only a pattern that begins with this word grants it. */
+  /** Set for a system call: the word with which a pattern must begin to grant it, such as `status`. */
   readonly use?: PathUse;
   /** The first path of a system call that has two. */
   readonly source?: string;
@@ -29,6 +29,7 @@ export interface PathRequest {
 /** Separates the two paths of a pattern. */
 export const PAIR_SEPARATOR = " -> ";
 
+/** The words with which patterns for system calls begin. Each has its permission, and a verb for messages. */
 const PATH_USES = {
   status: { kind: "read", verb: "examine" },
   content: { kind: "read", verb: "read a part of" },
@@ -136,25 +137,25 @@ export function daemonRequests(group: string | undefined, limits: object = {}): 
   return group === undefined ? requests : [...requests, { kind: "group", group }];
 }
 
-/** A plugin that may connect to an address may also learn who listens there. */
+/** The request for finding the process that listens on an address. It is the same as that for connecting there. */
 export function listenerRequest(address: ListenAddress): GrantRequest {
   if (address.protocol === "unix") return { kind: "unix", path: absolutePath(address.path) };
   return { kind: "net", address: address.host, port: address.port, protocol: address.protocol };
 }
 
-/** It has no `=`, so no pattern for a variable grants it. */
+/** The request for a process by its pid. Its marker has no `=`, so no pattern for an environment variable grants it. */
 export function pidRequest(pid: number): GrantRequest {
   return { kind: "processes", marker: `pid ${pid}` };
 }
 
-/** The other commands of a pipeline. */
+/** Requests for the other commands of a pipeline. */
 export function pipelineRequests(pipeline: readonly (readonly string[])[] = []): GrantRequest[] {
   return pipeline.map(([program = "", ...args]) => ({ kind: "run", program, args }));
 }
 
 /**
- * A working directory decides which files, settings and scripts a program uses. So it must be readable, unless the
- * operator named it in a parameter.
+ * Whether a program may use this working directory without a read permission: it is `/`, or the operator named it in a
+ * parameter. Any other needs the permission, because it decides which files, settings and scripts the program uses.
  */
 export function isFreeDirectory(directory: string, params: Readonly<Record<string, unknown>>): boolean {
   const isNamed = (value: unknown): boolean =>
@@ -186,7 +187,7 @@ export function proxyUrl(proxy: string): URL {
   throw new AgentError("arguments", text, { systemCode: "ERR_INVALID_URL" });
 }
 
-/** It has no credentials, because requests are logged. */
+/** The request for using a proxy. It omits the credentials in the URL, because requests are logged. */
 export function proxyRequest(proxy: string): GrantRequest {
   return { kind: "net", url: proxyUrl(proxy).origin, isProxy: true };
 }
@@ -215,7 +216,7 @@ export function httpRequests(url: string, headers: HeaderPairs, tls: TlsOptions 
         systemCode: "EINVAL",
       });
     });
-  return [url, ...others].map((one) => ({ kind: "net", url: one }));
+  return [url, ...others].map((target) => ({ kind: "net", url: target }));
 }
 
 /** A pattern cannot contain whitespace, so such an argument becomes a wildcard. */

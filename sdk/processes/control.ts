@@ -5,9 +5,12 @@ import { AgentError } from "../errors.ts";
 import { backoff, pollUntil } from "../poll.ts";
 import type { LiveProcess } from "./types.ts";
 
-/** The rest of a stop's time is for killing the service. A stop that times out gets the node fenced. */
+/**
+ * The share of a stop's time that the service gets to exit. The rest is kept for killing it, because a stop that times
+ * out gets the node fenced.
+ */
 export const GRACE_SHARE = 0.8;
-/** For a call without a deadline. */
+/** The grace period in a call without a deadline. */
 const MAX_GRACE_MS = 86_400_000;
 
 /** The `ctx` of a plugin with `permissions.processes`. */
@@ -22,7 +25,10 @@ export function gracePeriodMs(ctx: Pick<BaseContext<unknown>, "remainingMs">, ma
   return Math.floor(Math.min(maxMs, ctx.remainingMs() * GRACE_SHARE));
 }
 
-/** Undefined if every thread has exited, or the number is not a pid. Needs `"pid *"` in `permissions.processes`. */
+/**
+ * Describes the process with this pid. Undefined if all its threads have exited, or the number is not a pid. Needs
+ * `"pid *"` in `permissions.processes`.
+ */
 export async function inspectProcess({ processes }: ProcessContext, pid: number): Promise<LiveProcess | undefined> {
   if (!Number.isSafeInteger(pid) || pid <= 0) return undefined;
   return await (processes.inspect?.(pid) ?? unsupported("processes.inspect"));

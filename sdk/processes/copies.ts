@@ -19,7 +19,10 @@ export async function findCopies(
   return await (daemon.findCopies?.(program, args, addresses, options) ?? unsupported("daemon.findCopies"));
 }
 
-/** Whether `stopCopy` accepts it. An address alone does not tell what a process is. */
+/**
+ * Whether the process is a proven copy, which `stopCopy` accepts: Systole did not start it, and its command or files
+ * show the same service. An occupied address alone does not tell what a process is.
+ */
 export function isStoppableCopy({ startedBy, match }: DaemonCopy): boolean {
   return startedBy === "other" && (match === "command" || match === "program");
 }

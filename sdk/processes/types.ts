@@ -28,15 +28,17 @@ export type ListenAddress =
 /** Further conditions for a copy of a daemon whose addresses are not known. */
 export interface CopyCriteria {
   /**
-   * A copy or one of its descendants listens there; if `data` is declared, it may also listen nowhere. Other listeners
-   * are ignored. A host name stands for any address.
+   * An address on which a copy, or one of its descendants, must listen. If `data` is declared, a process that listens
+   * nowhere may be a copy too. Other listeners are ignored. A host name stands for any address.
    */
   readonly listener?: ListenAddress;
   /**
-   * A copy listens on TCP, and has the first declared path after `option`, whatever its other arguments. `defaults`: by
-   * executable, the file that it reads without the option. `prefixOption` names the base of a relative path, which is
-   * otherwise unknown. `directoryOption` changes the working directory. With `extension`, each use of `option` counts,
-   * and a directory stands for its files with that extension. A process with undeclared files is only a possible copy.
+   * Identifies a copy by its configuration file: the process listens on TCP, and has the first declared path after
+   * `option`, whatever its other arguments. A process that also has undeclared files is only a possible copy.
+   * `defaults` has, for each executable, the file that it reads without the option. `prefixOption` is the option that
+   * names the base of a relative path, which is otherwise unknown. `directoryOption` is the option that changes the
+   * working directory. With `extension`, each use of `option` counts, and a directory stands for its files with that
+   * extension.
    */
   readonly configuredBy?: {
     readonly option: string;
@@ -77,12 +79,15 @@ export interface DaemonCopy {
    */
   readonly match: "command" | "program" | "possible" | "address";
   /**
-   * Why it cannot be a proven copy. `mounts`: a path may name another file for it than for the node. `configuration`: it
-   * was given further configuration files.
+   * Why it cannot be a proven copy. `mounts`: a path may name another file for it than for the node. `configuration`:
+   * it was given further configuration files.
    */
   readonly doubt?: "mounts" | "configuration";
   /** Those of the given addresses that it occupies. */
   readonly addresses: readonly ListenAddress[];
-  /** What it has bound to occupy the first of them, such as a wildcard. Fakes may omit it. */
+  /**
+   * The address that the process has bound, such as a wildcard, by which it occupies the first of `addresses`. Fakes
+   * may omit it.
+   */
   readonly bound?: ListenAddress;
 }

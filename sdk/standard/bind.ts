@@ -1,4 +1,5 @@
-// Wraps the functions of a plugin so that the standard APIs find the `ctx` of the call that uses them.
+// Wraps the functions of a plugin so that the standard APIs (`fetch`, `node:fs`, ...) find the `ctx` of the call that
+// uses them. Each invocation runs within a `Call` (call.ts).
 
 import { AgentError, isAgentError } from "../mod.ts";
 import { Call, type Definition, type StandardContext } from "./call.ts";
@@ -14,7 +15,7 @@ interface Binding extends Definition {
 
 /** Lets the conformance kit find the original function behind a wrapper. */
 const WRAPPED = Symbol.for("systole.wrapped");
-/** As deep as `actions.NAME.run`. */
+/** How deep a definition nests its functions: as deep as `actions.NAME.run`. */
 const FUNCTION_DEPTH = 3;
 /** How far a chain of causes is searched for a denial. */
 const CAUSE_DEPTH = 8;
@@ -51,6 +52,7 @@ function bindGroup(group: Record<string, unknown>, binding: Binding, depth: numb
   return bound;
 }
 
+/** Invokes a plugin function within a new Call, which ends when the function has settled or its signal fires. */
 function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly unknown[], binding: Binding): unknown {
   const context = args.findLast(isContext);
   if (context === undefined) return invoke(args);
@@ -71,7 +73,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
     });
 
     const onAbort = (): void => {
-      // Its sockets and timers end silently, so the function may never return by itself.
+      // Reject now: the call's sockets and timers end without an event, so the function may never return by itself.
       if (call.usedStandardApi) settle(() => reject(explained(signal.reason, call)));
       call.end();
     };
@@ -79,7 +81,7 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
     call.onEnd(() => signal.removeEventListener("abort", onAbort));
 
     const outlivesResult = binding.outlivesResult;
-    const given = args.map((one) => (one === context ? withDollar(call, binding.createDollar) : one));
+    const given = args.map((argument) => (argument === context ? withDollar(call, binding.createDollar) : argument));
     call
       .run(async () => {
         const result = await invoke(given);
@@ -93,7 +95,10 @@ function perform(invoke: (args: readonly unknown[]) => unknown, args: readonly u
   });
 }
 
-/** The node calls the functions of a transport's connection from outside of `open`. */
+/**
+ * Makes the methods of a transport's connection run within the call of `open`. The node invokes them later, from
+ * outside of that call.
+ */
 function boundTo(call: Call, connection: unknown): unknown {
   if (!isRecord(connection)) return connection;
   const get = (_: object, key: PropertyKey): unknown => {
@@ -104,6 +109,7 @@ function boundTo(call: Call, connection: unknown): unknown {
   return new Proxy({}, { get });
 }
 
+/** Adds `$` to the context. It is created at its first use. */
 function withDollar(call: Call, createDollar: DollarFactory | undefined): object {
   if (createDollar === undefined) return call.context;
   let dollar: unknown;
@@ -118,7 +124,10 @@ function textOf(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
-/** A denial that a library has wrapped or replaced still fails the call as a denial, with the manifest line to add. */
+/**
+ * The error with which the call fails. If a library has wrapped or replaced a permission denial, the message gets the
+ * denial's text, which names the permission to add.
+ */
 function explained(error: unknown, call: Call): unknown {
   try {
     return withDenial(error, call);
@@ -134,7 +143,7 @@ function withDenial(error: unknown, call: Call): unknown {
   const denial = wrapped ?? call.denial;
   if (denial === undefined) return error;
   const message = error.message.includes(denial) ? error.message : `${error.message} (after a denial: ${denial})`;
-  // An earlier denial may have been harmless, so it does not decide the code.
+  // Only a denial in the chain of causes decides the code. Another denial earlier in the call may have been harmless.
   const result = new AgentError(wrapped === undefined ? "generic" : "privileges", message, {
     cause: error,
     denied: wrapped !== undefined,

@@ -1,5 +1,5 @@
-// Tracks the running plugin call for the standard APIs. They have no privileges of their own: each is a layer over that
-// call's `ctx`.
+// Tracks the running call of a plugin function, for the standard APIs: the sandbox's versions of `fetch`, `node:fs`,
+// `node:net` and so on. They have no privileges of their own: each is a layer over that call's `ctx`.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Dns } from "../grants/names.ts";
@@ -39,6 +39,7 @@ export interface Definition {
 
 const storage = new AsyncLocalStorage<Call | undefined>();
 
+/** One invocation of a plugin function. It owns what the standard APIs open during it, and cleans up when it ends. */
 export class Call {
   readonly context: StandardContext;
   /** `strict` of the plugin's definition. */
@@ -63,7 +64,10 @@ export class Call {
     return this.#ended;
   }
 
-  /** Nodes before feature level 6 lack `chown`, and refuse the options that came with it. */
+  /**
+   * Whether the node is older than feature level 6 (release 0.2.0). Such a node lacks `chown`, and refuses the other
+   * options of that level.
+   */
   get isOnOlderNode(): boolean {
     return this.context.fs.chown === undefined;
   }
@@ -130,6 +134,7 @@ export class Call {
     return toSystemError(error, details);
   }
 
+  /** Records that the call has used a standard API that reaches the host. */
   use(): this {
     this.#usedStandardApi = true;
     return this;

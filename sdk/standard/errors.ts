@@ -41,7 +41,10 @@ export function abortError(signal: AbortSignal): SystemError {
   return systemError("ABORT_ERR", "The operation was aborted", { name: "AbortError", cause: signal.reason });
 }
 
-/** An export that libraries import, or extend, and that throws when it is used. */
+/**
+ * A stand-in for an export that the sandbox lacks. Libraries can import or extend it, and it throws only when it is
+ * called.
+ */
 export function unavailable(api: string, instead: string): (...args: unknown[]) => never {
   // Not an arrow function, which could not be a base class.
   return function refuse() {

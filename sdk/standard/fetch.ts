@@ -12,6 +12,7 @@ export interface FetchInit extends RequestInit {
   readonly tls?: TlsOptions;
 }
 
+/** One request in a chain of redirects. */
 interface Hop {
   readonly url: URL;
   readonly method: string;
@@ -25,8 +26,8 @@ const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
 const CREDENTIAL_HEADERS = ["authorization", "proxy-authorization", "cookie", "host"];
 const BODY_HEADERS = ["content-encoding", "content-language", "content-location", "content-type", "content-length"];
 /**
- * The format of DecompressionStream for each content coding. Unlike node:zlib, it costs no memory in a plugin that does
- * not need it.
+ * The format of DecompressionStream for each content coding. DecompressionStream is used because, unlike node:zlib, it
+ * costs no memory in a plugin that does not need it.
  */
 const FORMATS: ReadonlyMap<string, string> = new Map([
   ["gzip", "gzip"],
@@ -39,6 +40,7 @@ export async function fetch(input: string | URL | Request, init?: FetchInit): Pr
   const call = currentCall("fetch");
   checkOptions("fetch", FETCH, init);
   checkHttpProtocols(init?.tls?.alpn);
+
   const request = new Request(input, init);
   const { signal } = request;
   signal.throwIfAborted();
@@ -51,6 +53,7 @@ export async function fetch(input: string | URL | Request, init?: FetchInit): Pr
     if (!REDIRECTS.has(response.status) || location === undefined || request.redirect === "manual") {
       return withUrl(toResponse(call, response, hop, signal), hop.url, redirects > 0);
     }
+
     await response.close();
     if (request.redirect === "error") throw new TypeError(`fetch failed: ${hop.url.href} redirects to ${location}.`);
     if (redirects === MAX_REDIRECTS) throw new TypeError(`fetch failed: more than ${MAX_REDIRECTS} redirects.`);
@@ -139,7 +142,7 @@ function decompressed(body: ReadableStream<Uint8Array>, encoding: string): Reada
   }
 }
 
-/** A constructed Response has no URL, and its clones would lose it. */
+/** Adds `url`, `redirected` and `type`, which a constructed Response lacks, to the response and to its clones. */
 function withUrl(response: Response, url: URL, redirected: boolean): Response {
   const clone = (): Response => withUrl(Response.prototype.clone.call(response), url, redirected);
   return Object.defineProperties(response, {

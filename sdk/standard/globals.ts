@@ -7,7 +7,8 @@ import process from "./node/process.ts";
 import { clearInterval, clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from "./node/timers.ts";
 import { realGlobal } from "./real-global.ts";
 
-const own: Record<PropertyKey, unknown> = {
+/** The globals that a plugin sees in place of the real ones. */
+const substitutes: Record<PropertyKey, unknown> = {
   fetch,
   process,
   setTimeout,
@@ -33,10 +34,12 @@ function dispatchersOf(call: Call): Map<PropertyKey, unknown> {
   return dispatchers;
 }
 
-/** A connection serves one call, so each call gets its own pool. */
+/**
+ * The connection pool of undici for the running call. Each call gets its own, because a connection ends with its call.
+ */
 function dispatcherFor(key: PropertyKey): unknown {
   const call = findCall();
-  const shared = own[key];
+  const shared = substitutes[key];
   if (call === undefined) return shared;
   const dispatchers = dispatchersOf(call);
   if (!dispatchers.has(key) && shared instanceof Object && shared === defaults.get(key)) {
@@ -45,6 +48,7 @@ function dispatcherFor(key: PropertyKey): unknown {
   return dispatchers.get(key) ?? shared;
 }
 
+/** The first definition is undici's default. A later one within a call holds for that call only. */
 function defineDispatcher(key: PropertyKey, descriptor: PropertyDescriptor): boolean {
   if (!defaults.has(key)) defaults.set(key, descriptor.value);
   else {
@@ -54,31 +58,35 @@ function defineDispatcher(key: PropertyKey, descriptor: PropertyDescriptor): boo
       return true;
     }
   }
-  return Reflect.defineProperty(own, key, descriptor);
+  return Reflect.defineProperty(substitutes, key, descriptor);
 }
 
-const holderOf = (key: PropertyKey): object => (Object.hasOwn(own, key) ? own : realGlobal);
+const holderOf = (key: PropertyKey): object => (Object.hasOwn(substitutes, key) ? substitutes : realGlobal);
 
-const view: object = new Proxy(own, {
+/** The plugin's `globalThis`: the substituted globals, and the real global object for all other names. */
+const view: object = new Proxy(substitutes, {
   get: (_, key) => (isDispatcherKey(key) ? dispatcherFor(key) : Reflect.get(holderOf(key), key)),
   set: (_, key, value) => Reflect.set(holderOf(key), key, value),
   has: (_, key) => key in holderOf(key),
   deleteProperty: (_, key) => Reflect.deleteProperty(holderOf(key), key),
   // Once it is frozen, a proxy may list only what its own target has.
-  ownKeys: () => [...new Set([own, ...(Object.isExtensible(own) ? [realGlobal] : [])].flatMap(Reflect.ownKeys))],
+  ownKeys: () => [
+    ...new Set([substitutes, ...(Object.isExtensible(substitutes) ? [realGlobal] : [])].flatMap(Reflect.ownKeys)),
+  ],
   getOwnPropertyDescriptor(_, key) {
-    if (Object.hasOwn(own, key) || !Object.isExtensible(own)) return Reflect.getOwnPropertyDescriptor(own, key);
+    if (Object.hasOwn(substitutes, key) || !Object.isExtensible(substitutes))
+      return Reflect.getOwnPropertyDescriptor(substitutes, key);
     const descriptor = Reflect.getOwnPropertyDescriptor(realGlobal, key);
     return descriptor === undefined ? undefined : { ...descriptor, configurable: true };
   },
   defineProperty(_, key, descriptor) {
     if (isDispatcherKey(key)) return defineDispatcher(key, descriptor);
-    // A proxy may only report a fixed property that its own target has.
-    if (descriptor.configurable === false && !Reflect.defineProperty(own, key, descriptor)) return false;
+    // A proxy may report a non-configurable property only if its target has it, so define it there too.
+    if (descriptor.configurable === false && !Reflect.defineProperty(substitutes, key, descriptor)) return false;
     return Reflect.defineProperty(holderOf(key), key, descriptor);
   },
 });
-Object.assign(own, { global: view, globalThis: view, self: view });
+Object.assign(substitutes, { global: view, globalThis: view, self: view });
 
 export {
   clearInterval,

@@ -33,7 +33,7 @@ function keyOf(key: CipherKey, bytes: number): Buffer {
 class FeedbackCipher extends Transform {
   readonly #block: crypto.Cipher;
   readonly #decrypts: boolean;
-  /** The last block of ciphertext. The present one overwrites it from its start. */
+  /** The last block of ciphertext. The current block overwrites it byte by byte. */
   readonly #feedback: Buffer;
   #keyStream: Buffer = Buffer.alloc(0);
   #position = 0;

@@ -1,6 +1,8 @@
-// The rule that no option of a standard API is silently ignored. Each function has a table with every option of its
-// type in @types/node, which the type checker keeps complete. What is unsupported throws in a strict plugin. Any other
-// may have come to rely on it, and gets a warning.
+// Ensures that no option of a standard API is silently ignored. Each function has a table with every option of its type
+// in @types/node, which the type checker keeps complete.
+//
+// An unsupported option throws in a strict plugin, which is one with `strict: true`. Any other plugin gets a warning
+// and continues, because it may rely on earlier releases, which ignored the option.
 
 import { type Call, findCall } from "./call.ts";
 import { unsupported } from "./errors.ts";
@@ -8,7 +10,10 @@ import { unsupported } from "./errors.ts";
 interface Limitation {
   /** A sentence that names an alternative. */
   readonly instead: string;
-  /** Whether this value asks only for what happens anyway. Libraries spell out defaults. */
+  /**
+   * Whether this value is fine because it asks only for what happens anyway. Libraries often pass the defaults
+   * explicitly.
+   */
   readonly accepts: (value: unknown) => boolean;
   /** Throws in every plugin. */
   readonly isRefused: boolean;
@@ -65,7 +70,9 @@ export function reportUnsupported(what: string, instead: string): void {
   if (!keepsEarlierBehaviour(`${what} does not work as in Node.js. ${instead}`)) throw unsupported(what, instead);
 }
 
-/** Whether the node can do `what`, which an older release cannot. Otherwise like `reportUnsupported`. */
+/**
+ * Whether the node is recent enough for `what`. On an older node, it first throws or warns like `reportUnsupported`.
+ */
 export function isSupportedByNode(call: Call, what: string): boolean {
   if (call.isOnOlderNode) reportUnsupported(`${what} on this node`, "Upgrade Systole on it.");
   return !call.isOnOlderNode;
@@ -74,8 +81,8 @@ export function isSupportedByNode(call: Call, what: string): boolean {
 const warned = new Set<string>();
 
 /**
- * Whether the plugin is not strict. It is then warned of the difference, once. Call it only when the difference has an
- * effect.
+ * Whether to behave as earlier releases did, instead of as Node.js does: true unless the plugin is strict. It then logs
+ * `difference` as a warning, once, so call it only when the difference has an effect.
  */
 export function keepsEarlierBehaviour(difference: string): boolean {
   const call = findCall();

@@ -1,11 +1,12 @@
-// The rule that a socket, request or program serves only the call that opened it. It emits nothing once that call has
-// ended, so another call that used it would wait until its deadline. That call fails at once instead.
+// Ensures that a socket, request or program serves only the plugin call that opened it, its owner. The object emits
+// nothing once its owner has ended, so another call that used it would wait until its deadline. That other call fails
+// at once instead.
 
 import { type Call, findCall } from "./call.ts";
 import { sharedClientError } from "./errors.ts";
 import { keepsEarlierBehaviour } from "./options.ts";
 
-/** They wait if they get a callback. `once`, `pipe` and iteration are built on them. */
+/** The methods that wait for an event if they get a callback. `once`, `pipe` and iteration are built on them. */
 const WAITING = ["on", "addListener", "prependListener", "addEventListener", "end", "close"];
 const SHARED_EVENTS = "A call waits for an object of another call, whose events end with that call.";
 
@@ -21,22 +22,28 @@ export function refuseForeignUse(owner: Call | undefined): boolean {
   return true;
 }
 
-/** Like `refuseForeignUse`, for a call that only waits for an event. */
+/**
+ * Like `refuseForeignUse`, for a call that only waits for an event. While the owner still runs, a plugin that is not
+ * strict only gets a warning.
+ */
 export function refuseForeignWait(owner: Call | undefined): boolean {
   const caller = findCall();
   if (owner === undefined || caller === undefined || caller === owner || caller.ended) return false;
   return (owner.ended || !keepsEarlierBehaviour(SHARED_EVENTS)) && refuseForeignUse(owner);
 }
 
-/** Cleanup code listens for errors only to ignore them, and node:stream has symbols for its internal events. */
+/**
+ * Whether these arguments of a WAITING method make it wait. Listeners for `error` do not count, because cleanup code
+ * adds them only to ignore errors. Neither do the symbol events that node:stream uses internally.
+ */
 function isWait(args: readonly unknown[]): boolean {
   const [event] = args;
   return event !== "error" && typeof event !== "symbol" && args.some((argument) => typeof argument === "function");
 }
 
 /**
- * Refuses other calls the methods in `operations`, and every wait. They may still close the object. A refusal leaves it
- * unchanged, so that its owner is not disturbed.
+ * Wraps the methods of `target` so that only its owner may call those in `operations`, or wait for an event. Other
+ * calls may still close the object. A refusal leaves the object unchanged, so that its owner is not disturbed.
  */
 export function restrictToOwner(
   target: object,

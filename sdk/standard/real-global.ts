@@ -1,5 +1,5 @@
-// The global object itself. In a bundle, `globalThis` is the view of globals.ts; the bundler declares this name at its
-// top.
+// The real global object. In a plugin's bundle, `globalThis` is the proxy of globals.ts, so the bundler declares the
+// real one as `systoleGlobal` at the top of the bundle.
 
 declare const systoleGlobal: typeof globalThis | undefined;
 

@@ -25,8 +25,8 @@ const VALUES: Readonly<Record<string, unknown>> = {
 const ABSENT = new Set(["__esModule", "default", "then", "toJSON", "startupSnapshot"]);
 
 /**
- * The exports of such a module: any name is a function that throws. They are inherited, so that a copy of the namespace
- * keeps them.
+ * The exports of an unavailable module: any name is a function that throws. They are inherited from the prototype, so
+ * that a copy of the namespace keeps them.
  */
 export function unavailableModule(name: string, instead: string): object {
   const get = (base: object, key: string | symbol): unknown => {

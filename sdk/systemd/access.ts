@@ -4,15 +4,18 @@ import type { BaseContext, RunResult } from "../context.ts";
 
 /** The I/O that a `SystemdUnit` needs. */
 export interface SystemdAccess {
-  /** Resolves whatever the exit code is. */
+  /** Runs `systemctl`, and resolves whatever its exit code is. */
   systemctl(args: readonly string[]): Promise<RunResult>;
-  /** Resolves to its output, and soon: recovery waits for it. Without it, a failure quotes no output. */
+  /**
+   * Runs `journalctl` and resolves with its output. It must be quick, because recovery waits for it. If it is absent,
+   * the message of a failure quotes no output.
+   */
   journalctl?(args: readonly string[]): Promise<string>;
   /** Undefined if the file does not exist. */
   readText(path: string): Promise<string | undefined>;
   /**
-   * Also creates the directory. False if that is not allowed: a node that is not root may still be allowed to start
-   * units.
+   * Writes a drop-in file, and creates its directory. Resolves with false if that is not allowed, as on a node that is
+   * not root but may still start units.
    */
   writeDropIn(directory: string, path: string, text: string): Promise<boolean>;
   remove(path: string): Promise<unknown>;

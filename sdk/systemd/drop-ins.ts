@@ -1,15 +1,18 @@
-// The drop-ins with which the cluster takes a unit over from systemd: ordering.ts has their text. They lie in /run, so
-// none survives a boot.
+// Writes and removes the drop-in files with which the cluster takes a unit over from systemd; ordering.ts builds their
+// text. They lie in /run, so none survives a boot.
 
 import type { SystemdAccess } from "./access.ts";
 import { planUnitDropIn } from "./ordering.ts";
 import { listProperty, type ShownUnit } from "./properties.ts";
 
-/** systemd applies drop-ins in the order of their names, and the last `Restart=` wins. */
+/**
+ * The file names of the drop-ins: for a resource's unit, and for its parts (family.ts). They begin with `zz`, because
+ * systemd applies drop-ins in the order of their names, and the last `Restart=` wins.
+ */
 export const DROP_INS = {
   resource: "zz-systole.conf",
   part: "zz-systole-part.conf",
-  /** Of release 0.3.0, and of agents that have the permission only for this name. */
+  /** The name that release 0.3.0 uses. Kept for agents whose permissions allow only this name. */
   older: "50-systole.conf",
 } as const;
 
@@ -38,7 +41,7 @@ export async function exists(access: SystemdAccess, { path }: DropIn): Promise<b
   return (await access.readText(path)) !== undefined;
 }
 
-/** It takes effect at the next `daemon-reload`. */
+/** Writes a drop-in unless it is up to date. It takes effect at the next `daemon-reload`. */
 export async function writeDropIn(access: SystemdAccess, { unit, directory, path }: DropIn) {
   const { text, warning } = await planUnitDropIn(async (args) => (await access.systemctl(args)).stdout, unit);
   if (warning !== undefined) access.warn(warning);
@@ -47,7 +50,7 @@ export async function writeDropIn(access: SystemdAccess, { unit, directory, path
   return (await access.writeDropIn(directory, path, text)) ? "written" : "refused";
 }
 
-/** Resolves with whether there was any. */
+/** Removes those of the drop-ins that exist. Resolves with whether it has removed any. */
 export async function removeDropIns(access: SystemdAccess, dropIns: readonly DropIn[]): Promise<boolean> {
   let hasRemoved = false;
   for (const dropIn of dropIns) {

@@ -1,7 +1,8 @@
-// Decides which units a resource covers, and what their states mean.
+// Decides which systemd units a resource covers (its family), and what their states mean.
 //
-// A part is a unit that starts and stops with the resource's unit, such as `postfix@-.service` of `postfix.service`. A
-// trigger is a socket, timer or path that starts one of them. A unit with the drop-in of a resource is that resource's.
+// The family is the resource's main unit and its parts. A part is a unit that starts and stops with the main unit, such
+// as `postfix@-.service` of `postfix.service`. A trigger is a socket, timer or path unit that starts a member. A unit
+// that has the drop-in of a resource belongs to that resource, and is never a part of another.
 
 import { isResource } from "./drop-ins.ts";
 import { idOf, listProperty, type ReadUnits, type ShownUnit, unitProperty } from "./properties.ts";
@@ -11,7 +12,7 @@ export interface Family {
   readonly parts: readonly ShownUnit[];
 }
 
-/** `changing`: systemd starts, stops or restarts it, or has a job queued for that. */
+/** The state of a unit, simplified. `changing`: systemd starts, stops or restarts it, or has a job queued for that. */
 export type Phase = "up" | "changing" | "down" | "failed";
 
 export function membersOf({ main, parts }: Family): ShownUnit[] {
@@ -27,6 +28,10 @@ export function triggersOf(units: readonly ShownUnit[]): string[] {
   return [...new Set(units.flatMap((unit) => listProperty(unit, "TriggeredBy")))];
 }
 
+/**
+ * Finds the parts of a unit, level by level: the units that a member pulls in, that stop with a member, and that are no
+ * triggers.
+ */
 export async function readFamily(read: ReadUnits, main: ShownUnit): Promise<Family> {
   const parts: ShownUnit[] = [];
   const seen = new Set([idOf(main)]);
@@ -65,7 +70,7 @@ export function phaseOf(unit: ShownUnit): Phase {
   return state === "inactive" ? "down" : "changing";
 }
 
-/** Whether systemd has finished with it. Processes may still be left. */
+/** Whether the unit is inactive or failed, and has no job. Processes may still be left. */
 export function hasEnded(unit: ShownUnit): boolean {
   return !hasJob(unit) && ["inactive", "failed"].includes(unitProperty(unit, "ActiveState"));
 }
@@ -76,11 +81,14 @@ export function hasEnded(unit: ShownUnit): boolean {
  */
 export function isExpected(part: ShownUnit, isStarted: boolean): boolean {
   const value = (name: string) => unitProperty(part, name);
+  // A one-shot unit is inactive once it has run.
   if (value("Type") === "oneshot" && value("RemainAfterExit") !== "yes") return false;
   if (phaseOf(part) !== "down") return true;
+  // systemd cannot load it, or its ExecCondition has skipped it.
   if (value("LoadState") !== "loaded" || value("Result") === "exec-condition") return false;
 
   // A trigger starts it on demand.
   if (value("TriggeredBy") !== "") return false;
+  // Its conditions held when systemd last tried it, or the start that has just run has not even tried it.
   return value("ConditionResult") === "yes" || (isStarted && value("ConditionTimestampMonotonic") === "0");
 }

@@ -1,5 +1,6 @@
-// Talks to systemd during one operation. systemctl loses its connection whenever systemd re-executes itself, as in an
-// upgrade of libc. So only a state that was read counts, and a failed request is repeated.
+// Sends requests to systemd and reads the state of units, during one operation. systemctl loses its connection whenever
+// systemd re-executes itself, as in an upgrade of libc. So a failed systemctl proves nothing: the state is read again,
+// and a failed request is repeated.
 
 import { AgentError } from "../errors.ts";
 import type { SystemdAccess, UnitCall } from "./access.ts";
@@ -9,18 +10,21 @@ const MIN_POLL_MS = 5;
 const MAX_POLL_MS = 250;
 /** A poll is late by at most this share of the time that the operation has taken. */
 const POLL_SHARE = 1 / 8;
-/** Left to report why nothing could be read. */
+/** The time before the deadline that is kept for reporting why nothing could be read. */
 const REPORTING_MS = 500;
-/** After so many failures of a request, with an answer of systemd after each, it is a refusal. */
+/** A request counts as refused after it has failed this often, although systemd answered a query after each failure. */
 const MAX_ATTEMPTS = 3;
-/** No unit can have such a name, for example that of a template. */
+/** The error for a name that no unit can have, such as the name of a template. */
 const INVALID_NAME = /neither a valid invocation ID nor unit name|Unit name .* is not valid/;
 
 function absentUnit(name: string): ShownUnit {
   return { code: 0, stdout: `Id=${name}\nLoadState=not-found\nActiveState=inactive\n`, stderr: "" };
 }
 
-/** Joins all lines: the error comes first, and a pointer to the logs follows. */
+/**
+ * The error of systemctl on one line. It keeps all lines but warnings: the error comes first, and a pointer to the logs
+ * follows.
+ */
 function errorOutput({ stderr, stdout }: ShownUnit): string {
   const lines = (stderr.trim() || stdout.trim()).split("\n").map((line) => line.trim());
   return lines.filter((line) => !line.startsWith("Warning:")).join(" ");
@@ -48,7 +52,7 @@ export class Manager {
     await this.#call.sleep(pauseMs);
   }
 
-  /** Rejects if systemd has not answered shortly before the deadline. */
+  /** Reads the state of the units, and retries until systemd answers. Rejects shortly before the deadline. */
   readonly read = async (names: readonly string[]): Promise<ShownUnit[]> => {
     while (names.length > 0) {
       const result = await this.#access.systemctl(["show", `--property=${STATE_PROPERTIES}`, "--", ...names]);
@@ -69,8 +73,8 @@ export class Manager {
   }
 
   /**
-   * Resolves with the error if systemd refuses. `isTaken` reads the state after a failure, and tells whether the request
-   * has arrived all the same.
+   * Runs systemctl with these arguments. Resolves with undefined, or with the error if systemd refuses. After a
+   * failure, `isTaken` reads the state and tells whether the request has arrived all the same.
    */
   async request(args: readonly string[], isTaken: () => Promise<boolean>): Promise<string | undefined> {
     for (let attempt = 1; ; attempt += 1) {

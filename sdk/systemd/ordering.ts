@@ -15,9 +15,9 @@ export type Systemctl = (args: readonly string[]) => Promise<string>;
 
 type Direction = "After" | "Before";
 
-/** Of a member, and of a remote node. */
+/** The units in which Systole runs: on a cluster member, and on a remote node. */
 export const NODE_UNITS: readonly string[] = ["systole.service", "systole-remote.service"];
-/** Of the units that order a container or guest before the node. */
+/** The prefix of the units that order a container or guest before the node. */
 export const ORDER_UNIT_PREFIX = "systole-order-";
 
 /**
@@ -29,7 +29,7 @@ const EARLY_UNITS = [
   ...["network.target", "network-online.target", "resource-agents-deps.target"],
 ];
 
-/** No service is ordered before a device or slice, or after the shutdown. */
+/** Units at which a search ends: no service is ordered before a device or slice, or after the shutdown. */
 const DEAD_END = /\.(device|slice)$|^shutdown\.target$/;
 
 /** The direct ordering dependencies of each unit. */
@@ -69,6 +69,7 @@ async function findChain(
   return undefined;
 }
 
+/** Whether the unit is ordered, directly or not, before one of EARLY_UNITS. */
 async function isEarly(systemctl: Systemctl, unit: string): Promise<boolean> {
   const search = { from: unit, direction: "Before", to: EARLY_UNITS, skip: NODE_UNITS } as const;
   return (await findChain(systemctl, search)) !== undefined;
@@ -76,14 +77,15 @@ async function isEarly(systemctl: Systemctl, unit: string): Promise<boolean> {
 
 /** An ordering cycle through this unit, as "a after b after a"; undefined if there is none. */
 export async function orderingCycle(systemctl: Systemctl, unit: string): Promise<string | undefined> {
-  // Few units follow the node, and many precede it.
+  // Search along `Before`, which is the cheaper direction: few units follow the node, and many precede it.
   const chain = await findChain(systemctl, { from: unit, direction: "Before", to: [unit] });
   return chain && [...chain].reverse().join(" after ");
 }
 
 /**
- * Builds the drop-in for a unit that the cluster starts or adopts: systemd does not restart the unit, and leaves its
- * stop to the cluster during a shutdown. `warning`: why the latter is impossible. Remove the drop-in before the stop.
+ * Builds the drop-in for a unit that the cluster starts or adopts. With it, systemd does not restart the unit, and
+ * leaves its stop to the cluster during a shutdown. `warning` is set if an ordering cycle prevents the second effect.
+ * Remove the drop-in before you stop the unit.
  */
 export async function planUnitDropIn(
   systemctl: Systemctl,

@@ -4,12 +4,15 @@ import { quotedOutput } from "../quoted-output.ts";
 import type { SystemdAccess } from "./access.ts";
 import { idOf, type ShownUnit, unitProperty } from "./properties.ts";
 
-/** Where version 2 of the control groups is mounted: alone, or beside version 1. */
+/** Where cgroup v2 is mounted: alone, or beside cgroup v1. */
 const CGROUP_ROOTS = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"];
-/** By `ExecMainCode`, which is the `si_code` of waitid(2). */
+/** How the main process has ended, by `ExecMainCode`, which is the `si_code` of waitid(2). */
 const ENDINGS: Readonly<Record<string, string>> = { 1: "with exit code", 2: "by signal", 3: "by signal" };
 
-/** systemd may forget the group of a stopped unit. The slice a-b.slice lies in a.slice. */
+/**
+ * The path of the unit's control group. systemd may forget it for a stopped unit; it is then derived from the slice,
+ * where a-b.slice lies in a.slice.
+ */
 function controlGroup(unit: ShownUnit): string {
   const [group, slice] = [unitProperty(unit, "ControlGroup"), unitProperty(unit, "Slice")];
   if (group !== "" || slice === "") return group;
@@ -26,7 +29,8 @@ export async function hasProcesses(access: SystemdAccess, unit: ShownUnit): Prom
     const events = await access.readText(`${root}${group}/cgroup.events`);
     if (events !== undefined) return /^populated 1/m.test(events);
   }
-  // For an unknown number, older versions print 2^64 - 1.
+  // Without a cgroup file, use systemd's count. At most ten digits, because older versions print 2^64 - 1 for an
+  // unknown count.
   return /^[1-9]\d{0,9}$/.test(unitProperty(unit, "TasksCurrent"));
 }
 
@@ -35,13 +39,18 @@ export function sparesProcesses(unit: ShownUnit): boolean {
   return ["process", "none"].includes(unitProperty(unit, "KillMode"));
 }
 
-/** systemd gives up on a process that hangs. The control group rules out a reused pid. */
+/**
+ * Whether the unit's main process still exists, as when systemd has given up on a process that hangs. Its control group
+ * must be the unit's, which rules out a reused pid.
+ */
 export async function mainLives(access: SystemdAccess, unit: ShownUnit): Promise<boolean> {
   const group = await access.readText(`/proc/${unitProperty(unit, "ExecMainPID")}/cgroup`);
   return group?.includes(`/${idOf(unit)}`) === true;
 }
 
-/** Distinguishes a process from a later one with the same pid. Undefined if it has exited. */
+/**
+ * The start time of a process, which distinguishes it from a later one with the same pid. Undefined if it has exited.
+ */
 export async function startTicksOf(access: SystemdAccess, pid: string): Promise<string | undefined> {
   const stat = Number(pid) > 0 ? await access.readText(`/proc/${pid}/stat`) : undefined;
   const fields = stat?.slice(stat.lastIndexOf(")") + 2).split(" ") ?? [];

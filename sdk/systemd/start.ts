@@ -14,12 +14,16 @@ export function requireLoaded(name: string, unit: ShownUnit): void {
     throw new AgentError("not-installed", `${name} is masked on this node. Run: systemctl unmask ${name}`);
 }
 
-/** Resolves with the units, in the order of the family. */
+/**
+ * Queues a job for the main unit, and waits until no member is changing. Resolves with the members' states, main unit
+ * first.
+ */
 async function runJob({ manager }: UnitDeps, verb: "start" | "reload", family: Family): Promise<ShownUnit[]> {
   const names = membersOf(family).map(idOf);
   const [name = ""] = names;
 
-  // A second start would run a unit again that has already failed.
+  // After a failed systemctl, check whether the job arrived before repeating it: a second start would run a unit again
+  // that has already failed.
   const isTaken = async () => {
     const unit = await manager.readUnit(name);
     const isNewRun = unitProperty(unit, "InvocationID") !== unitProperty(family.main, "InvocationID");
@@ -39,7 +43,7 @@ export async function startFamily(deps: UnitDeps, family: Family): Promise<void>
   const units = await runJob(deps, "start", family);
   const missing = units.filter((unit, index) => phaseOf(unit) !== "up" && (index === 0 || isExpected(unit, true)));
 
-  // The failure of a part explains why the unit that requires it is down.
+  // Report a failed unit first: the failure of a part explains why the unit that requires it is down.
   const failed = missing.find((unit) => phaseOf(unit) === "failed");
   if (failed !== undefined) throw new AgentError("generic", await describeFailure(deps.access, idOf(failed), failed));
 

@@ -1,4 +1,5 @@
-// Stops a unit with its parts, and whatever would start them again. It ends only when their state was read as stopped.
+// Stops a systemd unit with its parts (family.ts), and the sockets, timers and paths that would start them again. The
+// stop polls until it has read that all have stopped, and kills what is left shortly before its deadline.
 
 import { AgentError } from "../errors.ts";
 import type { SystemdAccess, UnitCall } from "./access.ts";
@@ -29,7 +30,10 @@ export function survivorText(unit: ShownUnit): string {
   return `${idOf(unit)} has stopped, but processes of it are left. See: systemctl status ${idOf(unit)}`;
 }
 
-/** A unit that is deactivating may have a job to start again. */
+/**
+ * Whether the unit still needs a stop request: it has not ended, and is not deactivating. A deactivating unit may have
+ * a job to start again, which a later poll then sees.
+ */
 function needsRequest(unit: ShownUnit): boolean {
   return !hasEnded(unit) && unitProperty(unit, "ActiveState") !== "deactivating";
 }
@@ -37,15 +41,18 @@ function needsRequest(unit: ShownUnit): boolean {
 export class UnitStop {
   readonly #deps: UnitDeps;
   readonly #family: Family;
-  /** The time that is left when the stop is late. */
+  /** When only this much time is left, the stop is late, and kills the units. Negative in a call without a deadline. */
   readonly #lateAtMs: number;
-  /** The time that is left when the unit's job stops waiting for its turn. Negative once that has happened. */
+  /**
+   * When only this much time is left, the main unit stops without waiting for other units. Negative once that has
+   * happened, and in a call without a deadline.
+   */
   #skipQueueAtMs: number;
-  /** By unit that another resource can trigger: the run that has to end. */
+  /** For each member that another resource can trigger: the invocation id of the run that has to end. */
   readonly #triggeredRuns = new Map<string, string>();
   /** The units whose leftover processes have been dealt with. */
   readonly #signalled = new Set<string>();
-  /** What the family has started as a trigger. */
+  /** The units that a socket, timer or path of the family starts. */
   #triggeredIds: readonly string[] = [];
   #isKilling = false;
 
@@ -71,7 +78,7 @@ export class UnitStop {
         return this.#triggeredRuns.size > 0;
       }
 
-      // Again at each poll: an administrator's start replaces the job.
+      // Repeat the request at each poll, because an administrator's start replaces the stop job.
       await this.#requestStop(busy.filter(needsRequest));
       await this.#skipQueueIfLate(busy);
       await this.#killIfLate(left);
@@ -79,7 +86,10 @@ export class UnitStop {
     }
   }
 
-  /** The triggers come first. A socket, timer or path also takes down what it has started. */
+  /**
+   * Lists the units to stop, in order: the family's triggers, the family, and the units that the family triggers. Other
+   * resources, and units that cannot be stopped, are left out.
+   */
   async #findTargets(): Promise<string[]> {
     const { manager } = this.#deps;
     const members = membersOf(this.#family);
@@ -96,7 +106,10 @@ export class UnitStop {
     return [...new Set([...triggers.filter(isFree).map(idOf), ...ids, ...triggered.filter(isFree).map(idOf)])];
   }
 
-  /** Without a kill, the slow stop of a timer's job must not get the node fenced. systemd goes on stopping it. */
+  /**
+   * Whether a late stop that may not kill can succeed anyway, because only triggered units are left, such as a timer's
+   * job. systemd goes on stopping them, and their slowness must not get the node fenced.
+   */
   #leavesTriggered(left: readonly ShownUnit[]): boolean {
     const { access, call } = this.#deps;
     const names = left.map(idOf);
@@ -107,7 +120,7 @@ export class UnitStop {
     return true;
   }
 
-  /** Without the units that another resource has started again. */
+  /** Reads the units, and omits those that another resource has triggered again since the stop began. */
   async #read(targets: readonly string[]): Promise<ShownUnit[]> {
     const isRetriggered = (unit: ShownUnit) => {
       const run = this.#triggeredRuns.get(idOf(unit));
@@ -121,7 +134,8 @@ export class UnitStop {
     const { access, manager } = this.#deps;
     const names = units.map(idOf);
 
-    // Only a queued job can be waiting for the node.
+    // During a shutdown, a unit's queued stop job may be waiting for the node. Collect the options that avoid this
+    // deadlock.
     const output = async (args: readonly string[]) => (await access.systemctl(args)).stdout;
     const options = new Set<string>();
     for (const name of units.filter(hasJob).map(idOf))
@@ -132,7 +146,10 @@ export class UnitStop {
     if (refusal !== undefined) throw new AgentError("generic", refusal);
   }
 
-  /** A unit that depends on this one stops first. If that is slow, the service would get no time for a clean stop. */
+  /**
+   * Stops the main unit out of turn if it is still queued after half of the timeout. systemd stops dependent units
+   * first, and if they are slow, the service would get no time for a clean stop.
+   */
   async #skipQueueIfLate(busy: readonly ShownUnit[]): Promise<void> {
     const { access, call } = this.#deps;
     const name = idOf(this.#family.main);
@@ -146,7 +163,10 @@ export class UnitStop {
     access.warn(`${name} has waited for other units to stop, and now stops before them. See: systemctl list-jobs`);
   }
 
-  /** Processes that outlive their unit may still be saving data. */
+  /**
+   * Returns the ended units that still have processes of the service. The stop waits for those, because they may be
+   * saving data.
+   */
   async #withSurvivors(units: readonly ShownUnit[]): Promise<ShownUnit[]> {
     const { access, call } = this.#deps;
     const left: ShownUnit[] = [];
@@ -158,13 +178,14 @@ export class UnitStop {
 
       this.#signalled.add(idOf(unit));
       if (call.neverKills) access.warn(survivorText(unit));
-      // In the other modes, systemd has signalled them, and some programs give up their clean stop at a second signal.
+      // Send SIGTERM only if KillMode has spared them. Otherwise systemd has signalled them already, and some programs
+      // give up their clean stop at a second signal.
       else if (sparesProcesses(unit)) await access.systemctl(["kill", "--signal=SIGTERM", "--", idOf(unit)]);
     }
     return left;
   }
 
-  /** A failed stop would get the node fenced. */
+  /** Kills the units once the stop is late, because a failed stop would get the node fenced. */
   async #killIfLate(units: readonly ShownUnit[]): Promise<void> {
     const { access, call } = this.#deps;
     if (call.neverKills || call.remainingMs() > this.#lateAtMs) return;
@@ -175,7 +196,7 @@ export class UnitStop {
     await access.systemctl(["kill", "--signal=SIGKILL", "--", ...names]);
   }
 
-  /** A unit stays failed until it is reset, although nothing of it runs. */
+  /** Resets failed units, which would otherwise stay failed although nothing of them runs. */
   async #resetFailures(units: readonly ShownUnit[]): Promise<void> {
     const { manager } = this.#deps;
     const isFailed = (unit: ShownUnit) => unitProperty(unit, "ActiveState") === "failed";

@@ -1,4 +1,5 @@
-// Control of one systemd unit through `systemctl`, shared by the class `systemd` and by agents that run units.
+// Monitors, starts and stops one systemd unit through `systemctl`. Shared by the resource class `systemd` and by agents
+// that run units. family.ts defines a unit's parts and triggers, and ordering.ts the drop-ins.
 
 import type { Placement, RunResult } from "../context.ts";
 import type { ResourceReport } from "../resource-agent.ts";
@@ -21,28 +22,39 @@ interface UnitFailure {
 
 type Health = "running" | ResourceReport | UnitFailure;
 
-/** What the monitors of a unit remember. It only saves queries, and bounds the wait for a restart. */
+/**
+ * What one monitor of a unit leaves for the next. It may be lost: it only saves queries, and bounds the wait for a
+ * restart.
+ */
 interface Memory {
-  /** The main names of the unit and of its parts that are active. */
+  /** The ids (names with aliases resolved) of the unit and of the parts that have to be active. */
   ids?: readonly string[];
-  /** A unit is active while its main process lives, and reading /proc costs a thirtieth of a query to systemd. */
+  /**
+   * The unit's main process. While it lives, the unit is active, so a monitor only reads /proc, which costs a thirtieth
+   * of a query to systemd.
+   */
   main?: { readonly pid: string; readonly startTicks: string; readonly dropIn: DropIn | undefined } | undefined;
-  /** The invocation ids of the run for which no drop-in could be written, and of the last healthy run. */
+  /** The invocation ids of the run for which no drop-in could be written. */
   refusedRun?: string;
+  /** The invocation ids of the last healthy run. */
   healthyRun?: string;
+  /** When a monitor first saw the current restart. */
   restartSinceMs?: number | undefined;
 }
 
 /** A monitor waits at most this long for a restart, and then reports it. */
 const RESTART_POLL_MS = 3_000;
-/** For a node that does not tell the resource's timeouts: twice the usual one. */
+/** How long a restart may take if the node does not report the resource's timeouts: twice the usual timeout. */
 const RESTART_TIMEOUT_MS = 200_000;
 
 /** By unit name. */
 const memories = new Map<string, Memory>();
-/** By main name: the last run of a forking unit in which its daemon was seen. */
+/** For each forking unit, by id: the invocation id of the last run in which its daemon was seen. */
 const daemonRuns = new Map<string, string>();
-/** Adoptions share a reload of systemd. One for each unit could make their probes time out. */
+/**
+ * The running `daemon-reload`, which all monitors share that have just written drop-ins. A reload for each unit could
+ * make their probes time out.
+ */
 let sharedReload: Promise<RunResult> | undefined;
 
 /** The names to watch: the unit's and those of its parts, once a monitor has read them. */
@@ -50,6 +62,7 @@ export function watchedUnits(name: string): readonly string[] {
   return memories.get(name)?.ids ?? [name];
 }
 
+/** Identifies the current run of these units, by their invocation ids. */
 function runOf(units: readonly ShownUnit[]): string {
   return units.map((unit) => unitProperty(unit, "InvocationID")).join();
 }
@@ -58,7 +71,10 @@ function runsDaemon(unit: ShownUnit): boolean {
   return unitProperty(unit, "Type") === "forking" && unitProperty(unit, "SubState") === "running";
 }
 
-/** With `RemainAfterExit=yes`, as for most init scripts, a unit stays active when its last process has ended. */
+/**
+ * Whether the daemon of a forking unit has ended during this run. With `RemainAfterExit=yes`, as for most init scripts,
+ * the unit stays active then.
+ */
 function hasLostDaemon(unit: ShownUnit): boolean {
   return unitProperty(unit, "SubState") === "exited" && !hasJob(unit) && daemonRuns.get(idOf(unit)) === runOf([unit]);
 }
@@ -96,13 +112,14 @@ export class SystemdUnit {
   }
 
   /**
-   * The result of a monitor. `check` tests the health of an active unit. A unit that systemd restarts counts as running,
-   * within the resource's timeouts. An active unit gets its drop-ins, unless the resource is unmanaged.
+   * The result of a monitor. `check` tests the health of an active unit. A unit that systemd restarts counts as
+   * running, within the resource's timeouts. An active unit gets its drop-ins, unless the resource is unmanaged.
    */
   async state(call: UnitCall, check?: () => Promise<Health>): Promise<Health | "stopped"> {
     const deps = this.#depsFor(call);
     const memory = this.#memory();
 
+    // While the known main process lives and the check passes, systemd need not be asked.
     let health = (await this.#mainLives()) ? ((await check?.()) ?? "running") : undefined;
     if (health !== undefined && !isFailure(health)) return health;
 
@@ -130,7 +147,10 @@ export class SystemdUnit {
     return health;
   }
 
-  /** For `strayCheck`: says which of the unit and its parts is active. For a wrapper, only the parts count. */
+  /**
+   * For `strayCheck`: names an active unit among this unit and its parts. If the unit runs nothing itself, as a target
+   * does, only its parts count.
+   */
   async describeActive(call: UnitCall): Promise<string | undefined> {
     const family = await this.#family(this.#depsFor(call));
     const units = (await this.#isWrapper(family)) ? family.parts : membersOf(family);
@@ -155,8 +175,8 @@ export class SystemdUnit {
 
   /**
    * Resolves when nothing of the unit and its parts is left. It first stops the sockets, timers and paths that would
-   * start them again, unless they are other resources. At 80% of the timeout, it kills what remains. `isTriggered`: such
-   * a resource is active, so the unit may run again at once.
+   * start them again, unless they are other resources. At 80% of the timeout, it kills what remains. `isTriggered`: one
+   * of those other resources is active, so the unit may run again at once.
    */
   async stop(call: UnitCall): Promise<{ readonly isTriggered: boolean }> {
     const deps = this.#depsFor(call);
@@ -287,7 +307,7 @@ export class SystemdUnit {
     return unitProperty(main, "SubState") === "exited" && !(await hasProcesses(this.#access, main));
   }
 
-  /** Most restarts end while it waits. */
+  /** Reads the family, and waits briefly while a member is changing. Most restarts end within that wait. */
   async #settledFamily(deps: UnitDeps): Promise<Family> {
     const limitMs = Math.min(RESTART_POLL_MS, deps.call.remainingMs() / 4);
     for (;;) {
@@ -298,7 +318,10 @@ export class SystemdUnit {
     }
   }
 
-  /** Undefined if all that is expected runs, or is being restarted. */
+  /**
+   * The monitor's result if the unit or an expected part is down or has failed. Undefined if all run, or are being
+   * restarted.
+   */
   async #outageOf(deps: UnitDeps, family: Family): Promise<UnitFailure | "stopped" | undefined> {
     const expected = expectedOf(family);
     for (const unit of expected.filter(runsDaemon)) daemonRuns.set(idOf(unit), runOf([unit]));
@@ -311,7 +334,7 @@ export class SystemdUnit {
     const left: ShownUnit[] = [];
     for (const unit of membersOf(family)) if (!hasEnded(unit) || (await hasSurvivors(deps, unit))) left.push(unit);
 
-    // systemd keeps a failure until the next start.
+    // A main unit that is merely down is no failure. A failure is final, because systemd keeps it until the next start.
     const [first] = left;
     const lost = down === family.main ? failed : (failed ?? down);
     if (lost !== undefined)
@@ -321,6 +344,10 @@ export class SystemdUnit {
     return { failed: `${this.#name} is inactive, but its part ${idOf(first)} runs.` };
   }
 
+  /**
+   * The result for a unit that systemd is restarting: running but unavailable, and failed once the restart has taken
+   * too long.
+   */
   #restarting({ placement }: UnitCall, problem: string): Health {
     const memory = this.#memory();
     memory.restartSinceMs ??= performance.now();
@@ -344,7 +371,10 @@ export class SystemdUnit {
     if (refusal !== undefined) this.#access.warn(`systemd has not read the drop-ins of ${this.#name}: ${refusal}`);
   }
 
-  /** The release of a resource removes the drop-in, possibly in another process. */
+  /**
+   * Whether the remembered main process still lives, and the unit still has its drop-in. Another process may have
+   * removed the drop-in when the cluster released the resource.
+   */
   async #mainLives(): Promise<boolean> {
     const { main } = this.#memory();
     if (main === undefined) return false;
@@ -385,7 +415,7 @@ export class SystemdUnit {
   }
 
   async #shareReload(): Promise<void> {
-    // A reload that has begun may miss the file.
+    // Wait for a reload that has already begun, because it may have missed the new file.
     await sharedReload;
     sharedReload ??= this.#access.systemctl(["daemon-reload"]).finally(() => {
       sharedReload = undefined;

@@ -105,7 +105,9 @@ export function exampleAlerts(recipient?: string): ExampleAlerts {
   };
 }
 
-/** The other outcome of each example that has one. A sink may send only these. */
+/**
+ * The examples with the opposite outcome, such as a lost node for one that has joined. A sink may ignore all but these.
+ */
 function oppositesOf({ node, fencing, resource }: ExampleAlerts): Alert[] {
   const alerts: Alert[] = [
     { ...node, state: "lost", text: "node2 is lost" },

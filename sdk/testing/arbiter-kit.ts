@@ -123,7 +123,10 @@ const CHECKS: Readonly<Record<string, (harness: Harness) => Promise<void>>> = {
   },
 };
 
-/** Both writers pass a comparison that the plugin makes itself. */
+/**
+ * Lets two writers race. This catches a plugin that compares the tag itself instead of on the server: both writers then
+ * pass.
+ */
 async function checkRace(harness: Harness): Promise<void> {
   const race = async (round: string, condition: Omit<RegisterReplacement, "text">): Promise<void> => {
     const results = await Promise.allSettled(
@@ -138,7 +141,10 @@ async function checkRace(harness: Harness): Promise<void> {
   await race("replaced", { expectedTag: tag });
 }
 
-/** Calls a function on a register with this content. Resolves with its false claim, if it makes one. */
+/**
+ * Calls `read` or `replace` on a register with this content. Resolves with a description of its result if that was
+ * false.
+ */
 type Attempt = (harness: Harness, content: RegisterContent, options: CallOptions) => Promise<string | undefined>;
 
 async function attemptReplace(harness: Harness, wanted: RegisterReplacement, options: CallOptions) {
@@ -161,7 +167,7 @@ const ATTEMPTS: readonly Attempt[] = [
   (harness, _content, options) => attemptReplace(harness, { text: "second\n" }, options),
 ];
 
-/** A request can also fail after the server has executed it. */
+/** The faults to inject into a request. An HTTP request can also fail after the server has executed it. */
 function faultsOf(request: CapabilityCall): DescribedFault[] {
   if (channelOf(request) !== "http") return requestFaults(request);
   return [

@@ -50,7 +50,7 @@ class Daemons implements FakeCorosync {
       setImmediate(() => {
         const waiting = this.#waiting;
         this.#waiting = [];
-        for (const one of waiting) one();
+        for (const deliver of waiting) deliver();
       });
     }
     this.#waiting.push(emit);
@@ -69,7 +69,9 @@ class Daemons implements FakeCorosync {
   #emitMembership(): void {
     for (const member of this.#members) {
       const ring = `${this.#partitioned.has(member.node) ? "b" : "a"}.${this.#rings}`;
-      const seen = this.#members.filter((one) => one.group === member.group && this.#canReach(one.node, member.node));
+      const seen = this.#members.filter(
+        (peer) => peer.group === member.group && this.#canReach(peer.node, member.node),
+      );
       const members = seen.map(({ node, pid }) => ({ node, pid }));
       const here = this.#nodes.filter((_, place) => this.#canReach(place + 1, member.node)).length;
       this.#emit(member, { type: "members", ring, members });
@@ -87,11 +89,11 @@ class Daemons implements FakeCorosync {
     return {
       nodes: async () => {
         refuseEnded();
-        return this.#nodes.map((one, place) => ({ id: place + 1, name: one, addresses: [] }));
+        return this.#nodes.map((nodeName, place) => ({ id: place + 1, name: nodeName, addresses: [] }));
       },
       join: async (group, receive) => {
         refuseEnded();
-        const other = this.#members.find((one) => one.group === group && one.node === node);
+        const other = this.#members.find((peer) => peer.group === group && peer.node === node);
         if (other !== undefined)
           throw new AgentError("generic", `The group "${group}" is used by another program: process ${other.pid}.`);
 
@@ -104,14 +106,14 @@ class Daemons implements FakeCorosync {
           self: { node, pid: member.pid },
           send: (bytes) => {
             const copy = Uint8Array.from(bytes);
-            for (const one of this.#members) {
-              if (one.group !== group || !this.#canReach(one.node, node) || !this.#members.includes(member)) continue;
-              this.#emit(one, { type: "message", from: { node, pid: member.pid }, bytes: copy });
+            for (const peer of this.#members) {
+              if (peer.group !== group || !this.#canReach(peer.node, node) || !this.#members.includes(member)) continue;
+              this.#emit(peer, { type: "message", from: { node, pid: member.pid }, bytes: copy });
             }
           },
           close: async () => {
             if (!this.#members.includes(member)) return;
-            this.#members = this.#members.filter((one) => one !== member);
+            this.#members = this.#members.filter((peer) => peer !== member);
             this.#emitMembership();
           },
         };
@@ -140,9 +142,9 @@ class Daemons implements FakeCorosync {
   end(name: string): void {
     const node = this.#id(name);
     this.#ended.add(node);
-    for (const member of this.#members.filter((one) => one.node === node))
+    for (const member of this.#members.filter((peer) => peer.node === node))
       this.#emit(member, { type: "lost", reason: "the corosync daemon of this machine has ended" });
-    this.#members = this.#members.filter((one) => one.node !== node);
+    this.#members = this.#members.filter((peer) => peer.node !== node);
     this.#newRing();
   }
 

@@ -23,7 +23,7 @@ interface Details {
 /** Modes of the files that the test has provided. */
 const GIVEN_MODES = { file: 0o644, directory: 0o755 };
 
-/** The fake world has every name. This number stands for all but root. */
+/** In the fake world, every user and group name exists. All but root have this id. */
 const NAMED_ACCOUNT_ID = 1_000;
 const ROOT = { uid: 0, gid: 0 };
 const BLOCK_BYTES = 512;
@@ -170,10 +170,10 @@ export class FakeFileSystem {
     if (this.#texts.has(path)) throw systemFailure(`Cannot list ${path}`, "ENOTDIR");
     const prefix = path === "/" ? path : `${path}/`;
     const below = [...this.#texts.keys(), ...this.#directories.keys()].filter(
-      (one) => one.startsWith(prefix) && one !== path,
+      (known) => known.startsWith(prefix) && known !== path,
     );
     if (below.length === 0 && !this.#directories.has(path)) return undefined;
-    const names = new Set(below.map((one) => one.slice(prefix.length).split("/")[0] ?? ""));
+    const names = new Set(below.map((known) => known.slice(prefix.length).split("/")[0] ?? ""));
     return [...names].sort().map((name) => ({ name, type: this.#texts.has(prefix + name) ? "file" : "directory" }));
   }
 

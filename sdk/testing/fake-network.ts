@@ -51,7 +51,7 @@ export function createFakeNetwork(): FakeNetwork {
   };
 
   const machine = (addresses: readonly string[]): Udp => {
-    const own = addresses.map((one) => splitAddress(one).address);
+    const ownAddresses = addresses.map((endpoint) => splitAddress(endpoint).address);
     return {
       async bind(local, receive) {
         const isUsed = [...sockets].some(
@@ -59,7 +59,7 @@ export function createFakeNetwork(): FakeNetwork {
             local.port !== 0 &&
             other.local.port === local.port &&
             other.local.address === local.address &&
-            other.machine.join() === own.join(),
+            other.machine.join() === ownAddresses.join(),
         );
         if (isUsed)
           throw new AgentError(
@@ -67,9 +67,9 @@ export function createFakeNetwork(): FakeNetwork {
             `UDP ${local.address}:${local.port} is used by another program (EADDRINUSE).`,
           );
 
-        const socket: BoundSocket = { machine: own, local, receive };
+        const socket: BoundSocket = { machine: ownAddresses, local, receive };
         sockets.add(socket);
-        const [first = local.address] = own;
+        const [first = local.address] = ownAddresses;
         const from = { address: ANY_ADDRESS.includes(local.address) ? first : local.address, port: local.port };
         return {
           port: local.port,

@@ -3,7 +3,7 @@
 import { AgentError } from "../errors.ts";
 import type { ByteReader, ByteWriter } from "../streams.ts";
 
-/** Throws when the call is aborted or the world is dead. */
+/** Awaited at the start of every fake capability. It rejects if the call is aborted, or if the world is `dead`. */
 export type FakeGuard = () => Promise<void>;
 
 /** The error of a capability whose system call has failed. */
@@ -11,7 +11,7 @@ export function systemFailure(text: string, systemCode: string): AgentError {
   return new AgentError("generic", `${text} (${systemCode}).`, { systemCode });
 }
 
-/** Enough for a plugin to react to its input, through streams and the kit's checks. */
+/** Enough turns of the event loop for a plugin to react to its input, through streams and the kit's checks. */
 const SETTLING_TURNS = 8;
 
 /** Lets the plugin run until it has to wait. Counts turns of the event loop, not time. */

@@ -82,13 +82,16 @@ function fakeCopies({ daemon, processes, guard }: FakeDeps): Required<Pick<Daemo
   };
 }
 
+/** The state of the fake world's one daemon. */
 export interface FakeDaemon {
   running:
     | { readonly program: string; readonly args: readonly string[]; readonly identity: ProcessIdentity }
     | undefined;
+  /** The identity of the process that `freezeDaemon` has frozen. */
   frozen?: ProcessIdentity | undefined;
   ended: string | undefined;
   leftBehind: readonly number[];
+  /** How often the daemon has been started. */
   started: number;
   /** Differs between worlds, so that their processes never have the same identity. */
   readonly baseTicks: number;

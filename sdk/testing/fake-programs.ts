@@ -9,8 +9,8 @@ import { unscripted } from "./unscripted.ts";
 /** What a scripted command prints, and how it ends. */
 export interface ScriptedOutput extends Partial<RunResult> {
   /**
-   * Makes it interactive: a spawned program keeps running, and this answers its next input. It exits with `code` if its
-   * input ends first.
+   * Makes the program interactive. If it was spawned, it keeps running, and this function answers its next input. It
+   * exits with `code` if its input ends first.
    */
   readonly onInput?: (input: string) => ScriptedOutput;
 }
@@ -24,8 +24,9 @@ export type ScriptedRun = (args: readonly string[], options: RunOptions) => Scri
 const FIRST_PID = 20_000;
 
 /**
- * The spawned programs of one call. A script needs all its input at once, so it runs when its stdin is closed, or else
- * when the plugin is idle. The oldest runs first, so each stage of a pipeline gets the output of the previous one.
+ * The spawned programs of one call. A program's handler needs all its input at once, so it runs when stdin is closed,
+ * or else when the plugin is idle. The oldest runs first, so each stage of a pipeline gets the output of the previous
+ * one.
  */
 class Subprocesses {
   readonly #pending = new Set<() => void>();
@@ -105,7 +106,7 @@ class Subprocesses {
   }
 }
 
-/** `history` gets a line for each command. */
+/** Creates `run`, `spawn` and `shell`. Each command adds a line to `history`. */
 export function fakePrograms(
   world: { readonly commands?: Readonly<Record<string, ScriptedRun>> },
   history: string[],

@@ -37,7 +37,7 @@ export interface ScriptedNetwork {
   readonly names?: ScriptedNames;
 }
 
-/** By `ADDRESS:PORT`. Any context of the same world can connect to them. */
+/** The listeners that the plugin has opened, by `ADDRESS:PORT`. Any context of the same world can connect to them. */
 export type FakeListeners = Map<string, (connection: Connection) => void>;
 
 /** The first ephemeral port. */
@@ -147,12 +147,14 @@ export function fakeSockets(
   signal: AbortSignal,
 ): { readonly udp: Udp; readonly tcp: TcpClient & TcpServer; readonly unix: UnixClient; readonly dns: Dns } {
   const opened: Pick<Stream, "close">[] = [];
-  const keep = <Opened extends Pick<Stream, "close">>(one: Opened): Opened => {
-    if (opened.push(one) === 1) signal.addEventListener("abort", () => void opened.map((each) => each.close()));
-    return one;
+  const keep = <Opened extends Pick<Stream, "close">>(socket: Opened): Opened => {
+    if (opened.push(socket) === 1) signal.addEventListener("abort", () => void opened.map((each) => each.close()));
+    return socket;
   };
 
   const startTls = async (): Promise<TlsSession> => SESSION;
+  // Connects to the first that exists: a scripted server, a listener on that address, an entry of `streams` or
+  // `endpoints`, or a listener on all addresses.
   const reach = (name: string, remote?: Endpoint): Stream | undefined => {
     const anywhere = remote && (listeners.get(`0.0.0.0:${remote.port}`) ?? listeners.get(`:::${remote.port}`));
     const serve = serving(network, name) ?? listeners.get(name);

@@ -22,10 +22,10 @@ interface Files {
   bytes(path: string): Buffer | undefined;
   /** An existing file keeps its mode. */
   write(path: string, bytes: Buffer): void;
-  /** Creates a directory where there is nothing. */
+  /** Sets the mode of a path. Creates a directory if the path does not exist. */
   setMode(path: string, mode: number): void;
   setOwner(path: string, owner: FileOwner): void;
-  /** A file, or an empty directory. */
+  /** Removes a file or an empty directory. */
   remove(path: string): void;
 }
 

@@ -8,7 +8,7 @@ import type { Connection } from "../streams.ts";
  */
 export type ScriptedWebSocket = (message: string | Uint8Array | undefined) => readonly (string | Uint8Array)[];
 
-/** Chooses the first protocol that the client offers. */
+/** Answers the opening handshake, with the first protocol that the client offers. */
 async function accept(connection: Connection): Promise<void> {
   let head = "";
   while (!head.includes("\r\n\r\n")) {

@@ -62,8 +62,8 @@ export type FakeContext<Parameters> = BaseContext<Parameters> & Capabilities<Req
 /** An in-memory environment for a plugin, which records what the plugin did. */
 export interface FakeWorld {
   /**
-   * Creates the context of one call. `intervalMs` makes it a recurring monitor. `defaultTimeoutMs` lengthens the default of
-   * the world's `timeoutMs`.
+   * Creates the context of one call. `intervalMs` makes the call a recurring monitor. If the world has no `timeoutMs`,
+   * `defaultTimeoutMs` can lengthen the default of one minute.
    */
   context<Parameters>(
     params: Parameters,
@@ -115,6 +115,7 @@ interface FakeDeps {
   readonly world: FakeWorld;
   readonly daemon: FakeDaemon;
   readonly processes: FakeProcess[];
+  /** The content of `ctx.state`. */
   readonly record: Map<string, string>;
   readonly fileSystem: FakeFileSystem;
   readonly listeners: FakeListeners;

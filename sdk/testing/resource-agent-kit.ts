@@ -93,7 +93,10 @@ function rulesOf(spec: AnyResourceAgentSpec<UnknownState>): Readonly<Record<stri
   return Object.fromEntries(Object.entries(AGENT_RULES).filter(([rule]) => !omitted.includes(rule)));
 }
 
-/** Only advice: an agent that also works without notifications may leave the choice to its users. */
+/**
+ * Advises an agent with `notify` to declare it in `cloneMeta`. This is no rule: an agent that also works without
+ * notifications may leave the choice to its users.
+ */
 function adviceFor({ notify, cloneMeta }: AnyResourceAgentSpec<UnknownState>): string[] {
   if (notify === undefined || cloneMeta?.["notify"] !== undefined) return [];
   return [
@@ -114,6 +117,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   const load = async (): Promise<AnyResourceAgentSpec<UnknownState>> => (await loaded.reload?.())?.spec ?? spec;
   const lateOperations = new Map<Verb, Observation>();
   const subject = { spec, original: spec, setup, params, state: undefined, lateOperations };
+
   let createWorld: (() => AgentWorld) | undefined;
   const context: ScenarioContext = {
     async enter({ state, reloaded = false, world, params: values = params } = {}) {
@@ -124,6 +128,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
     canReload: loaded.reload !== undefined,
     notifications: notifications(),
   };
+
   const report = await runChecks(
     `resource agent ${spec.name}`,
     AGENT_RULES,
@@ -137,7 +142,7 @@ export async function conformResourceAgent(agent: Agent, setup: ResourceAgentSet
   );
 
   const advice = [...(report.advice ?? []), ...adviceFor(spec)];
-  // Advice has editions too, because a test may compare the whole report.
+  // This advice needs edition 3, because an older test may compare the whole report.
   if ((setup.edition ?? 1) >= 3 && findingsIn(report).length === 0)
     advice.push(...[...lateOperations.keys()].map(adviceOnLateness), ...(await outageAdvice(context)));
   return advice.length === 0 ? report : { ...report, advice };

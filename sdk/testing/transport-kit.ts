@@ -75,12 +75,14 @@ const CHECKS: Readonly<Record<string, TransportCheck>> = {
     connection(0).send(peer, 99, pattern(1));
     await settle();
     assert.equal(arrivals.length, 0);
+
     connection(0).send(peer, 0, pattern(maxBytes + 1));
     await settle();
     assert.ok(
       arrivals.every(({ bytes }) => bytes.length === maxBytes + 1),
       "it arrives whole or not at all",
     );
+
     arrivals.length = 0;
     await connection(0).close();
     connection(0).send(peer, 0, pattern(1));
@@ -112,7 +114,7 @@ const CHECKS: Readonly<Record<string, TransportCheck>> = {
   },
 };
 
-/** A backend that agrees on views takes several rounds. */
+/** How many rounds to wait for a common view. A backend needs several to agree on one. */
 const MAX_ROUNDS = 200;
 
 function lastViewOf(reported: ReportedViews, node: string): TransportView | undefined {
@@ -171,12 +173,14 @@ const VIEW_CHECKS: Readonly<Record<string, TransportCheck>> = {
     const [, , last] = nodes;
     assert.ok(last);
     await untilViewOf(harness, ids);
+
     await connection(2).close();
     const received = reported.get(last.id) ?? [];
     // An old view must not be mistaken for one after the restart.
     reported.set(last.id, []);
     await untilViewOf(harness, ids.slice(0, 2));
     assert.equal(reported.get(last.id)?.length, 0, "it gets no view after close");
+
     const again = await open(last);
     await untilViewOf(harness, ids);
     reported.set(last.id, [...received, ...(reported.get(last.id) ?? [])]);
@@ -267,12 +271,12 @@ async function inNetwork(
       open,
     });
   } catch (error) {
-    // Their timers would keep the test from ending.
-    for (const one of connections) one.close().catch(() => undefined);
+    // Close the connections, whose timers would keep the test from ending.
+    for (const opened of connections) opened.close().catch(() => undefined);
     throw error;
   }
 
-  await Promise.all(connections.map(async (one) => await one.close()));
+  await Promise.all(connections.map(async (opened) => await opened.close()));
 }
 
 async function observed(transport: Transport, setup: TransportSetup, runCheck: TransportCheck): Promise<void> {

@@ -3,7 +3,7 @@
 /** The same in all copies of the SDK. */
 const MARK = Symbol.for("systole.unscripted");
 
-/** `lack`: such as "psql in `commands`". */
+/** Marks an error with the fake that is missing. `lack`: such as "psql in `commands`". */
 export function unscripted(error: Error, lack: string): Error {
   return Object.defineProperty(error, MARK, { value: lack });
 }

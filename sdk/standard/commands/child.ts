@@ -1,4 +1,4 @@
-// Node's ChildProcess over a started command, for node:child_process and zx.
+// Implements Node's ChildProcess on top of a command that launch.ts has started. Used by node:child_process and zx.
 
 import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
@@ -57,14 +57,14 @@ function incompleteBytes(bytes: Uint8Array): number {
 
 /** The chunks of a reader, none of which ends inside a character: zx decodes each chunk by itself. */
 async function* wholeCharacters(reader: ByteReader): AsyncGenerator<Buffer> {
-  let held: Buffer = Buffer.alloc(0);
+  let incomplete: Buffer = Buffer.alloc(0);
   for (let bytes = await reader.read(); bytes !== undefined; bytes = await reader.read()) {
-    const all = Buffer.concat([held, bytes]);
+    const all = Buffer.concat([incomplete, bytes]);
     const end = all.length - incompleteBytes(all);
-    held = all.subarray(end);
+    incomplete = all.subarray(end);
     if (end > 0) yield all.subarray(0, end);
   }
-  if (held.length > 0) yield held;
+  if (incomplete.length > 0) yield incomplete;
 }
 
 /** An output stream with backpressure. */
@@ -82,7 +82,10 @@ class Output extends Readable {
     done(error);
   }
 
-  /** The program has exited, so little output is left. An unread stream must not delay `close`. */
+  /**
+   * Called when the program has exited. Lets the little remaining output flow, so that an unread stream does not delay
+   * `close`.
+   */
   drain(): void {
     this.#draining = true;
     if (this.listenerCount("readable") === 0 && this.readableFlowing === null) this.resume();
@@ -139,7 +142,7 @@ export class Child extends EventEmitter {
     if (Array.isArray(stdio) && stdio.slice(STANDARD_STREAMS).includes("pipe"))
       reportUnsupported("A fourth pipe in stdio", "Use stdin, stdout and stderr.");
 
-    const isPossible = [stdio].flat().every((one) => STDIO_MODES.includes(one));
+    const isPossible = [stdio].flat().every((setting) => STDIO_MODES.includes(setting));
     this.#job = isPossible
       ? start()
       : Promise.reject(unsupported("This stdio setting", 'Use "pipe", "ignore" or "inherit".'));
@@ -156,7 +159,10 @@ export class Child extends EventEmitter {
     void this.#supervise();
   }
 
-  /** Starting is asynchronous here, and undefined would mean that it has failed. */
+  /**
+   * The pid. Unlike in Node.js, a start is asynchronous here. Reading the pid too early is reported as unsupported,
+   * because undefined would mean that the start has failed.
+   */
   get pid(): number | undefined {
     if (this.#pid === undefined && !this.#exited)
       reportUnsupported("The pid of a program that is still starting", "Wait for the event spawn, or for output.");
@@ -185,7 +191,10 @@ export class Child extends EventEmitter {
     return null;
   }
 
-  /** A program need not read its input: only its exit status says whether it failed. */
+  /**
+   * Creates stdin. A closed pipe is no error, because a program need not read its input: only its exit status says
+   * whether it failed.
+   */
   #input(): Writable {
     const forward = (act: (job: Job) => Promise<void>, done: () => void): void => {
       const failed = (error: unknown): void => {

@@ -19,7 +19,10 @@ export interface Launcher {
   readonly shell: Shell;
 }
 
-/** `needsShell`: the construct that makes it a script. */
+/**
+ * How a command is run: as a pipeline of programs, or as a shell script. `needsShell`: the construct that requires the
+ * shell.
+ */
 export type Plan =
   | { readonly pipeline: readonly ArgumentList[] }
   | { readonly script: string; readonly needsShell: string };
@@ -29,6 +32,7 @@ export interface JobStatus extends ExitStatus {
   readonly program: string;
 }
 
+/** A started command: one program, a pipeline or a script. */
 export interface Job {
   readonly pid: number;
   readonly stdin: ByteWriter;
@@ -50,7 +54,7 @@ interface Member {
   readonly process: Subprocess;
 }
 
-/** `prefix`: what a script begins with. */
+/** Plans a pipeline if the command needs no shell, and otherwise a script that begins with `prefix`. */
 export function planCommand(fragments: readonly Fragment[], prefix = ""): Plan {
   const parsed = parseCommand(fragments);
   return "pipeline" in parsed ? parsed : { script: prefix + toScript(fragments), needsShell: parsed.needsShell };
@@ -63,8 +67,8 @@ export function definedVariables(env: Readonly<Record<string, unknown>>): Record
 }
 
 /**
- * Copies one program's output to the next one's input. A writer whose reader has gone gets SIGPIPE, as in a shell; but
- * not for what a pipe would have held, so that `list | grep -q name` does not fail by chance.
+ * Copies one program's output to the next one's input. If the reader has gone, the writer gets SIGPIPE, as in a shell.
+ * That happens only after more bytes than a pipe holds, so that `list | grep -q name` does not fail by chance.
  */
 async function connect(from: Subprocess, to: Subprocess): Promise<void> {
   let lostBytes = 0;
@@ -138,8 +142,8 @@ export interface LaunchOptions extends SpawnOptions {
 }
 
 /**
- * Rejects like `ctx.spawn`, after terminating the programs that it has started. The caller must `wait` for the job at
- * once.
+ * Starts a command. Rejects like `ctx.spawn`, after terminating the programs that it has already started. The caller
+ * must `wait` for the job at once.
  */
 export async function launch(launcher: Launcher, plan: Plan, options: LaunchOptions): Promise<Job> {
   const { pipefail = false, connected = [], posix = false, ...how } = options;
@@ -147,6 +151,7 @@ export async function launch(launcher: Launcher, plan: Plan, options: LaunchOpti
     const process = await startScript(launcher, plan.script, plan.needsShell, posix ? { ...how, posix } : how);
     return toJob({ program: "The shell command", process }, [], pipefail);
   }
+
   const members: Member[] = [];
   try {
     for (const command of plan.pipeline) {
@@ -159,6 +164,7 @@ export async function launch(launcher: Launcher, plan: Plan, options: LaunchOpti
     await Promise.allSettled(members.map(({ process }) => process.kill()));
     throw error;
   }
+
   const [first, ...others] = members;
   if (first === undefined) throw new AgentError("generic", "A pipeline needs at least one program.");
   return toJob(first, others, pipefail);

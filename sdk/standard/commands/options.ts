@@ -29,15 +29,16 @@ export const CHILD_PROCESS: OptionTable<ChildProcessOptions> = {
   uid: BY_NAME,
   gid: BY_NAME,
   detached: refused("Use ctx.daemon.", [false]),
-  // It concerns an IPC channel, which `stdio` refuses.
+  // `serialization` concerns an IPC channel, which `stdio` refuses.
   serialization: "harmless",
   windowsHide: "harmless",
   windowsVerbatimArguments: "harmless",
 };
 
 /**
- * `env` replaces the environment, unless it was made from `process.env`, whose one variable stands for that of the
- * node.
+ * Whether a program gets the node's environment besides `env`. As in Node.js, `env` replaces the environment, unless it
+ * was made from `process.env`. That shows in NODE_ENV, the only variable of a plugin's `process.env`. A plugin that is
+ * not strict, or that runs on an older node, always inherits.
  */
 function inheritsEnvironment(call: Call, env: object | undefined): boolean {
   if (env === undefined || "NODE_ENV" in env || call.isOnOlderNode) return true;
@@ -49,9 +50,12 @@ function inheritsEnvironment(call: Call, env: object | undefined): boolean {
 /** The variables that programs get from the node, and that `process.env` does not show. */
 const NODE_VARIABLES = ["PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ", "TMPDIR"];
 
-/** `HOME: undefined` removes a variable, and `HOME: process.env.HOME` keeps it. Here they look the same. */
+/**
+ * Reports a variable of the node that is undefined beside `process.env`. It is ambiguous: `HOME: undefined` removes the
+ * variable and `HOME: process.env.HOME` keeps it, but both look the same here.
+ */
 function checkUndefinedVariables(env: Readonly<Record<string, unknown>>): void {
-  const name = NODE_VARIABLES.find((one) => one in env && env[one] === undefined);
+  const name = NODE_VARIABLES.find((variable) => variable in env && env[variable] === undefined);
   if (name === undefined || !("NODE_ENV" in env)) return;
   reportUnsupported(
     `Setting ${name} to undefined beside process.env`,
@@ -65,7 +69,10 @@ function assignedVariables(): Record<string, string> {
   return definedVariables(NODE_ENV === "production" ? others : processEnv);
 }
 
-/** Whether programs get the shell and the pipes of Node.js. An older node has only its own. */
+/**
+ * Whether scripts run in `sh` and output is read to its end, as in Node.js. That needs a strict plugin, and a node that
+ * has those options.
+ */
 export function startsLikeNode(call: Call): boolean {
   return call.isStrict && !call.isOnOlderNode;
 }

@@ -31,7 +31,10 @@ const EXPANSION = /\$(?:\w+|[^ \t\n])|`/;
 /** Unquoted syntax within a word: glob, brace expansion, tilde expansion, comment. */
 const WORD_SYNTAX = /[*?]|\[.*\]|\{.*(?:,|\.\.).*\}|^[~#]|^[A-Za-z_]\w*\+?=(?:.*[:=])?~/s;
 
-/** `bare` is `text` with each quoted part as one `"`, to find what the shell would interpret. */
+/**
+ * A word of a command. `text` is its value. `bare` is the same with each quoted part replaced by one `"`, so it shows
+ * what the shell would interpret.
+ */
 interface Word {
   text: string;
   bare: string;
@@ -137,6 +140,7 @@ export function parseCommand(fragments: readonly Fragment[]): ParsedCommand {
   if ("needsShell" in members) return members;
   const syntax = members.map(findShellSyntax).find((found) => found !== undefined);
   if (syntax !== undefined) return { needsShell: syntax.replaceAll(VALUE, "...") };
+
   const pipeline = members.map((words): ArgumentList => {
     const [program, ...args] = words.map(({ text }) => text.replaceAll(VALUE, () => values.shift() ?? ""));
     if (program === undefined || program === "") throw invalidCommand("the name of a program is missing");

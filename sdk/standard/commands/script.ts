@@ -9,7 +9,7 @@ const HERE_DOCUMENT = /^<<(-?)[ \t]*((?:'[^']*'|"[^"]*"|\\.|[^\s;&|<>()])+)/;
 /** Registers the next value, and returns the name of its variable. */
 type NextVariable = () => string;
 
-/** One field, whether it stands inside double quotes or not. */
+/** A reference to a variable that expands to exactly one field, whether it stands inside double quotes or not. */
 function expand(variable: string): string {
   return `\${${variable}+"$${variable}"}`;
 }
@@ -49,12 +49,14 @@ class Rewriter {
     const innermost = this.#open.at(-1);
     const quoted = innermost === '"';
     if (!quoted && this.#copyLiteral()) return;
+
     const [token = ""] = /^(?:\\[\s\S]|\$[$\0]|\$?\(\(|\$\(|<<<|[\s\S])/.exec(this.#rest) ?? [];
     if (token === innermost) this.#open.pop();
     else if (token === '"' || token === "`") this.#open.push(token);
     else if (token === "$((" || (token === "((" && !quoted)) this.#open.push(")", "))");
     else if (token === ")" && innermost === "))") this.#open.pop();
     else if (token === "$(" || (token === "(" && !quoted)) this.#open.push(")");
+
     this.#copyActive(token);
     if (token === "\n" && !quoted) this.#copyHereDocuments();
   }
@@ -65,6 +67,7 @@ class Rewriter {
     const [ansi] = /^\$'(?:[^'\\]|\\[\s\S])*'/.exec(this.#rest) ?? [];
     const [comment] = (/(?:^|(?<!\\)[\s;&|(])$/.test(this.#written.slice(-2)) && /^#.*/.exec(this.#rest)) || [];
     const here = this.#open.includes("))") ? null : HERE_DOCUMENT.exec(this.#rest);
+
     if (single !== undefined) this.#copy(single, (variable) => `'"$${variable}"'`);
     else if (ansi !== undefined) {
       if (ansi.replaceAll("\\\\", "").includes(`\\${VALUE}`)) refuseBeforeValue("\\");

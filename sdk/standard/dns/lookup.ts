@@ -15,7 +15,7 @@ const FAMILIES = new Map<unknown, 0 | 4 | 6>([
 ]);
 const ORDERS: readonly string[] = ["verbatim", "ipv4first", "ipv6first"];
 
-/** By call. What the top level of a module sets holds for all calls. */
+/** The default result order that each call has set. An order set at the top level of a module holds for all calls. */
 const defaultOrders = new WeakMap<object, string>();
 const TOP_LEVEL = {};
 
@@ -37,7 +37,7 @@ function orderOf({ order, verbatim }: LookupOptions): string {
 function inOrder(addresses: readonly string[], order: string): LookupAddress[] {
   const found = addresses.map((address) => ({ address, family: isIP(address) }));
   const direction = order === "ipv4first" ? 1 : -1;
-  return order === "verbatim" ? found : found.sort((one, other) => direction * (one.family - other.family));
+  return order === "verbatim" ? found : found.sort((a, b) => direction * (a.family - b.family));
 }
 
 /** As in Node.js, an invalid argument throws at once. */

@@ -10,7 +10,8 @@ export async function requestDns<Result>(
   hostname: string,
   send: (dns: Dns) => Promise<Result>,
 ): Promise<Result> {
-  // runtime/client/plugins/compatibility.ts recognizes a bundle with this module by this text.
+  // Do not change this text: runtime/client/plugins/compatibility.ts uses it to recognize bundles that contain this
+  // module.
   const call = currentCall("A query of node:dns");
   const details = { syscall, hostname };
   const { dns } = call.context;

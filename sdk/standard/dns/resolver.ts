@@ -86,7 +86,10 @@ export function defaultClient(): DnsClient {
   return (call && ownClients.get(call)) ?? sharedClient;
 }
 
-/** Within a call it holds for that call only: the next one may be for another resource. */
+/**
+ * Sets the default servers. Within a call they hold for that call only, because the next call may be for another
+ * resource.
+ */
 export function setServers(servers: readonly string[]): void {
   const call = findCall();
   const client = call === undefined ? sharedClient : new DnsClient();
@@ -114,7 +117,7 @@ export function queryFunctions<Form>(client: () => DnsClient, adapt: (query: Que
 
   return {
     resolve: adapt((name, written = "A") => {
-      const type = written === "ANY" ? resolveAny() : TYPES.find((one) => one === written);
+      const type = written === "ANY" ? resolveAny() : TYPES.find((known) => known === written);
       if (type === undefined) throw invalidValue("record type", written);
       return query(name, type);
     }),

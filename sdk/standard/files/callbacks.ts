@@ -28,7 +28,10 @@ function synchronous(name: string): () => never {
 
 const onDescriptor = withCallback(() => Promise.reject(unsupported("A file descriptor", "Use readFile or writeFile.")));
 
-/** A denial is not "does not exist", and this callback cannot take an error: it fails the call. */
+/**
+ * `fs.exists`. Any error but a missing file, such as a denial, fails the call: the callback cannot take an error, and
+ * false would be wrong.
+ */
 export function exists(path: PathLike, callback: (exists: boolean) => void): void {
   access(path, (error: (Error & { code?: unknown }) | null) => {
     if (error !== null && error.code !== "ENOENT" && error.code !== "ENOTDIR") throw error;

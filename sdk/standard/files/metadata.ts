@@ -86,7 +86,7 @@ const NANOSECONDS_PER_SECOND = 1_000_000_000n;
 const COUNTS = ["dev", "ino", "nlink", "rdev", "blksize", "blocks"] as const;
 const TIMES = ["atime", "mtime", "ctime", "birthtime"] as const;
 
-/** Seconds and the rest apart, because a double cannot hold the nanoseconds of a date. */
+/** Converts seconds and the remainder separately, because a double cannot hold the nanoseconds of a date. */
 function toMilliseconds(ns: bigint): number {
   return Number(ns / NANOSECONDS_PER_SECOND) * 1e3 + Number(ns % NANOSECONDS_PER_SECOND) / 1e6;
 }
@@ -102,7 +102,10 @@ function detailFields(details: FileDetails, isBig: boolean): [name: string, valu
   return [...counts, ...times];
 }
 
-/** An invented `dev` would be taken for real, and a missing one equals every other. */
+/**
+ * A field that this node does not report. Reading it is unsupported: an invented `dev` would be taken for real, and two
+ * undefined ones would compare as equal.
+ */
 function unknownField(name: string): PropertyDescriptor {
   return { get: () => reportUnsupported(`The field ${name} of fs.Stats on this node`, "Upgrade Systole on it.") };
 }

@@ -13,6 +13,7 @@ import { reportUnsupported } from "../options.ts";
 export type PathLike = string | URL | Uint8Array;
 export type Files = FileReader & FileWriter;
 
+/** The path as the caller wrote it, before normalization. */
 function spellingOf(path: PathLike): string {
   if (typeof path === "string") return path;
   if (path instanceof URL) return fileURLToPath(path);
@@ -26,9 +27,9 @@ export function toPath(path: PathLike): string {
 
 /** `..` after a name, which may be a link or missing, or `.` after the last name. */
 const DOTS_AFTER_NAME = /(?:^|\/)(?!\.\.?\/)[^/]+\/(?:\.?\/)*(?:\.\.(?:\/|$)|\.\/*$)/;
-/** They work on directories alone. */
+/** The calls that work only on directories, so a final slash changes nothing. */
 const DIRECTORY_CALLS = ["scandir", "mkdir", "rmdir"];
-/** They work on no directory. */
+/** The calls that do not work on directories here, so a final slash is unsupported. */
 const FILE_CALLS = ["open", "unlink", "rename"];
 
 const refuseSlash = (): void => reportUnsupported("A final slash after a file or link", "Remove the slash.");
@@ -41,8 +42,11 @@ async function requireDirectory(files: Files, syscall: string, spelling: string)
 }
 
 /**
- * Paths are normalized as text, for the permissions. This finds those to which the kernel may give another meaning.
- * Where it can, it runs the operation on the caller's stack, by which the kit tells a library from the plugin.
+ * Checks the spelling of a path, and then runs the operation. Paths are normalized as text for the permission check,
+ * but the kernel may read `link/..` or `file/` differently, so such spellings are reported or verified.
+ *
+ * Where possible, the operation starts synchronously: the conformance kit reads the stack to tell a library's request
+ * from the plugin's.
  */
 export function afterSpellingCheck<Result>(
   files: Files,
@@ -65,8 +69,8 @@ export function codeOf(error: unknown): unknown {
 }
 
 /**
- * Libraries probe the home directory for their settings. A plugin has none, and each probe would be reported as a
- * denial.
+ * Whether the path counts as missing without asking the host: the empty path, and the home directory, which a plugin
+ * does not have. Libraries probe it for their settings, and each probe would be reported as a denial.
  */
 export function isAlwaysMissing(path: string): boolean {
   return path === "" || `${path}/`.startsWith(`${homedir()}/`);

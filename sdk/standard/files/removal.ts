@@ -12,13 +12,18 @@ import { REMOVE } from "./options.ts";
 const TRANSIENT: readonly unknown[] = ["EBUSY", "EMFILE", "ENFILE", "ENOTEMPTY", "EPERM"];
 const RETRY_DELAY_MS = 100;
 
-/** An older node cannot tell whether there was something to remove. */
+/**
+ * Removes a file or directory, and rejects with ENOENT if it is missing. An older node cannot tell, and succeeds then.
+ */
 function removeExisting(files: Files, path: string, type: "file" | "directory"): Promise<void> {
   if (files.removeExisting !== undefined) return files.removeExisting(path, type);
   return type === "file" ? files.remove(path) : files.removeDirectory(path);
 }
 
-/** Earlier releases took a missing file for removed, and the `stop` of a plugin may rely on that. */
+/**
+ * Rethrows the error, except ENOENT in a plugin that is not strict. Earlier releases ignored a missing file, and the
+ * `stop` of such a plugin may rely on that.
+ */
 function rethrow(error: unknown): void {
   const difference = "Removing a file that is missing throws ENOENT in Node.js. Use rm with the option force.";
   if (codeOf(error) !== "ENOENT" || !keepsEarlierBehaviour(difference)) throw error;

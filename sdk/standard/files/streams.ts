@@ -95,10 +95,13 @@ class FileWriteStream extends Writable {
   #wasOpened = false;
   readonly #mode: Options["mode"];
   readonly #isFlushed: boolean;
-  /** Node.js would go on with a file that has been renamed. In a series, the write fails then. */
+  /**
+   * Groups the appends of this stream, so that a write fails if the file has been renamed. Node.js would keep writing
+   * to the renamed file, which is impossible without an open descriptor.
+   */
   readonly #series: { readonly series?: string };
   readonly #closed = new Promise<void>((resolve) => this.once("close", resolve));
-  /** Also for a stream that emits no `close`. */
+  /** Resolves at the first error, also if the stream emits no `close`. */
   readonly #failed = new Promise<void>((resolve) => this.once(errorMonitor, () => resolve()));
   /** The latest request. After a failure it stays rejected. */
   #latest: Promise<void>;
@@ -146,7 +149,7 @@ class FileWriteStream extends Writable {
     this.#report(done);
   }
 
-  /** After `close`, nothing more is written. */
+  /** Waits for the pending write, so that nothing is written after `close`. */
   override _destroy(error: Error | null, done: Done): void {
     const finish = (): void => done(error);
     this.#latest.then(finish, finish);
@@ -179,7 +182,7 @@ class FileWriteStream extends Writable {
   }
 }
 
-/** An exception of a callback fails the call. */
+/** Runs a callback so that its exception fails the current call. */
 function guarded(callback: () => void): void {
   const call = findCall();
   if (call === undefined) callback();

@@ -35,6 +35,7 @@ export function agentConstructor(protocol: string, defaultPort: number, base: ob
 
 export type AgentLimits = Partial<Pick<Agent, "maxSockets" | "maxTotalSockets">>;
 
+/** A request that waits for a connection, or holds one, under the limits of its agent. */
 interface Turn {
   readonly origin: string;
   readonly begin: () => void;
@@ -43,6 +44,7 @@ interface Turn {
 
 const turnsOf = new WeakMap<AgentLimits, Set<Turn>>();
 
+/** Begins every waiting request that the limits allow. */
 function beginTurns({ maxSockets = UNLIMITED, maxTotalSockets = UNLIMITED }: AgentLimits, turns: Set<Turn>): void {
   const running = [...turns].filter(({ hasBegun }) => hasBegun);
   for (const turn of turns) {

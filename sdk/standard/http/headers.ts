@@ -3,27 +3,27 @@
 import type { HeaderPairs } from "../../mod.ts";
 import { systemError } from "../errors.ts";
 
-/** The host makes the connection and frames the body. */
+/** Headers that are not passed on, because the host makes the connection and frames the body. */
 const HOP_BY_HOP: ReadonlySet<string> = new Set(["connection", "keep-alive", "transfer-encoding", "expect"]);
 
 export function endToEndHeaders(headers: HeaderPairs): HeaderPairs {
   return headers.filter(([name]) => !HOP_BY_HOP.has(name.toLowerCase()));
 }
 
-/** Of these, Node's manual keeps only the first value. */
+/** Headers of which Node.js keeps only the first value, according to its manual. */
 const SINGLE_VALUED: ReadonlySet<string> = new Set(
   `age authorization content-length content-type etag expires from host if-modified-since if-unmodified-since last-modified location max-forwards
   proxy-authorization referer retry-after server user-agent`.split(/\s+/),
 );
 
-/** As `message.headersDistinct` has them. */
+/** The headers in the form of `message.headersDistinct`. */
 export function distinctHeaders(headers: HeaderPairs): Record<string, string[]> {
   const grouped = new Map<string, string[]>();
   for (const [name, value] of headers) grouped.set(name, [...(grouped.get(name) ?? []), value]);
   return Object.fromEntries(grouped);
 }
 
-/** As `message.headers` has them. */
+/** The headers in the form of `message.headers`. `joinsAll`: the option `joinDuplicateHeaders`. */
 export function headerObject(headers: HeaderPairs, joinsAll: boolean): Record<string, string | string[]> {
   const combine = (name: string, values: string[]): string | string[] => {
     if (name === "set-cookie") return values;

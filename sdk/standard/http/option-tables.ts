@@ -27,7 +27,7 @@ export const REQUEST: OptionTable<RequestOptions> = {
   socketPath: "supported",
   timeout: "supported",
   uniqueHeaders: "supported",
-  // For an upgrade. Whether it is one shows only when the request is sent.
+  // Supported only for a protocol upgrade. request.ts checks that, because it shows only when the request is sent.
   createConnection: "supported",
   insecureHTTPParser: ignored("Connect to such a server with node:net.", [false]),
   maxHeaderSize: ignored(`The limit is ${MAX_HEADER_BYTES} bytes.`, (bytes) => Number(bytes) <= MAX_HEADER_BYTES),

@@ -75,7 +75,7 @@ function headersOf({ headers, auth }: NodeRequestOptions): RequestTarget["header
   return auth ? [["Authorization", `Basic ${Buffer.from(auth).toString("base64")}`], ...pairs] : pairs;
 }
 
-/** In a flat list of names and values, a name may repeat. */
+/** All values of a header in a flat list of names and values, where a name may repeat. */
 function valuesIn(headers: readonly string[], name: string): string[] {
   return headers.filter((_, at) => at % 2 === 1 && headers[at - 1]?.toLowerCase() === name.toLowerCase());
 }
@@ -83,7 +83,8 @@ function valuesIn(headers: readonly string[], name: string): string[] {
 function agentOf({ agent, _defaultAgent }: NodeRequestOptions): NodeAgent {
   const chosen = agent === false ? {} : typeof agent === "object" && agent !== null ? agent : (_defaultAgent ?? {});
 
-  // The host makes the connection, and would silently bypass the proxy.
+  // Refuse an agent that connects by itself, such as a proxy agent. The host makes the connection, and would silently
+  // bypass the proxy.
   const what = "An HTTP agent that makes its own connections";
   const instead = "Use undici, with a permission for its peer.";
   if ("proxy" in chosen || "connect" in chosen) throw unsupported(what, instead);
@@ -92,7 +93,7 @@ function agentOf({ agent, _defaultAgent }: NodeRequestOptions): NodeAgent {
   return chosen;
 }
 
-/** The protocol is that of the option `_defaultAgent`. */
+/** Merges the arguments of `http.request`. The protocol is that of the option `_defaultAgent`, which client.ts sets. */
 export function requestTarget(args: readonly unknown[]): RequestTarget {
   const given: NodeRequestOptions = Object.assign({}, ...args.map(optionsOf));
   const protocol = given._defaultAgent?.protocol ?? "http:";
@@ -132,10 +133,10 @@ function definedMembers(options: NodeRequestOptions = {}): NodeRequestOptions {
 }
 
 export function urlOf({ protocol, hostname, port }: RequestTarget, path: string): string {
-  // Any other form could move the request to another host.
+  // A path that does not begin with a slash could move the request to another host.
   if (!/^\/[!-\xff]*$/.test(path))
     throw unsupported(`The request path ${JSON.stringify(path)}`, "Begin it with a slash, and escape it.");
-  // The host compares the normalized path with the grants, and sends that.
+  // The host normalizes a path before it checks and sends it, so such a path would not arrive as it was written.
   if (/^[^?]*(\/(\.|%2e){1,2}([/?]|$)|\\)|#/i.test(path))
     reportUnsupported("A request path with a dot segment, a backslash or #", "Normalize it, or use node:net.");
   return `${protocol}//${hostname.includes(":") ? `[${hostname}]` : hostname}:${port}${path}`;

@@ -26,7 +26,7 @@ type Done = (error?: Error | null) => void;
 /** A stub for the host's connection: libraries set timeouts on `request.socket`, and destroy it to abort. */
 class RequestSocket extends Socket {
   readonly #request: ClientRequest;
-  /** Known with the response. */
+  /** Unknown until the response has arrived. */
   #details: HttpResponse["details"];
 
   constructor(request: ClientRequest) {
@@ -89,6 +89,7 @@ export class ClientRequest extends Writable {
     this.protocol = target.protocol;
     for (const [name, value] of target.headers) this.setHeader(name, value);
     if (target.timeoutMs !== undefined) this.setTimeout(target.timeoutMs);
+
     const { signal } = target;
     if (signal !== undefined) {
       const abort = (): void => void this.destroy(abortError(signal));
@@ -96,6 +97,7 @@ export class ClientRequest extends Writable {
       signal.addEventListener("abort", abort, { once: true });
       this.once("close", () => signal.removeEventListener("abort", abort));
     }
+
     nextTick(() => {
       this.emit("socket", this.socket);
       if (this.hasHeader("expect")) this.emit("continue");
@@ -183,7 +185,7 @@ export class ClientRequest extends Writable {
     const joined = ["cookie", ...this.#target.uniqueHeaders];
     return [...this.#headers].flatMap(([key, [name, value]]) => {
       const values = [value].flat().map(String);
-      return (joined.includes(key) ? [values.join("; ")] : values).map((one) => [name, one] as const);
+      return (joined.includes(key) ? [values.join("; ")] : values).map((text) => [name, text] as const);
     });
   }
 

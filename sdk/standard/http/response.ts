@@ -67,7 +67,10 @@ export class IncomingMessage extends Readable {
     return this.#withoutTrailers([]);
   }
 
-  /** The host drops trailers. A server announces those that it sends. */
+  /**
+   * Returns no trailers, because the host drops them. If the server has announced some, reading them is reported as
+   * unsupported.
+   */
   #withoutTrailers<Empty>(empty: Empty): Empty {
     if (this.complete && "trailer" in this.headersDistinct) reportUnsupported("Reading HTTP trailers", "Use undici.");
     return empty;

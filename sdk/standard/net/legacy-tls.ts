@@ -7,8 +7,8 @@ const OLD_VERSIONS: readonly unknown[] = ["TLSv1", "TLSv1.1"];
 const DEFAULT_MIN_DH_BITS = 1_024;
 
 /**
- * OpenSSL's security level is what excludes old signatures, small keys, and ciphers without encryption or
- * authentication.
+ * Whether a cipher list enables a weak cipher, or sets OpenSSL's security level below 2. That level is what excludes
+ * old signatures, small keys, and ciphers without encryption or authentication.
  */
 function hasWeakCipher(list: string): boolean {
   const enabled = list.split(/[:,; ]/).filter((entry) => !/^[!-]/.test(entry));

@@ -30,7 +30,7 @@ export const CONNECT: OptionTable<NetConnectOpts> = {
   timeout: "supported",
   localAddress: "supported",
   family: "supported",
-  // Servers trust a low source port as proof of root.
+  // A plugin may not choose its source port, because servers trust a low one as proof of root.
   localPort: ignored("The system chooses the source port.", [0]),
   lookup: ignored("The node resolves the name. To choose the address, connect to it."),
   hints: ignored("Use the option family.", [0, DEFAULT_HINTS]),

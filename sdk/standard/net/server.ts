@@ -18,9 +18,9 @@ export class Server extends EventEmitter {
   readonly #options: ServerOpts;
   readonly #sockets = new Set<Socket>();
   #listener: Listener | undefined;
-  /** From `listen` until `close`. */
+  /** The call that owns the server, from `listen` until `close`. */
   #call: Call | undefined;
-  /** Until the event `close`. */
+  /** True from `close()` until the event `close`. */
   #closing = false;
 
   constructor(first?: ServerOpts | OnConnection, second?: OnConnection) {
@@ -45,7 +45,8 @@ export class Server extends EventEmitter {
       reportUnsupported("Listening on :: for IPv4 too", "Set ipv6Only, and listen on 0.0.0.0 with a second server.");
 
     this.#call = call;
-    // Its connections end silently, and must not delay the `close` of a later use.
+    // The connections of a call end without a `close` event. Forget them, or they would delay the server's `close` in a
+    // later call.
     call.onEnd(() => this.#sockets.clear());
     if (listener !== undefined) this.once("listening", listener);
     if (options.signal?.aborted === true) this.close();

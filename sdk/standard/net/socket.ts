@@ -39,7 +39,7 @@ const isListener = (value: unknown): value is () => void => typeof value === "fu
 export function connectArguments(args: readonly unknown[]): { options: SocketOptions; listener?: () => void } {
   const [first, second] = args;
   const last = args.at(-1);
-  const options: SocketOptions = Object.assign({}, ...args.filter((one) => typeof one === "object"));
+  const options: SocketOptions = Object.assign({}, ...args.filter((argument) => typeof argument === "object"));
   const listener = isListener(last) ? { listener: last } : {};
   if (typeof first === "object") return { options, ...listener };
   if (typeof first === "string" && Number.isNaN(Number(first)))
@@ -99,7 +99,8 @@ export class Socket extends Duplex {
   open(call: Call, opening: Promise<Connection | Channel>, details: object = {}): this {
     this.#call = call;
     this.connecting = true;
-    // On a later turn: libraries attach their listeners after some promises of their own.
+    // Continue on a later turn of the event loop: libraries attach their listeners only after some promises of their
+    // own.
     const later = (work: () => void): void => call.run(() => void setImmediate(work));
     opening.then(
       (opened) => later(() => this.adopt(call, opened)),
@@ -120,9 +121,11 @@ export class Socket extends Duplex {
       this.#close();
       return;
     }
-    // Before any queued write leaves: a TLS socket may still refuse its peer.
+
+    // Verify before any queued write leaves, because a TLS socket may still refuse its peer.
     this.verify(channel);
     if (this.destroyed) return;
+
     this.#idle.touch();
     for (const { work } of this.#waiting.splice(0)) work(channel);
     if (wasConnecting) this.announce();
@@ -223,7 +226,8 @@ export class Socket extends Duplex {
     for (const { fail } of this.#waiting.splice(0)) {
       const failure =
         error ?? systemError("ERR_SOCKET_CLOSED_BEFORE_CONNECTION", "The socket was closed before it was connected.");
-      // After the event `close`, whose argument must not report this as an error of the socket.
+      // Fail pending writes only after the event `close`, whose argument must not report this as an error of the
+      // socket.
       if (fail !== undefined && this.#call?.ended === false) setImmediate(fail, failure);
     }
   }

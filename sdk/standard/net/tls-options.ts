@@ -41,7 +41,7 @@ const USE_PEM = "Give cert and key in PEM.";
 const isUnset = (value: unknown): boolean => !value;
 const isSingle = (value: unknown): boolean => !Array.isArray(value) || value.length <= 1;
 
-/** The harmless ones are for servers: a client of Node.js ignores them too. */
+/** The options of a secure context. The `harmless` ones are for servers: a client in Node.js ignores them too. */
 const CONTEXT_OPTIONS: OptionTable<SecureContextOptions> = {
   ALPNCallback: "harmless",
   allowPartialTrustChain: ignored("Give the root certificate in ca.", [false]),
@@ -117,7 +117,7 @@ function credentials({ ca, cert, key, passphrase }: NodeTlsOptions): TlsOptions 
 }
 
 function versionOf(written: string): TlsVersion {
-  const version = VERSIONS.find((one) => one === written);
+  const version = VERSIONS.find((known) => known === written);
   if (version !== undefined) return version;
   throw systemError("ERR_TLS_INVALID_PROTOCOL_VERSION", `${written} is not a TLS version. Use ${VERSIONS.join(", ")}.`);
 }
@@ -167,8 +167,8 @@ function without(tls: TlsOptions, names: readonly string[]): TlsOptions {
 }
 
 /**
- * Earlier releases ignored these options. A plugin that was written for them still runs, also without the permission
- * and on their nodes.
+ * Drops the options that cannot be used: those that an older node does not know, and legacy ones without the permission
+ * `legacyTls`. Earlier releases ignored them, so a plugin that is not strict only gets a warning.
  */
 function usableOptions(tls: TlsOptions): TlsOptions {
   const call = findCall();

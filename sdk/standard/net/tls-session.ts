@@ -54,12 +54,12 @@ export function sessionMembers(session: TlsSession | undefined) {
       return isDetailed ? linkedChain(details) : withBytes(leaf);
     },
     getCertificate(): object {
-      const own = handshake()?.ownCertificate;
-      return own === undefined ? {} : withBytes(own);
+      const certificate = handshake()?.ownCertificate;
+      return certificate === undefined ? {} : withBytes(certificate);
     },
     getX509Certificate(): X509Certificate | undefined {
-      const own = handshake()?.ownCertificate;
-      return own === undefined ? undefined : new X509Certificate(fromBase64(own["raw"]));
+      const certificate = handshake()?.ownCertificate;
+      return certificate === undefined ? undefined : new X509Certificate(fromBase64(certificate["raw"]));
     },
     isSessionReused: () => false,
     getSession: unavailable("getSession of a TLS socket", NOT_EXPORTED),

@@ -23,14 +23,17 @@ type Rest = readonly (readonly string[] | Options | Callback | null | undefined)
 const MAX_BUFFER_BYTES = 1024 * 1024;
 const NOT_EXECUTABLE_EXIT_CODE = 126;
 
-/** Arguments, options and callback are all optional. */
+/** Tells apart the arguments, the options and the callback, which are all optional. */
 function sort(rest: Rest) {
-  const args = rest.find((one): one is readonly string[] => Array.isArray(one)) ?? [];
-  const options = rest.find((one): one is Options => typeof one === "object" && one !== null && !Array.isArray(one));
-  return { args: args.map(String), options: options ?? {}, callback: rest.find((one) => typeof one === "function") };
+  const args = rest.find((arg): arg is readonly string[] => Array.isArray(arg)) ?? [];
+  const options = rest.find((arg): arg is Options => typeof arg === "object" && arg !== null && !Array.isArray(arg));
+  return { args: args.map(String), options: options ?? {}, callback: rest.find((arg) => typeof arg === "function") };
 }
 
-/** A shell would have started, and reported these by its exit code. */
+/**
+ * The exit code and message with which a shell would report a missing or non-executable program. Undefined for other
+ * errors, and in a plugin that is not strict.
+ */
 function asShellFailure(error: unknown): ShellFailure | undefined {
   if (!isAgentError(error) || error.denied === true) return undefined;
   const isNotExecutable = error.code === "privileges" && error.systemCode === "EACCES";
@@ -48,7 +51,10 @@ function startError(call: Call, error: unknown, program: string, args: readonly 
   return systemError("ENOENT", error.message, { ...details, cause: error });
 }
 
-/** `echo` is built into a shell, which treats options and backslashes in another way than the program does. */
+/**
+ * Plans a command line. `echo` with an option or a backslash needs a real shell, whose builtin treats those differently
+ * from the program.
+ */
 function planShellCommand(call: Call, command: string): Plan {
   const plan = planCommand([command]);
   if (!startsLikeNode(call) || "script" in plan) return plan;
@@ -90,7 +96,8 @@ function collect(child: Child, cmd: string, options: Options, callback: Callback
   const { maxBuffer = MAX_BUFFER_BYTES, encoding: wanted = "utf8" } = options;
   const encoding = wanted !== null && Buffer.isEncoding(wanted) ? wanted : undefined;
 
-  // The signal misses a process that the program has left running, which would delay `close`.
+  // Stop reading after a timeout or an error. The kill misses a process that the program has left running, and its open
+  // pipes would delay `close`.
   const isAwaited = startsLikeNode(currentCall("node:child_process"));
   const abandonOutput = (): void => {
     for (const stream of isAwaited ? [child.stdout, child.stderr] : []) stream?.destroy();

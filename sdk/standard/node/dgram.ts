@@ -47,7 +47,7 @@ function checkPort(written: unknown, lowest = 1): number {
   throw systemError("ERR_SOCKET_BAD_PORT", `The port must be from ${lowest} to ${MAX_PORT}, not ${String(written)}.`);
 }
 
-/** A copy, since the datagram leaves later. */
+/** The bytes of a message. They are copied, because the datagram is sent later. */
 function bytesOf(message: unknown): Buffer {
   const pieces = [message].flat().map((piece) => {
     if (typeof piece === "string") return Buffer.from(piece);
@@ -64,12 +64,15 @@ function slice(bytes: Buffer, offset: number, length: number): Buffer {
 
 /** Separates the callback from the arguments before it. */
 function splitCallback(args: readonly unknown[]): { values: unknown[]; done: Done | undefined } {
-  const callback = args.find((one) => typeof one === "function");
-  const values = args.filter((one) => one !== callback && one !== undefined);
+  const callback = args.find((arg) => typeof arg === "function");
+  const values = args.filter((arg) => arg !== callback && arg !== undefined);
   return { values, done: callback && ((...results) => callback(...results)) };
 }
 
-/** The failed bind was an `error` event already, so only a callback still waits. */
+/**
+ * Fails an operation on a socket whose bind has failed, if it has a callback. The bind has already emitted the `error`
+ * event.
+ */
 function failUnbound(done: Done | undefined): void {
   if (done !== undefined) throw systemError("EBADF", "The socket could not be bound.");
 }
@@ -118,7 +121,7 @@ export class Socket extends EventEmitter {
     if (this.#isClosed) throw systemError("ERR_SOCKET_DGRAM_NOT_RUNNING", "The socket is closed.");
   }
 
-  /** The running call, which becomes the owner. */
+  /** Returns the running call. The first call that uses the socket becomes its owner. */
   #own(api: string): Call {
     this.#checkOpen();
     const call = currentCall(`${api} of node:dgram`);
@@ -127,8 +130,8 @@ export class Socket extends EventEmitter {
   }
 
   /**
-   * A failure goes to `done`, or else is an `error` event. The call waits for the operation, so that a last datagram is
-   * sent.
+   * Queues an operation. A failure goes to `done`, or else is an `error` event. The call waits for the operation, so
+   * that a last datagram is sent.
    */
   #enqueue(call: Call, details: object, done: Done | undefined, operation: () => Promise<void>): void {
     this.#queue = this.#queue.then(operation).catch((error: unknown) => {
@@ -142,7 +145,7 @@ export class Socket extends EventEmitter {
   bind(...args: unknown[]): this {
     const call = this.#own("bind");
     if (this.#isBinding) throw systemError("ERR_SOCKET_ALREADY_BOUND", "The socket is already bound.");
-    const [first, second] = args.filter((one) => typeof one !== "function");
+    const [first, second] = args.filter((arg) => typeof arg !== "function");
     checkOptions("bind of node:dgram", BIND_OPTIONS, first);
     const given: { port?: unknown; address?: unknown } =
       first instanceof Object ? first : { port: first, address: second };
@@ -172,7 +175,7 @@ export class Socket extends EventEmitter {
         return;
       this.emit("message", Buffer.from(bytes), { address, family: familyOf(address), port, size: bytes.length });
     };
-    // The fake world answers within `send`, before its callback.
+    // Deliver in a later tick: the fake servers of tests answer within `send`, before its callback has run.
     call.run(() => nextTick(deliver));
   }
 
@@ -182,7 +185,10 @@ export class Socket extends EventEmitter {
     throw systemError(code, `${addresses.join(", ")} is not an IPv${FAMILIES[this.type].family} address (${code}).`);
   }
 
-  /** Asks the node also for an address, because `send` of `ctx.udp` would drop a denied datagram without an error. */
+  /**
+   * Resolves a destination and checks its permission. The node is asked even for an IP address, because `send` of
+   * `ctx.udp` would drop a denied datagram without an error.
+   */
   async #resolve({ context }: Call, { address: host, port }: Endpoint): Promise<Endpoint> {
     const key = `${host} ${port}`;
     const known = this.#destinations.get(key);
@@ -216,6 +222,7 @@ export class Socket extends EventEmitter {
   }
 
   disconnect(): void {
+    // Throws unless the socket is connected.
     this.remoteAddress();
     this.#remote = undefined;
   }

@@ -22,7 +22,8 @@ function withCallback(
     if (typeof callback !== "function")
       throw Object.assign(new TypeError("The callback must be a function."), { code: "ERR_INVALID_ARG_TYPE" });
 
-    // A query that outlasts its call is answered, since a library may queue later ones behind it. A retry would never end.
+    // A query that outlasts its call still gets its callback, because a library may queue later queries behind it. A
+    // query that begins after the call has ended gets none: the library would retry forever.
     const isAfterCall = findCall()?.ended === true;
     const answer = (...results: unknown[]): void => {
       if (!isAfterCall) nextTick(() => callback(...results));

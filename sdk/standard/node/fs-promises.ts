@@ -87,6 +87,7 @@ export function writeFile(path: PathLike, data: Data, options?: OptionsOrEncodin
   return writeInSeries({}, path, data, options);
 }
 
+/** Like `writeFile`, as one of a series of writes that must go to the same file (see WriteOptions). */
 export async function writeInSeries(
   series: Pick<WriteOptions, "series">,
   path: PathLike,
@@ -211,7 +212,8 @@ export async function copyFile(from: PathLike, to: PathLike, flags = 0): Promise
   const flag = (flags & constants.COPYFILE_EXCL) === 0 ? "w" : "wx";
 
   await writeFile(to, await readFile(from), { mode, flag });
-  // Earlier releases left an existing file its mode.
+  // Node.js also sets the mode of an existing file. Only a strict plugin gets that, because earlier releases kept the
+  // mode.
   if (currentCall("node:fs").isStrict) await chmod(to, mode);
 }
 

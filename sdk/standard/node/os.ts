@@ -21,7 +21,7 @@ export const tmpdir = (): string => "/tmp";
 /** The name of the cluster node, during a call. */
 export const hostname = (): string => findCall()?.context.node ?? "localhost";
 
-/** What libraries get, and plugins that are not strict. */
+/** The invented values that libraries get, and plugins that are not strict. */
 export const PLACEHOLDERS = {
   release: (): string => "0.0.0",
   version: (): string => "",

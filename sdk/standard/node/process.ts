@@ -42,8 +42,9 @@ function logStream(fd: number, level: "log" | "error") {
 }
 
 /**
- * Settings reach a plugin as parameters. In the `env` of a program, this one variable stands for the node's
- * environment.
+ * The plugin's environment, which is almost empty: settings reach a plugin as parameters. If the `env` of a program
+ * contains NODE_ENV, it counts as a copy of this object, and the program inherits the node's environment
+ * (commands/options.ts).
  */
 export const env: Record<string, string | undefined> = { NODE_ENV: "production" };
 export const argv: string[] = [];

@@ -41,14 +41,17 @@ class Timeout {
   refresh(): this {
     this.#disarm?.();
     const call = findCall();
-    // A client library would otherwise reconnect for ever. Timers of a call that used no standard API outlive it.
+    // A call that has used a standard API sets no timer after its end, or a client library would reconnect for ever.
+    // The timers of other calls outlive them.
     if (this.#cleared || (call?.ended === true && call.usedStandardApi)) return this;
+
     const run = inCall(this.#callback, this.#args);
     const fire = (): void => {
       if (!this.#repeats) this.#disarm?.();
       run();
     };
     const handle = (this.#repeats ? realGlobal.setInterval : realGlobal.setTimeout)(fire, this.#delayMs);
+
     const forget = call?.onEnd(() => {
       if (call.usedStandardApi) this.#disarm?.();
     });
@@ -106,7 +109,9 @@ export function clearTimeout(timer: unknown): void {
 
 export const clearInterval = clearTimeout;
 
-/** Never cancelled with its call: a library's scheduler would wait for it for ever. */
+/**
+ * Unlike a timeout, an immediate is not cancelled when its call ends: a library's scheduler would wait for it for ever.
+ */
 export function setImmediate(callback: Callback, ...args: unknown[]): NodeJS.Immediate {
   return realGlobal.setImmediate(inCall(callback, args));
 }

@@ -20,7 +20,7 @@ const AS_CLIENT = "A plugin is a TLS client only.";
 const refuseCustomStream = unavailable("TLS over a custom stream", "Upgrade a socket of node:net.");
 const SERVER_OPTIONS = { isServer: ignored(AS_CLIENT, [false]), server: ignored(AS_CLIENT) };
 
-/** It also has the members of `sessionMembers`. */
+/** A TLS client socket. It also gets the members of `sessionMembers`, which describe the handshake. */
 export class TLSSocket extends Socket {
   servername: string | false | null = null;
   readonly #options: ConnectOptions;
@@ -60,8 +60,8 @@ export class TLSSocket extends Socket {
   #hostOptions(call: Call, host?: string): TlsOptions {
     const { servername, checkServerIdentity: check } = this.#options;
     const tls = hostTlsOptions({ ...this.#options, servername: servername || (host ?? null) });
-    // In Node.js the function replaces the check of the name. Earlier releases made both, and other plugins may rely on
-    // that.
+    // In Node.js, a custom `checkServerIdentity` replaces the check of the name. Only a strict plugin gets that:
+    // earlier releases made both checks, and other plugins may rely on it.
     const replacesCheck = call.isStrict && Boolean(check) && check !== checkServerIdentity;
     return replacesCheck && isSupportedByNode(call, "The option checkServerIdentity")
       ? { ...tls, verifyName: false }
@@ -129,7 +129,10 @@ export function checkServerIdentity(name: string, { raw }: { readonly raw: Uint8
 
 export const createServer = unavailable("tls.createServer", AS_CLIENT);
 
-/** Empty, so a list that is built from it would trust less than its author expects. */
+/**
+ * Always empty. Reading it is reported as unsupported, because a list of CAs that is built from it would trust less
+ * than its author expects.
+ */
 export const rootCertificates: readonly string[] = new Proxy([], {
   get(list, key) {
     if (key === "length") reportUnsupported("tls.rootCertificates", "Without the option ca, the node's are trusted.");

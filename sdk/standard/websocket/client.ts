@@ -41,7 +41,7 @@ function optionsOf(given: Options | Options["protocols"] | null): Options {
   return typeof given === "string" || Symbol.iterator in given ? { protocols: given } : given;
 }
 
-/** Bytes are copied, since they leave later. */
+/** The opcode and content of a message. Bytes are copied, because they are sent later. */
 function contentOf(data: unknown): { readonly opcode: number; readonly content: Uint8Array | Blob } {
   if (data instanceof Blob) return { opcode: OPCODES.binary, content: data };
   if (data instanceof ArrayBuffer) return contentOf(new Uint8Array(data));
@@ -49,7 +49,9 @@ function contentOf(data: unknown): { readonly opcode: number; readonly content: 
   return { opcode: OPCODES.binary, content: new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice() };
 }
 
-/** Each event has a turn of its own, so that code which awaited the previous one can listen again. */
+/**
+ * Reads the next message on a new turn of the event loop, so that code which awaited the previous one can listen again.
+ */
 async function nextInTurn(reader: MessageReader): Promise<Message> {
   await new Promise((resolve) => setImmediate(resolve));
   return await reader.next();
@@ -135,8 +137,8 @@ export class WebSocket extends EventTarget {
   }
 
   /**
-   * The call waits for it, so that a last message is sent. After a failure the connection is closed, which the reader
-   * reports.
+   * Queues a frame. The call waits for it, so that a last message is sent. After a failure the connection is closed,
+   * which the reader reports.
    */
   #write(opcode: number, content: Uint8Array | Blob): Promise<void> {
     const write = async (): Promise<void> => {
@@ -172,7 +174,7 @@ export class WebSocket extends EventTarget {
     }
   }
 
-  /** Undefined if it was closed meanwhile. */
+  /** Connects and shakes hands. Resolves with undefined if the WebSocket was closed meanwhile. */
   async #open(opening: Opening, tls: TlsOptions): Promise<MessageReader | undefined> {
     const { protocol: scheme, hostname, port } = opening.url;
     const isSecure = scheme === "wss:";

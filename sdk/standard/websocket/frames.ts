@@ -15,7 +15,7 @@ export interface Message {
   readonly payload: Buffer;
 }
 
-/** A message is held in the plugin's memory several times. */
+/** The limit is low, because a message is held in the plugin's memory several times. */
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 export const MAX_CONTROL_BYTES = 125;
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

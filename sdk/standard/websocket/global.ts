@@ -3,7 +3,7 @@
 import { globalThis as view } from "../globals.ts";
 import { WebSocket } from "./client.ts";
 
-// A fixed property stays in the view, and leaves the real global object unchanged.
+// A non-configurable property is stored in the proxy of globals.ts, and leaves the real global object unchanged.
 Object.defineProperty(view, "WebSocket", { value: WebSocket, writable: true, configurable: false });
 
 export { WebSocket };

@@ -24,7 +24,7 @@ export interface DollarContext extends Launcher {
   readonly fs: Pick<FileWriter, "writeBytes">;
 }
 
-/** `fail` fails the call, whatever the plugin catches. */
+/** The call in which a command runs. `fail` fails that call, whatever the plugin catches. */
 export interface Scope {
   readonly context: DollarContext;
   fail(error: unknown): void;
@@ -62,6 +62,7 @@ function logEntry(log: Log, entry: LogEntry): void {
 
 const executions = new WeakMap<object, Execution>();
 
+/** One command: its ProcessPromise, and the hooks that make zx start it through `ctx`. */
 class Execution {
   readonly promise: ProcessPromise;
   readonly #scope: Scope;
@@ -83,7 +84,7 @@ class Execution {
     this.#settings = settings;
     this.#template = template;
     this.#plan = planTemplate(template);
-    // It is reported when the command starts.
+    // A malformed command is reported when it starts, and must not be an unhandled rejection before.
     this.#plan.catch(() => undefined);
 
     // zx takes an empty input for none, and would leave stdin open.
@@ -106,7 +107,8 @@ class Execution {
     executions.set(this.promise, this);
     this.#adapt();
 
-    // A finished command is only a result, which any call may read.
+    // Another call may not await a command that its own call left unfinished. A finished command is only a result,
+    // which any call may read.
     const call = findCall();
     restrictToOwner(this.promise, () => (call?.ended === true && this.promise.output === null ? call : undefined), [
       "then",
@@ -137,6 +139,7 @@ class Execution {
       Object.defineProperty(promise, name, { value });
   }
 
+  /** Gives the output of a failed command the code and message of an AgentError. */
   #explain(output: ProcessOutput): void {
     // When a source fails, zx ends the destination and gives it the source's status.
     const source = this.#sources.find(({ promise }) => promise.stage === "rejected");
@@ -170,7 +173,9 @@ class Execution {
     return piping;
   }
 
-  /** The file is replaced once, and not if the command rejects. */
+  /**
+   * The destination of `.pipe("file")`. It collects the output and writes the file once, unless the command rejects.
+   */
   #fileWriter(path: string): Writable {
     const chunks: Buffer[] = [];
     const write = async (): Promise<void> => {
@@ -196,12 +201,15 @@ class Execution {
     return writer;
   }
 
-  /** Starts once the commands that it is piped with in the same turn are known, so that a denial of one starts none. */
+  /**
+   * Starts the command. It first waits for the plans of all commands that were piped with it in the same turn, so that
+   * a denial of one starts none.
+   */
   async #launch(): Promise<Job> {
     const plan = await this.#plan;
     const others = [...this.#connected].filter((member) => member !== this);
     const plans = await Promise.all(others.map((member) => member.#plan));
-    // Whether a shell is granted shows only when one is started.
+    // Let connected scripts start first: whether a shell is granted shows only when one is started.
     if ("pipeline" in plan)
       await Promise.all(others.map((member, index) => ("script" in (plans[index] ?? {}) ? member.#job : undefined)));
     const { cwd, env, user } = this.#settings;
@@ -244,7 +252,10 @@ class Execution {
     return child;
   }
 
-  /** `.nothrow()` is about exit codes. A command that could not be run or observed has none, and always rejects. */
+  /**
+   * Translates an error of the host. A missing program gets the exit code 127. Any other error rejects even with
+   * `.nothrow()`, which covers only exit codes.
+   */
   #translate(error: unknown): Error | ShellFailure {
     this.#failure ??= failureOfError(error);
     if (this.#failure.code === "not-installed") return { code: NOT_FOUND_EXIT_CODE, stderr: "" };

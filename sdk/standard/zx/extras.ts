@@ -11,7 +11,7 @@ export const glob = new Proxy(zxGlob, {
   apply: (target, _this, [patterns, options]) => target(patterns, { cwd: currentSettings().cwd ?? "/", ...options }),
 });
 
-/** Its own streams would need file descriptors. */
+/** zx's `fs`, with the sandbox's streams. zx's own streams would need file descriptors. */
 export const fs = new Proxy(zxFs, {
   get: (target, name) => Reflect.get(Object.hasOwn(streams, name) ? streams : target, name),
 });

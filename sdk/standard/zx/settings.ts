@@ -45,7 +45,10 @@ export function synchronousCommands(): Error {
   return unsupported("$.sync", "Use await $`...`.");
 }
 
-/** Whether a setting has an effect. Throws for one that cannot be honoured, rather than ignore it. */
+/**
+ * Whether to store a setting. False for a value that changes nothing, such as `shell: true`. Throws for a setting that
+ * cannot be honoured, rather than ignore it.
+ */
 export function isEffective(name: string, value: unknown): boolean {
   if (SUPPORTED.has(name)) return true;
   if (value === undefined || value === false) return false;

@@ -33,7 +33,7 @@ export interface CallResult {
 
 const places = new WeakMap<PluginFunction, { readonly at?: string }>();
 
-/** Cached, because the inspector lookup is slow. */
+/** The source location of a function, for a finding. Cached, because the inspector lookup is slow. */
 function describeLocation(work: PluginFunction): { readonly at?: string } {
   const known = places.get(work);
   if (known !== undefined) return known;
@@ -62,7 +62,10 @@ class BlockingMeter {
   #usedMs = processCpuMs();
   #longestMs = 0;
 
-  /** Capped by this thread's CPU time: other threads may have used some of the process's. */
+  /**
+   * The longest block. A result over the limit is capped by this thread's CPU time, because the samples include that of
+   * other threads.
+   */
   get longestMs(): number {
     if (this.#longestMs <= BLOCKED_MS) return this.#longestMs;
     const nowMs = threadCpuMs();
@@ -110,7 +113,7 @@ export async function callPlugin<Context extends DollarContext>(
 
   try {
     await untilEnded(name, work, call, blocking, () => outcome !== undefined || (options.isTimed && call.timedOut));
-    // The timeout is the finding, whatever the call does afterwards.
+    // After a timeout, the outcome is that timeout, whatever the call does afterwards.
     if (options.isTimed && call.timedOut) end({ error: call.signal.reason });
   } finally {
     call.clock.close();
@@ -140,6 +143,7 @@ export async function callPlugin<Context extends DollarContext>(
   return { call, outcome };
 }
 
+/** Records the rules that this call has exercised (evidence.ts), and the fake that its last request lacked, if any. */
 function recordCall({ requests, signal }: CallRecorder, { aborted, isTimed, isTrial, secrets }: RecorderOptions): void {
   const isDisturbed = aborted === true || requests.some(({ isFaulted }) => isFaulted);
   if (isDisturbed) recordEvidence();
@@ -155,6 +159,10 @@ function recordCall({ requests, signal }: CallRecorder, { aborted, isTimed, isTr
   if (secrets.length > 0) recordEvidence("keeps-secrets");
 }
 
+/**
+ * Waits until the call ends. Whenever the plugin is idle, its virtual clock jumps to the next timer. A call that stays
+ * idle without a timer is aborted, and violates `obeys-the-signal` if it still does not end.
+ */
 async function untilEnded(
   name: string,
   work: PluginFunction,

@@ -1,4 +1,5 @@
-// A recorded capability call and its reply, in a form that is independent of the capability.
+// The conformance kit's record of one capability call (such as `ctx.run` or `ctx.fetch`) and its reply, in a form that
+// is independent of the capability. The scenarios call such a record a request.
 
 /** `run` and `spawn` are both commands; `fetch` and `http.request` are both HTTP. */
 export type Channel = "command" | "http" | "file" | "connection";
@@ -19,7 +20,7 @@ export interface CapabilityCall {
   readonly trace: Error;
   /** Data that the plugin has streamed so far: standard input, a body, writes to a connection. */
   sent?: string;
-  /** The part that the plugin has read. */
+  /** The part of the reply that the plugin has read. */
   reply?: Reply;
   result?: unknown;
   error?: unknown;

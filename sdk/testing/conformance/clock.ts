@@ -15,7 +15,10 @@ interface NodeTimer {
 interface Timer {
   readonly dueMs: number;
   readonly fires: (() => void) | NodeTimer;
-  /** Most likely the pause before a retry, so it waits only briefly for the thread pool. */
+  /**
+   * The timer is most likely the pause before a retry, so the clock waits only briefly for the thread pool before it
+   * fires.
+   */
   readonly isPause?: boolean;
 }
 
@@ -36,12 +39,14 @@ const hook = createHook({
 
 /** Adds the running call's virtual time to `owner.now()`. Returns the undo function. */
 function shift(owner: { now(): number }): () => void {
-  const own = Object.getOwnPropertyDescriptor(owner, "now");
+  const original = Object.getOwnPropertyDescriptor(owner, "now");
   const real = owner.now.bind(owner);
   const value = (): number => real() + (current.getStore()?.elapsedMs ?? 0);
   Object.defineProperty(owner, "now", { value, configurable: true, writable: true });
   return () =>
-    void (own === undefined ? Reflect.deleteProperty(owner, "now") : Object.defineProperty(owner, "now", own));
+    void (original === undefined
+      ? Reflect.deleteProperty(owner, "now")
+      : Object.defineProperty(owner, "now", original));
 }
 
 /** This share of a timer passes in real time: it may be the timeout of a computation that the kit cannot see. */
@@ -88,11 +93,15 @@ export class CallClock {
     );
   }
 
+  /** Puts a timer that the plugin has created on this clock. */
   adopt(timer: NodeTimer): void {
     this.#timers.push({ dueMs: this.elapsedMs + timer._idleTimeout, fires: timer });
   }
 
-  /** Work in the thread pool, such as a key derivation, takes real time. */
+  /**
+   * Records whether the call has work in the thread pool, such as a key derivation. That work takes real time, so the
+   * clock must not jump at once.
+   */
   noteThreadPool(isUsed = true): void {
     this.#usesThreadPool = isUsed;
   }
@@ -120,12 +129,14 @@ export class CallClock {
     this.elapsedMs = toMs;
     this.#usesThreadPool = false;
     if (next.dueMs >= this.#limitMs) return false;
+
     this.#timers = this.#timers.filter((timer) => timer !== next);
     if (typeof next.fires === "function") next.fires();
     else await this.#fire(next.fires);
     return true;
   }
 
+  /** Fires a real timer early, by restarting it with a delay of 1 ms. */
   async #fire(timer: NodeTimer): Promise<void> {
     const delayMs = timer._idleTimeout;
     timer._idleTimeout = 1;

@@ -86,7 +86,7 @@ export function checkDefinition(
   functions: Readonly<Record<string, PluginFunction | undefined>>,
 ): void {
   const [problem] = problemsOf(plugin, kind, functions);
-  const work = Object.values(functions).find((one) => typeof one === "function");
+  const work = Object.values(functions).find((member) => typeof member === "function");
   const unknown = unknownMembers(kind, plugin.spec).join(" ");
   // A missing member may be a misspelled one.
   if (problem !== undefined) throw new Violation("is-well-defined", unknown ? `${problem}. ${unknown}` : problem, work);

@@ -1,12 +1,13 @@
-// Marks the scenarios that a later edition has added to older rules.
+// Marks the scenarios that a later edition has added to older rules. The conformance rules come in numbered editions,
+// and a test enforces only those up to the edition in its setup, so that an upgrade of Systole fails no test.
 
 import { NotChecked, Violation } from "./finding.ts";
 import { messageOf } from "./harness.ts";
 import type { Check } from "./report.ts";
 
 /**
- * Whatever the check finds, or breaks in a fake world, only warns before that edition. Run it after all older checks,
- * because it may disturb a plugin's module state.
+ * Assigns a check to an edition. In a setup with an earlier edition, any violation or error of the check is only a
+ * warning. Run it after all older checks, because it may disturb a plugin's module state.
  */
 export function sinceEdition(edition: number, [rule, prove]: Check): Check {
   const mark = (error: unknown): never => {

@@ -1,5 +1,5 @@
-// The record of what has really reached the plugin. A rule without evidence is not checked, even if its scenario has
-// found nothing wrong.
+// Records evidence: the fact that the fault or situation of a conformance rule has really reached the plugin. A rule
+// without evidence counts as not checked, even if its scenario has found nothing wrong.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { type Origin, Violation } from "./finding.ts";
@@ -12,7 +12,7 @@ const current = new AsyncLocalStorage<{ readonly evidence: Evidence; readonly ru
 export class Evidence {
   /** The rules whose fault or situation the plugin has met. */
   readonly rules = new Set<string>();
-  /** The fake that the latest call has asked for in vain. */
+  /** The fake, such as a command, that the latest call needed and the fake world did not have. */
   lack: string | undefined;
 
   /** Attributes to `rule` what is recorded during its scenario. */

@@ -1,5 +1,5 @@
-// Forwards a capability call to the fake world and records its reply. A scenario can replace, rewrite or withhold the
-// reply, and treats `spawn` like `run` and `http.request` like `fetch`.
+// Forwards a capability call of a plugin to the fake world, and records its reply. A scenario can replace, rewrite or
+// withhold the reply. `spawn` is treated like `run`, and `http.request` like `fetch`, so one fault fits both.
 
 import { isDeepStrictEqual } from "node:util";
 import type { FetchResult, RunResult } from "../../context.ts";
@@ -12,7 +12,7 @@ import { Transcript } from "./transcript.ts";
 export type Tampering =
   /** Replies without calling the fake world. */
   | { readonly reply: Reply }
-  /** `request`: rewrites the outgoing arguments, URL and body. */
+  /** Rewrites the reply. `request` also rewrites the outgoing arguments, URL and body. */
   | { readonly rewrite: (reply: Reply) => Reply; readonly request?: (text: string) => string }
   /** Replies after this much virtual time, unless the plugin's own timeout comes first. */
   | { readonly delayMs: number }
@@ -21,6 +21,7 @@ export type Tampering =
   /** Never replies. Only the plugin's own timeout ends the wait. */
   | "hang";
 
+/** One capability call on its way to the fake world, which `send` performs. */
 export interface Exchange {
   readonly call: CapabilityCall;
   readonly tampering: Tampering | undefined;
@@ -54,6 +55,7 @@ const isStream = (value: unknown): value is Pick<HttpResponse, "read" | "close">
 const isIterable = (value: unknown): value is AsyncIterable<Uint8Array> =>
   typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 
+/** The reply that the scenario gives in place of the fake world's, if any. */
 function substitute({ tampering }: Exchange): Reply | undefined {
   return typeof tampering === "object" && "reply" in tampering ? tampering.reply : undefined;
 }
@@ -123,7 +125,10 @@ function inPieces(
   };
 }
 
-/** A script may reply with bare words, whose end no client could recognize on a connection. */
+/**
+ * Whether a chunk has a recognizable end, and so may be split. A fake server may reply with bare words, whose end no
+ * client could recognize on a connection.
+ */
 function isFramed(chunk: Uint8Array): boolean {
   return !/^[ -~]*\w$/.test(decode(chunk));
 }
@@ -321,7 +326,10 @@ async function readFile(exchange: Exchange): Promise<string | Uint8Array | undef
   return bytesOf(deliver(exchange, { code: 0, text: decode(content) }), content);
 }
 
-/** The kernel accepts connections for a hung server, so only its reads hang. */
+/**
+ * Opens a connection and records its traffic. If the server is to hang, only the reads do, because the kernel still
+ * accepts connections for it.
+ */
 async function connect(exchange: Exchange): Promise<unknown> {
   const { call, tampering, wait } = exchange;
   const real = await exchange.send(call.args);

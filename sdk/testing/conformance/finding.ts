@@ -12,9 +12,9 @@ export interface Rule {
 export interface KitRule extends Rule {
   /** The edition that has added it. Default 1. */
   readonly since?: number;
-  /** It needs no fault, so the end of its scenario is its evidence. */
+  /** The rule needs no injected fault, so it counts as checked whenever its scenario ends. */
   readonly faultless?: true;
-  /** A clause: why there may be no evidence for it. */
+  /** A clause that says why the rule was not checked, for a scenario whose fault never reached the plugin. */
   readonly unreached?: string;
 }
 
@@ -36,7 +36,7 @@ export class Violation extends Error {
   override readonly name = "Broken";
   readonly rule: string;
   readonly seen: string;
-  /** The first one that leads into the plugin locates the violation. */
+  /** Candidates for the source location. The first that leads into the plugin is used. */
   readonly origins: readonly Origin[];
   /** The edition that has added the check, if the rule itself is older. */
   since = 1;
@@ -60,7 +60,8 @@ export class NotChecked extends Error {
 }
 
 /**
- * Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The rule counts as not checked.
+ * Ends a scenario in which the plugin has probably made a mistake, but may have a reason. The rule counts as not
+ * checked.
  */
 export class Advice extends Error {
   override readonly name = "Advice";

@@ -1,4 +1,5 @@
-// Base harness of the conformance scenarios: one plugin with its fake world and its `ctx.state`.
+// Base harness of the conformance scenarios: it calls the functions of one plugin, with a fake world (../fakes.ts) as
+// the machine and a `ctx.state` that lasts across calls.
 
 import type { TObject } from "typebox";
 import { withFormerNames } from "../../parameters.ts";
@@ -30,6 +31,7 @@ export interface CallOptions {
   readonly isTrial?: boolean;
   /** Calls another instance on the same machine. */
   readonly instance?: { readonly resource: string; readonly state: Map<string, string> };
+  /** Starts the call with a signal that has already fired. */
   readonly aborted?: boolean;
   readonly params?: ParameterValues;
   /** Overrides the values of placeholders in permissions. */
@@ -38,7 +40,7 @@ export interface CallOptions {
   readonly world?: FakeWorld;
 }
 
-/** A shorter string would match by chance. */
+/** The shortest secret to look for in requests. A shorter string would match by chance. */
 const MIN_SECRET_LENGTH = 4;
 
 export function isSecret(schema: unknown): boolean {
@@ -58,7 +60,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Rejects errors without a message, and programming errors of the plugin. */
+/** Throws Violation for an error without a message, and for a programming error of the plugin. */
 function checkError(name: string, work: PluginFunction, error: unknown): void {
   recordEvidence("says-what-is-wrong");
   const trace = error instanceof Error ? error : undefined;
@@ -71,7 +73,9 @@ function checkError(name: string, work: PluginFunction, error: unknown): void {
     throw new Violation("says-what-is-wrong", `\`${name}\` threw ${error.name}: ${error.message}`, trace, work);
 }
 
-/** Uses a separate context, so that the call's own deadline is not affected. */
+/**
+ * Advances the fake world's clock. Uses a separate context, so that the deadline of the running call is not affected.
+ */
 export async function advanceTime(world: FakeWorld, ms: number): Promise<void> {
   await world
     .context({})
@@ -104,7 +108,10 @@ export class Harness {
     this.state = state;
   }
 
-  /** Throws Violation if the call breaks a rule of CALL_RULES. */
+  /**
+   * Calls a plugin function through `invoke`. `name` and `work` are its name and the function itself, for findings.
+   * Throws Violation if the call breaks a rule of CALL_RULES.
+   */
   async call(
     name: string,
     work: PluginFunction,
@@ -113,8 +120,8 @@ export class Harness {
   ): Promise<CallResult> {
     const params = { ...(options.params ?? this.params) };
     const { world = this.world, instance, timeoutMs, fault, aborted, isTrial } = options;
-    const own = world.context(params);
-    const context = instance === undefined ? own : { ...own, resource: instance.resource };
+    const ofWorld = world.context(params);
+    const context = instance === undefined ? ofWorld : { ...ofWorld, resource: instance.resource };
     const result = await callPlugin(
       name,
       work,
@@ -138,6 +145,7 @@ export class Harness {
       },
       invoke,
     );
+
     const { outcome, call } = result;
     const [request] = call.unawaited;
     // Read-only calls keep the pending work of the previous call on record.
@@ -191,5 +199,5 @@ export async function* withEachFault<Subject>(
   }
 }
 
-/** A polling function repeats itself after this many calls. */
+/** Only this many requests of a call get a fault. A function that makes more is polling, and repeats itself. */
 const MAX_INJECTIONS = 12;

@@ -14,7 +14,10 @@ export interface HookSettings {
 /** Import query that requests the bundle. Each value gives a fresh module instance. */
 export const BUNDLE_QUERY = "systole-bundle";
 
-/** The plugin's frames come after those of the kit and the standard APIs. */
+/**
+ * The depth of stack traces. It must reach the plugin's frames, which come after those of the kit and the standard
+ * APIs.
+ */
 const STACK_FRAMES = 40;
 
 /** Marks a process that has the hooks, across all copies of the kit. */
@@ -22,7 +25,9 @@ const REGISTERED = Symbol.for("systole.conformance.hooks");
 
 const HOOKS = import.meta.url.endsWith(".ts") ? "../../../runtime/plugin-host/kit/hooks.ts" : "./kit-hooks.mjs";
 
-/** In Deno, these replace the hooks. Each loads a fresh instance of a plugin's bundle. */
+/**
+ * For each plugin, a function that loads a fresh instance of its bundle. Used in Deno, in place of the module hooks.
+ */
 export const bundleLoaders = new WeakMap<object, () => Promise<unknown>>();
 
 export function extendStackTraces(): void {

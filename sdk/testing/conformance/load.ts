@@ -59,15 +59,15 @@ async function importFresh<Given extends AnyPlugin>(url: string, query: string, 
 }
 
 /**
- * A plugin that is defined in a test runs unbundled. It is reload only from a file of its own name, or the test would
- * run again.
+ * Runs a plugin without bundling it, as for one that is defined in a test. It can be reloaded only if its file is named
+ * after it: reloading any other file could run the test again.
  */
 function unbundled<Given extends AnyPlugin>(plugin: Given, url: string | undefined): Loaded<Given> {
   const hasFile = url?.startsWith("file:") === true && isNamedAfter(fileURLToPath(url), plugin.spec.name);
   return hasFile ? { plugin, checks: [], reload: () => importFresh(url, "reload", plugin) } : { plugin, checks: [] };
 }
 
-/** `work`: one of the plugin's functions, used to find its file. */
+/** Loads the plugin's bundle, as a node would. `work`: one of the plugin's functions, used to find its file. */
 export async function loadAsNode<Given extends AnyPlugin>(
   plugin: Given,
   work: PluginFunction | undefined,
@@ -81,6 +81,7 @@ export async function loadAsNode<Given extends AnyPlugin>(
   const definedIn = typeof work === "function" ? scriptOf(work)?.url : undefined;
   const url = await moduleOf(plugin, definedIn);
   if (url === undefined) return unbundled(plugin, definedIn);
+
   requireHooks();
   const reload = (): Promise<Given> => importFresh(url, BUNDLE_QUERY, plugin);
   try {

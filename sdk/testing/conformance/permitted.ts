@@ -43,8 +43,8 @@ export function missingPermission(
     throw error;
   }
   if (requests.length === 0) return undeclared(request, permissions);
-  const allows = (one: GrantRequest): boolean => findGrant(permissions, one, values) !== undefined;
-  const missing = requests.find((one) => !allows(resolved.byName(one, allows)));
+  const allows = (needed: GrantRequest): boolean => findGrant(permissions, needed, values) !== undefined;
+  const missing = requests.find((needed) => !allows(resolved.byName(needed, allows)));
   if (missing === undefined) return undefined;
   const what =
     permissions[missing.kind] === undefined
@@ -53,7 +53,10 @@ export function missingPermission(
   return `${what}. ${allowedBy(missing).replace(/\.$/, "")}`;
 }
 
-/** For a call without a pattern to match: its permission has the name of its capability. */
+/**
+ * Checks a call that has no pattern to match, such as `record.get`. It needs only the permission with the name of its
+ * capability.
+ */
 function undeclared({ name }: CapabilityCall, permissions: Permissions): string | undefined {
   const [kind = ""] = name.split(".");
   if (Reflect.get(permissions, kind) !== undefined) return undefined;
@@ -109,7 +112,7 @@ function fileRequests(
   if (method === "stat") return [{ kind: "read", path, scope: "visible" }];
   if (method !== "rename") return [{ kind: "write", path }];
   const to = absolutePath(String(second));
-  const both = [path, to].map((one): GrantRequest => ({ kind: "write", path: one }));
+  const both = [path, to].map((written): GrantRequest => ({ kind: "write", path: written }));
   return isReadable(to) ? [...both, { kind: "read", path }] : both;
 }
 

@@ -53,16 +53,21 @@ export function defaultExportOf(file: string): "nothing" | "transport" | "other"
   return TRANSPORT_DEFINITION.test(all) && !SANDBOXED_DEFINITION.test(all) ? "transport" : "other";
 }
 
-/** Whether a file exports a sandboxed plugin. One that imports test code is a fixture, unless it has its own test. */
+/**
+ * Whether a file exports a sandboxed plugin. A file that imports test code is a test fixture instead, unless it has a
+ * test file beside it.
+ */
 export function isPluginFile(file: string, mapImport?: ImportMapper): boolean {
   if (!/\.m?[jt]s$/.test(file) || TEST_FILE.test(file) || file.includes("/node_modules/")) return false;
   const text = textOf(file, mapImport);
   if (!DEFAULT_EXPORT.test(text) || CONFIGURATION_IMPORT.test(text)) return false;
   const texts = [...textsFrom(file, mapImport).values()];
   if (testBeside(file) !== undefined) return texts.some(definesPlugin);
-  // A mock may import the plugin, and have a default export of its own.
-  const isOwn = (one: string): boolean => one === text || FORWARDED_DEFAULT.test(text) || !DEFAULT_EXPORT.test(one);
-  return texts.filter(isOwn).some(definesPlugin) && !texts.some((one) => TEST_IMPORT.test(one));
+  // A mock may import the plugin and export something else by default. So ignore imported files with a default export
+  // of their own, unless this file forwards it.
+  const isOwn = (source: string): boolean =>
+    source === text || FORWARDED_DEFAULT.test(text) || !DEFAULT_EXPORT.test(source);
+  return texts.filter(isOwn).some(definesPlugin) && !texts.some((source) => TEST_IMPORT.test(source));
 }
 
 /** The plugin files among the transitive static imports of a test. */

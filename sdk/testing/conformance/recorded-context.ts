@@ -17,8 +17,11 @@ import { missingPermission } from "./permitted.ts";
 
 /** A fault to inject into a capability call; undefined for none. */
 export type Fault =
+  /** Denies the call: status 403, a failed command or EACCES. */
   | "refuse"
+  /** The deadline passes just before the call takes effect. */
   | "cut before"
+  /** The deadline passes just after the call has taken effect. */
   | "cut after"
   | Tampering
   /** The capability resolves with this value. */
@@ -40,7 +43,7 @@ export interface RecorderOptions {
   readonly fault?: FaultInjector | undefined;
   /** Virtual time until the deadline. */
   readonly limitMs: number;
-  /** The limit is the scenario's, and not that of the fake world. */
+  /** True if the scenario has set `limitMs`, and false if it is the fake world's default. */
   readonly isTimed: boolean;
   /** Advances the fake world's clock. */
   readonly advanceTime: (ms: number) => Promise<void>;
@@ -62,7 +65,10 @@ const RECENT_CALLS = 16;
 const FREE_CALLS = 1_000;
 const BUSY_LOOP_CALL_MS = 50;
 
-/** A library caches addresses across calls and scenarios. */
+/**
+ * The names that each plugin has resolved. They outlive a call, because a library caches addresses across calls and
+ * scenarios.
+ */
 const resolvedByPlugin = new WeakMap<Permissions, ResolvedNames>();
 
 export class CallRecorder {
@@ -78,12 +84,12 @@ export class CallRecorder {
   readonly #options: RecorderOptions;
   readonly #controller = new AbortController();
   readonly #resolved: ResolvedNames;
-  /** Also those that an abort has kept from the plugin. */
+  /** The connections that the call has opened, including those that an abort has kept from the plugin. */
   readonly #connections: unknown[] = [];
   #hasReturned = false;
   /**
-   * An error or a deadline ends a function while its other branches still run, as in `Promise.all`. A node refuses
-   * their requests.
+   * Whether an error, a fault or the deadline has ended the function. Its other branches may then still run, as in
+   * `Promise.all`. A node refuses their requests, so they do not count as unawaited work.
    */
   #wasCutShort = false;
   #afterSignal = 0;
@@ -130,6 +136,7 @@ export class CallRecorder {
         .catch(() => undefined);
   }
 
+  /** Wraps the fake world's context so that every capability call passes through this recorder. */
   context<Context extends DollarContext>(world: Context): Context {
     const inner: unknown = Reflect.get(world, "signal");
     if (inner instanceof AbortSignal)
@@ -159,7 +166,7 @@ export class CallRecorder {
 
     const at = this.requests.push(request) - 1;
     this.#check(request);
-    // A request follows the work that has prepared it, such as its signature.
+    // Once the plugin makes a request, the thread pool has finished the work that prepared it, such as a signature.
     if (request.name !== "sleep" && !this.#options.isTimed) this.clock.noteThreadPool(false);
     await nextTurn();
 
@@ -176,7 +183,7 @@ export class CallRecorder {
     }
 
     const fault = this.#options.fault?.(at, request, this.clock.remainingMs);
-    // Tampering may change nothing, so the exchange records it.
+    // Tampering may leave a reply as it is, so exchange.ts decides whether it counts as a fault.
     const applied = fault === "refuse" ? refusalOf(request) : fault;
     if (applied !== undefined && !isTampering(applied)) request.isFaulted = true;
     try {
@@ -272,8 +279,8 @@ export class CallRecorder {
 const LIBRARY_FRAME = /\/node_modules\/(?!systole\/|zx\/|tsx\/)(?!.*\/node_modules\/)/;
 
 /**
- * Libraries probe for optional files, as the AWS SDK does for ~/.aws/config, and continue after a denial. If one needs
- * the file, the call fails.
+ * Whether a library reads a file. A denial is then no violation: libraries probe for optional files, as the AWS SDK
+ * does for ~/.aws/config, and continue without them. If a library needs the file, the call fails anyway.
  */
 function isLibraryRead({ name, trace }: CapabilityCall): boolean {
   return /^fs\.(read|stat|list)/.test(name) && LIBRARY_FRAME.test(trace.stack ?? "");

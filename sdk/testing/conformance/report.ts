@@ -48,6 +48,7 @@ export interface ConformanceReport {
   readonly warnings?: readonly Finding[];
 }
 
+/** One scenario for a rule. It rejects if the plugin violates the rule. */
 export type Check = readonly [rule: string, prove: () => Promise<void>];
 
 /** After a violation of one of these, further checks would only repeat it or be slow. */
@@ -112,7 +113,9 @@ export async function runChecks(
   /** Why no further scenario can run. */
   let obstacle: string | undefined;
 
-  // A test with a world fails for a missing fake, because the plugin may as well have asked for the wrong thing.
+  // Explains a violation that follows a request for which there was no fake. If the author gave a world, the violation
+  // stands with a hint, because the plugin may have asked for the wrong thing. Without a world, nothing more is
+  // checked.
   const explain = (error: unknown): unknown => {
     const { lack } = evidence;
     if (lack === undefined || !(error instanceof Violation) || error.rule in CALL_RULES) return error;
@@ -123,10 +126,11 @@ export async function runChecks(
   };
 
   const sinceOf = (rule: string): number => all[rule]?.since ?? 1;
+  // Files the error of a scenario as not checked, as a warning of a later edition, or as a violation.
   const judge = (scenario: string, error: unknown): void => {
     const violated = error instanceof Violation ? error.rule : scenario;
     const since = Math.max(sinceOf(scenario), sinceOf(violated), error instanceof Violation ? error.since : 1);
-    // One check covers the rules of the definition, in their order.
+    // A single scenario covers all rules of the definition, so its error counts for the rule that it names.
     const rule = scenario in DEFINITION_RULES && violated in DEFINITION_RULES ? violated : scenario;
 
     if (error instanceof NotChecked || error instanceof Advice) {
@@ -134,7 +138,7 @@ export async function runChecks(
       if (since <= edition)
         advice.push(error instanceof Advice ? error.message : `${rule} was not fully checked. ${error.message}`);
     } else if (since > edition) {
-      // Whatever a later scenario finds, or breaks in an older fake world, must fail no test.
+      // The scenario belongs to a later edition than the setup, so its error is only a warning.
       unchecked.set(rule, notEnforced(since));
       if (sinceOf(violated) > edition) unchecked.set(violated, notEnforced(since));
       warnings.push(findingOf(error instanceof Violation ? error : new Violation(rule, String(error)), all));
@@ -173,8 +177,8 @@ export async function runChecks(
 }
 
 /**
- * With `work`, every error is blamed on the plugin. Without it, an unexpected error is a bug in the kit or the fake
- * world.
+ * Turns an error into a violation. If `work` is given, every error is blamed on that plugin function. Otherwise an
+ * unexpected error is a bug in the kit or the fake world, and is thrown.
  */
 function toViolation(error: unknown, rule: string, work: PluginFunction | undefined): Violation {
   if (error instanceof Violation) return error;

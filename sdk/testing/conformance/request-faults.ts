@@ -1,4 +1,5 @@
-// Failures of a request that no protocol uses as an answer, unlike status 404 or 409.
+// Faults to inject into a request that are failures in every protocol. Statuses such as 404 or 409 are left out,
+// because a protocol may use them as an answer.
 
 import { AgentError } from "../../errors.ts";
 import { type CapabilityCall, channelOf } from "./capability-call.ts";

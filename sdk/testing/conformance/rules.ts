@@ -1,4 +1,5 @@
-// The conformance rules. Their ids are stable, because users search for them.
+// The conformance rules of all kinds of plugin but transports. `law` is the requirement, and `why` its reason;
+// finding.ts explains the other members. The ids are stable, because users search for them.
 
 import { NODE_RULES, SECOND_EDITION_RULES } from "./agent/rules.ts";
 import type { KitRule } from "./finding.ts";

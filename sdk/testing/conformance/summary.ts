@@ -13,7 +13,10 @@ function formatSummary({ plugin, verdicts }: ConformanceReport): string {
   return `${plugin}: ${count("kept")} passed, ${count("broken")} failed, ${count("unchecked")} not checked.`;
 }
 
-/** Without the notes that only say why a rule was not checked. A probable mistake is shown in any case. */
+/**
+ * The advice of a report, without the notes that only repeat why a rule was not checked. Advice about a probable
+ * mistake is always shown.
+ */
 function formatAdvice({ verdicts, advice = [] }: ConformanceReport): string[] {
   const reasons = verdicts.flatMap((verdict) => (verdict.is === "unchecked" ? verdict.because : []));
   return advice

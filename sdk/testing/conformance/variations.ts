@@ -5,7 +5,7 @@ import { type CapabilityCall, channelOf, formatCall, programOf } from "./capabil
 import { NotChecked, type PluginFunction, Violation } from "./finding.ts";
 import type { Fault, FaultInjector } from "./recorded-context.ts";
 
-/** They print no warnings, so their merged output is safe to read. */
+/** Programs that never print warnings, so a plugin may safely read their stdout and stderr together. */
 const QUIET_PROGRAMS = new Set(
   `[ awk blkid cat cut echo findmnt getent grep head hostname id ip kill ls lsblk mountpoint pgrep pidof printenv printf ps readlink realpath sed
    sort ss stat sysctl tail test tr true uname wc which`.split(/\s+/),
@@ -13,12 +13,13 @@ const QUIET_PROGRAMS = new Set(
 
 const WARNING = "Warning: this option is deprecated, and will be removed in a future release.\n";
 
-/** They resolve with the whole reply. */
+/** The capabilities that resolve with the whole reply, and so cannot deliver it in pieces. */
 const BUFFERED = new Set(["run", "fetch", "fs.readText", "fs.readBytes"]);
 
+/** The fault that adds a warning on stderr to a successful command. */
 export function warning(request: CapabilityCall): Fault {
   if (channelOf(request) !== "command" || QUIET_PROGRAMS.has(programOf(request))) return undefined;
-  // What the program says on stderr itself may be its answer.
+  // Leave existing output on stderr as it is, because it may be the program's answer.
   return { rewrite: (reply) => (reply.code === 0 && !reply.stderr ? { ...reply, stderr: WARNING } : reply) };
 }
 

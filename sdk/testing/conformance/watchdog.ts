@@ -28,7 +28,10 @@ for (;;) {
   }
 }`;
 
-/** Shared memory: turn counter; an unused slot to wait on; text length, or 0 while no plugin runs. */
+/**
+ * Memory shared with the worker. Slot 0 counts turns of the event loop. Slot 1 is only waited on. Slot 2 is the length
+ * of `text`, or 0 while no plugin runs.
+ */
 const turns = new Int32Array(new SharedArrayBuffer(12));
 const text = new Uint8Array(new SharedArrayBuffer(MAX_TEXT_BYTES));
 let worker: Worker | undefined;

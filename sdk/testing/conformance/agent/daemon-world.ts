@@ -10,7 +10,10 @@ import type { ParameterValues } from "../harness.ts";
 import { type Router, routed } from "../routing.ts";
 import type { AgentWorld } from "./service.ts";
 
-/** Undefined unless `defineDaemon` has made the agent. The key is the same in all copies of the SDK. */
+/**
+ * The declarations of an agent that `defineDaemon` has made; undefined for other agents. `Symbol.for` gives the same
+ * key in all copies of the SDK.
+ */
 export function declarationsOf(agent: object): AnyDaemonSpec | undefined {
   return Reflect.get(agent, Symbol.for("systole.daemon"));
 }
@@ -56,6 +59,7 @@ function healthWorld(spec: AnyDaemonSpec, params: ParameterValues, serve: () => 
   return createFakeWorld({ urls: url === undefined ? {} : { [url]: serve }, servers });
 }
 
+/** Sends a request to the author's world, and to the derived server only if that world has no fake for it. */
 const ifUnscripted: Router = (_request, here, there) =>
   here().catch((error: unknown) => (lackOf(error) === undefined ? Promise.reject(error) : there()));
 
@@ -74,7 +78,7 @@ export function withDeclaredFakes(spec: AnyDaemonSpec, params: ParameterValues, 
     context: (values, options) => routed(machine.context(values, options), servers.context({}, options), ifUnscripted),
   };
 
-  // The daemon does not show its role.
+  // The kit cannot derive the actual state of a promotable daemon, because the fake daemon does not show its role.
   if (!("world" in given) && spec.promotion !== undefined) return world;
 
   const state = () => (machine.daemon() === undefined ? "stopped" : "running");

@@ -1,4 +1,5 @@
-// The scenario for what `defineDaemon` promises. An overriding verb loses it if it skips or ignores the standard one.
+// The conformance scenario for what `defineDaemon` promises: no second copy, a wait for the address, and a failure for
+// a frozen daemon. An author's override loses these if it skips the standard operation, or ignores its result.
 
 import { addressesOf } from "../../../daemon/declarations.ts";
 import { channelOf } from "../capability-call.ts";
@@ -15,13 +16,14 @@ async function expectNoSecondCopy(agent: AgentHarness): Promise<void> {
   const { world } = agent.harness;
   const processes = world.processes.length;
   world.disownDaemon();
-  // `sees-a-foreign-copy` judges that.
+  // The agent does not see the copy at all, which the rule `sees-a-foreign-copy` judges.
   if ((await agent.monitor(TRIAL)) === "stopped") return;
 
   const preflight = await agent.call("preflight", TRIAL);
   const { call, outcome } = await agent.call("start", TRIAL);
   const launch = call.requests.findIndex(({ name }) => name === "daemon.start");
-  // A check after the launch may find a taken port or lock, which no fake daemon has.
+  // The agent checks something after the launch. On a real machine that may find a taken port or lock, which no fake
+  // daemon has.
   if (launch >= 0 && call.requests.slice(launch).some(channelOf)) return;
   recordEvidence();
 

@@ -8,12 +8,17 @@ import { BASE_FILES } from "./probes.ts";
 import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 import { failureOf } from "./timeouts.ts";
 
-/** They belong to the running service, even if the fake world has them from the beginning. */
+/**
+ * Files that belong to the running service and not to a deployment, even if the fake world has them from the beginning.
+ */
 const RUNTIME_FILES = /^(\/var)?\/run\/|\.(pid|lock)$/;
 
 const DAMAGES = { "was missing": undefined, "was empty": "", "had a syntax error": "<<<<<<< {\n" } as const;
 
-/** The reads of `stop` whose file was there before `start`, and is unchanged since; by path. */
+/**
+ * The deployed files that `stop` reads: those that existed before `start`, and are unchanged since. Maps each path to
+ * the request that reads it.
+ */
 async function deployedFiles(context: ScenarioContext): Promise<Map<string, CapabilityCall>> {
   const installed = (await context.enter()).harness.world.files;
   const agent = await prepareFor(context, "stop");

@@ -20,7 +20,10 @@ import {
   WORKER_PID,
 } from "./setup.ts";
 
-/** An agent may search by a pid file or `pgrep`, in which a simple world does not show its daemon. */
+/**
+ * Throws NotChecked if the fake world is to blame for a missed copy: the agent searches by a pid file or `pgrep`, for
+ * example, and gets the same replies whether or not the service runs.
+ */
 async function requireVisible({ enter }: ScenarioContext, { call: { requests } }: CallResult): Promise<void> {
   const search = requests.findLast(
     (request) => channelOf(request) !== undefined || /^(fs|processes)\./.test(request.name),
@@ -37,7 +40,8 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     const agent = await prepareFor(context, "stop");
     const { world, state, params } = agent.harness;
     const hasDaemon = world.daemon() !== undefined;
-    // Otherwise the daemon, or the entry in `ctx.state`, may be only a marker that nobody else could start.
+    // Whether the resource is a real service that someone could start by hand. A daemon such as `sleep`, or an entry in
+    // `ctx.state`, may be only the agent's marker.
     const isService = hasDaemon
       ? world.daemon()?.program !== "sleep" &&
         (declaresSearch(agent.spec, params) || (await healthChecks(context, agent)).size > 0)
@@ -54,7 +58,7 @@ export const DOUBLE_RUN_SCENARIOS: Scenarios = {
     }
     recordEvidence();
 
-    // A stop may refuse to kill it.
+    // `stop` may refuse to kill the copy, as long as `monitor` does not then report it as stopped.
     await agent.call("stop", TRIAL);
     const isLeft = hasDaemon ? world.daemon() !== undefined : (agent.truth?.state() ?? "stopped") !== "stopped";
     if (isLeft && (await agent.monitor()) === "stopped")

@@ -18,7 +18,7 @@ import { changed } from "../names.ts";
 import type { AgentHarness, Verb } from "./harness.ts";
 import { prepareFor, type ScenarioContext, type Scenarios, TRIAL } from "./setup.ts";
 
-/** A shorter string would match by chance. */
+/** The shortest parameter value to look for in requests. A shorter string would match by chance. */
 const MIN_TEXT_LENGTH = 4;
 
 function textOf(requests: readonly CapabilityCall[]): string {
@@ -55,9 +55,11 @@ export const PARAMETER_SCENARIOS: Scenarios = {
         // The old value stays permitted. Otherwise the finding would be a denial, not the stale value.
         const requests = await requestsOf(await enter(), verb, others, { [name]: [now, old] });
         if (textOf(requests).includes(now)) recordEvidence();
+
         const stale = requests.find(isStale);
         if (stale === undefined || !usual.includes(old) || textOf(requests).includes(now)) continue;
-        // The text may come from another parameter or a reply, or be hard-coded. A fresh process then uses it too.
+        // The old text may also come from another parameter or a reply, or be hard-coded. If a freshly loaded plugin
+        // uses it too, it was not cached.
         if (`${JSON.stringify(others)}${serializeReplies(requests.slice(0, requests.indexOf(stale)))}`.includes(old))
           continue;
         if (
@@ -92,7 +94,10 @@ function otherValue(schema: unknown, value: unknown): unknown {
   return typeof value === "string" && /[A-Za-z0-9]/.test(value) ? changed(value) : undefined;
 }
 
-/** A fake server is right to refuse a credential or an address that the kit has made up. */
+/**
+ * Whether the call failed because a fake server refused a credential or an address that the kit has made up. That is
+ * not the agent's fault.
+ */
 function isRefused({ call, outcome }: CallResult, schema: unknown): boolean {
   const isRefusal = (request: CapabilityCall): boolean =>
     serverOf(request) !== undefined &&

@@ -23,8 +23,8 @@ export interface ResourceAgentSetup extends KitSetup {
   /** Parameters that have no default. */
   readonly parameters?: Readonly<Record<string, unknown>>;
   /**
-   * Creates a fake world in which the service is installed and stopped. Called for each rule. The kit adds the files and
-   * the health check that `defineDaemon` declares, unless the world has them.
+   * Creates a fake world in which the service is installed and stopped. Called for each rule. The kit adds the files
+   * and the health check that `defineDaemon` declares, unless the world has them.
    */
   readonly world?: () => FakeWorld | TruthfulService;
   /**
@@ -60,7 +60,7 @@ export function isUnknown(state: Observation): state is UnknownState {
   return typeof state === "object" && "unknown" in state;
 }
 
-/** A node repeats `monitor` after these, until it confirms them. */
+/** The operations after which a node repeats `monitor`, until it shows the expected state. */
 const CONFIRMED = ["start", "stop", "promote", "demote"] as const;
 type Confirmed = (typeof CONFIRMED)[number];
 const MAX_CONFIRMATIONS = 10;
@@ -88,6 +88,7 @@ export interface AgentHarnessOptions {
 export class AgentHarness {
   readonly spec: AnyResourceAgentSpec<UnknownState>;
   readonly harness: Harness;
+  /** The actual state of the service and the hooks that disturb it, if the author's world provides them. */
   readonly truth: TruthfulService | undefined;
   readonly setup: ResourceAgentSetup;
   readonly #original: AnyResourceAgentSpec<UnknownState>;
@@ -127,7 +128,10 @@ export class AgentHarness {
     await this.#follow(verb);
   }
 
-  /** Waits for the effect of an operation that is known to be late. */
+  /**
+   * Records an operation that has succeeded. If the operation is known to return before it takes effect, waits for that
+   * effect.
+   */
   async #follow(verb: Verb, { fault: _, ...options }: CallOptions = {}): Promise<void> {
     const operation = CONFIRMED.find((name) => name === verb);
     const wanted = this.#lateOperations.get(verb);
@@ -152,7 +156,8 @@ export class AgentHarness {
     const seen = await this.monitor();
     if (seen === wanted || operation === undefined) return seen;
 
-    // A node waits neither for a change of role that has failed, nor for a start that has promoted.
+    // A node stops waiting if a start has promoted the service or has failed for good, or if a change of role has
+    // failed.
     const isFailure = typeof seen === "object" && "failed" in seen;
     const isFinal =
       operation === "start" ? seen === "promoted" || (isFailure && seen.final) : operation !== "stop" && isFailure;

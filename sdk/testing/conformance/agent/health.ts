@@ -1,6 +1,8 @@
-// Scenarios for a service that is alive but not well: busy, frozen, or slow to stop because it saves its data.
+// Conformance scenarios for a service that is alive but not well: busy, frozen, or slow to stop because it saves its
+// data.
 //
-// Only the author knows how a service refuses a client or saves its data, so those need a hook of the fake world.
+// Only the agent's author knows how the service refuses a client or saves its data. So these scenarios need the hooks
+// `busy` and `save` beside the author's fake world (service.ts).
 
 import {
   argvOf,
@@ -23,10 +25,11 @@ import { engineGraceMs, failureOf, keyOf, needsService } from "./timeouts.ts";
 const SLOW_SHARE = 0.5;
 /** A save takes this share of the stop's timeout. The host kills a daemon at 80%. */
 const SAVE_SHARE = 0.75;
-/** An agent may wait for several monitors before it decides. */
+/** How many monitors a scenario runs, because an agent may wait for several before it decides. */
 export const MONITORS = 5;
 const SIGKILL = /^-9$|^(-|--signal=)?(SIG)?KILL$/;
 
+/** Why a scenario does not check an agent with the trait `passive`. */
 export const PASSIVE = "A passive agent may publish a failure instead of returning it.";
 
 const BUSY = {
@@ -60,6 +63,7 @@ function delayOnce(checks: ReadonlySet<string>, delayMs: number): FaultInjector 
   };
 }
 
+/** Makes the service busy in one way, and expects each monitor to report its role or "unknown". */
 async function expectRole(
   agent: AgentHarness,
   role: "running" | "promoted",
@@ -147,7 +151,8 @@ export const HEALTH_SCENARIOS = {
   },
 
   async "frozen-is-failed"(context) {
-    // The first edition checks only the running service of a world with `busy`.
+    // Edition 1 of the rules checks only the running role, and only in a world with `busy`. Any other violation belongs
+    // to edition 2.
     let since = (await context.enter()).truth?.busy === undefined ? 2 : 1;
     try {
       for await (const agent of inEachRole(context)) {
@@ -164,7 +169,8 @@ export const HEALTH_SCENARIOS = {
     const agent = await prepareFor(context, "stop");
     const { spec, truth } = agent;
     if (truth?.save === undefined) {
-      // A service with a primary has data, so a timer of its own is suspect.
+      // Without the hook, only point out a `stop` that kills a promotable service after a fixed time: such a service
+      // has data to save.
       const requests = spec.promotion === undefined ? [] : (await agent.call("stop")).call.requests;
       if (!requests.some((request) => Number.isFinite(timeToKillMs(request)))) return;
       throw new NotChecked(
@@ -175,6 +181,8 @@ export const HEALTH_SCENARIOS = {
     const timeoutMs = timeoutMsOf(spec.timeouts?.stop ?? USUAL_TIMEOUT);
     const saveMs = timeoutMs * SAVE_SHARE;
     let killer: CapabilityCall | undefined;
+    // A request that would kill the service takes the time until the kill, or until the save ends. `killer` is the
+    // first that would kill it too early.
     const fault = (_at: number, request: CapabilityCall, remainingMs: number): Fault => {
       const leftMs = saveMs - (timeoutMs - remainingMs);
       const patienceMs = timeToKillMs(request);

@@ -1,7 +1,8 @@
-// Scenarios on two nodes, for a service that a shared server assigns to one of them, such as a floating IP.
+// Conformance scenarios on two nodes, for a service that a shared server assigns to one of them, such as a floating IP.
 //
-// To a correct agent, the two nodes may look like one machine: both have the same parameters, files and programs. So a
-// finding is a violation only with a proof that the agent could tell them apart.
+// Both fake nodes have the same parameters, files and programs, so even a correct agent may take them for one machine.
+// A wrong result is therefore a violation only if the kit can prove that the agent could tell them apart. Otherwise the
+// rule is not checked.
 
 import { type CapabilityCall, channelOf, isLoopback, serializeRequest, serverOf } from "../capability-call.ts";
 import { recordEvidence, violation } from "../evidence.ts";
@@ -50,20 +51,24 @@ function mayShareIdentity({ second, isShared }: NodePair, requests: readonly Cap
     .some((word) => exchanged.includes(word) && !given.includes(word));
 }
 
-/** What to add to the setup; undefined if the agent provably could tell the nodes apart. */
+/**
+ * Returns undefined if the agent provably could tell the nodes apart, and otherwise what the author should add to the
+ * setup.
+ */
 async function doubtOf(pair: NodePair): Promise<string | undefined> {
   const { first, second, isShared } = pair;
   const trace = await traceStart(second);
   if (trace === undefined) return `The service does not start on ${nodeOf(second)}. ${DESCRIBE_NODE}`;
 
-  // The world itself says that these requests do not start the service on the first node.
+  // Proof: the start on the second node only talked to shared servers, and the first node's actual state is still
+  // stopped.
   const isOnlyRemote = trace.start.every((request) => isShared(request) || LEAVES_NOTHING.test(request.name));
   if (isOnlyRemote && first.truth?.state() === "stopped") return undefined;
 
   if (trace.start.some((request) => isShared(request) && isLoopback(serverOf(request) ?? ""))) return NAME_SERVER;
   if (first.setup.secondNode !== undefined) return undefined;
 
-  // The agent has sent the name of its node, and the server reports that name.
+  // Proof: the agent has sent the name of its node, and the server reports that name.
   const node = nodeOf(second);
   const isSent = trace.start.some((request) => isShared(request) && mentions(request, node));
   const isReported = trace.monitor.some(
@@ -91,7 +96,7 @@ async function check(context: ScenarioContext, verb: Verb, trial: Trial): Promis
   throw new NotChecked(`This may be a mistake: ${seen}. ${doubt}`);
 }
 
-/** A fake server may know only one node. */
+/** Runs `work`, and turns a violation into "not checked", because the author's fake server may know only one node. */
 async function onSecondNode({ second }: NodePair, work: () => Promise<void>): Promise<void> {
   await work().catch((error: unknown) => {
     if (!(error instanceof Violation)) throw error;

@@ -1,4 +1,5 @@
-// Scenarios for a service that is alive and does not serve: from its start, later, and together with a second fault.
+// Conformance scenarios for a service that is alive but does not serve: it never gets ready, it breaks down later, or a
+// second error hits the monitor that should report the first.
 
 import { parseMonitorResult } from "../../../monitor-result.ts";
 import { systemFailure } from "../../fake-pipe.ts";
@@ -32,7 +33,7 @@ const MAX_POLLS = 20;
 /** Requests that only publish what `monitor` has found. */
 const PUBLISHES = /^(promotionScore|(attributes|state)\.(set|remove)|schedule\.recheck)$/;
 
-/** Failed, or running with a warning. */
+/** Whether a monitor's result is anything but a healthy running service. */
 function showsTrouble(answer: unknown): boolean {
   const result = parseMonitorResult(answer);
   return (
@@ -54,7 +55,10 @@ const BREAKDOWNS: Readonly<Record<string, (request: CapabilityCall) => Fault>> =
   "lost its connection": (request) => (serverOf(request) === undefined ? undefined : RESET),
 };
 
-/** Starts a daemon that never gets ready. Once it runs, `faultOf` applies, and short sleeps are stretched. */
+/**
+ * Expects `start` to fail when its daemon never gets ready. Once the daemon runs, `faultOf` applies to each request,
+ * and short sleeps are stretched to bound the number of polls.
+ */
 export async function expectFailedStart(
   context: ScenarioContext,
   when: string,
@@ -73,7 +77,7 @@ export async function expectFailedStart(
 
 const FOREIGN = "was started by hand";
 
-/** Each completes "the service ...", and may make `monitor` fail or warn. */
+/** Ways to disturb a running service, after which `monitor` may fail or warn. Each key completes "the service ...". */
 const TROUBLES: Readonly<Record<string, (agent: AgentHarness) => unknown>> = {
   "had just started": () => undefined,
   "refused the agent's login": ({ truth }) => truth?.busy?.("login"),
@@ -118,7 +122,7 @@ export const OUTAGE_SCENARIOS: Scenarios = {
     const check = usual.find((request) => isDeclared || sent.includes(serializeRequest(request)));
     if (check === undefined) return;
 
-    // An error reply is no such fault: it shows that the daemon listens, which may be all that `start` waits for.
+    // Error replies are not tried: they show that the daemon listens, which may be all that `start` waits for.
     for (const [did, faultOf] of Object.entries({ "could not connect": noConnection, hung: (): Fault => "hang" })) {
       if (did === "hung" && check.reply === undefined) continue;
       const when = `\`${formatCall(check)}\` ${did}`;
@@ -138,11 +142,13 @@ export const OUTAGE_SCENARIOS: Scenarios = {
       const { answer } = usual.outcome;
       if (answer === "stopped" || !showsTrouble(answer)) continue;
 
-      // A warning may come from an optional check, and be lost with it.
+      // If `monitor` only warns, refuse only the requests that publish its result. The warning may come from an
+      // optional check, and may be lost with that check.
       const hasFailed = parseMonitorResult(answer)?.state === "failed";
       for (const [position, request] of usual.call.requests.slice(0, MAX_POLLS).entries()) {
         if (!hasFailed && !PUBLISHES.test(request.name)) continue;
-        // Only its answer may identify a foreign server, and an agent must not claim one on a guess.
+        // Do not refuse commands or connections here: only their answer may identify a foreign server, and an agent
+        // must not claim one on a guess.
         if (did === FOREIGN && keyOf(request) !== "") continue;
 
         const agent = await prepare();

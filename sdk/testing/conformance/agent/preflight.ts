@@ -23,13 +23,17 @@ function callUnder(agent: AgentHarness, verb: "preflight" | "start", condition: 
   return withoutEvidence(() => agent.call(verb, { ...TRIAL, fault: (_at, request) => condition(request) }));
 }
 
+/** Why the result of `preflight` means not ready; undefined if it does not. */
 function objectionOf({ outcome: { answer, error } }: CallResult): string | undefined {
   if (isAgentError(error) && NOT_READY_CODES.includes(error.code)) return error.message;
   const result = parsePreflightResult(answer);
   return typeof result === "object" && "notReady" in result ? result.notReady : undefined;
 }
 
-/** A fake daemon starts without the files and tools of the real one, so a world may lack them. */
+/**
+ * Whether the fake world failed the request or lacks its file. A fake daemon starts without the files and tools of the
+ * real one, so a world may well lack them.
+ */
 function isUnanswered(request: CapabilityCall): boolean {
   const { name, error, reply, result } = request;
   if (error !== undefined) return true;
@@ -60,7 +64,7 @@ function uninstalled(request: CapabilityCall): Fault {
   return { instead: { notReady: `The program ${request.args[0]} is not installed.`, cause: "local" } };
 }
 
-/** No software at all, and the loss of each thing that `preflight` examines; by description. */
+/** The defects to inject, by description: no software at all, and the loss of each thing that `preflight` examines. */
 function defectsOf(examined: readonly CapabilityCall[]): Map<string, Condition> {
   const defects = new Map<string, Condition>([["the software was missing", uninstalled]]);
   for (const check of examined.filter((request) => !isUnanswered(request))) {

@@ -10,14 +10,20 @@ import { COMMAND_FAULT, type Fault } from "../recorded-context.ts";
 import { isUnknown } from "./harness.ts";
 import { prepareFor, type ScenarioContext, type Scenarios } from "./setup.ts";
 
-/** A program with such a message uses exit code 1 for all errors, as `docker inspect` does. */
+/**
+ * Recognizes an error message on stderr. Exit code 1 with such a message is a real error, as from `docker inspect`, and
+ * not a normal result.
+ */
 const ERROR_REPORT = /\berror\b|\bcannot\b|\bfailed\b/i;
 
 function subcommandOf(request: CapabilityCall): string {
   return argvOf(request).slice(0, 2).join(" ");
 }
 
-/** Chooses the fault that refuses each call. A command that uses exit code 1 as a normal result gets another code. */
+/**
+ * Returns a function that chooses how to refuse each request. It first runs the agent through its life cycle, to learn
+ * which commands use exit code 1 as a normal result. Those are refused with another code.
+ */
 export async function refusalsFor({ enter }: ScenarioContext): Promise<(request: CapabilityCall) => Fault> {
   const agent = await enter();
   const promotion = agent.spec.promotion === undefined ? [] : (["promote", "monitor", "demote"] as const);
@@ -44,6 +50,7 @@ function withoutFiles(request: CapabilityCall): Fault {
   return isRead && !BASE_FILES.test(String(request.args[0])) ? { instead: undefined } : undefined;
 }
 
+/** The fault of a request on a node that has only the base system: other programs and files are missing. */
 export function withoutSoftware(request: CapabilityCall): Fault {
   if (argvOf(request).length === 0 || BASE_PROGRAMS.has(programOf(request))) return withoutFiles(request);
   const message = `The program ${argvOf(request)[0]} is not installed on this node.`;
@@ -51,7 +58,7 @@ export function withoutSoftware(request: CapabilityCall): Fault {
   return { error: new AgentError("not-installed", message, { systemCode: "ENOENT" }) };
 }
 
-/** The scheduler treats a probe with these codes as "not running, and cannot run here". */
+/** Whether a probe may fail with this error. The scheduler reads it as "not running, and cannot run here". */
 function isHarmless(error: unknown): boolean {
   return isAgentError(error) && (error.code === "not-installed" || error.code === "arguments");
 }
@@ -67,7 +74,7 @@ const INTERMEDIATE_STATES = [
 
 export const PROBE_SCENARIOS = {
   async "probes-without-software"({ enter }) {
-    // Only the files are missing if they are on shared storage that another node has mounted.
+    // The second case, in which only the files are missing, is that of shared storage that another node has mounted.
     for (const inject of [withoutSoftware, withoutFiles]) {
       const agent = await enter();
       const options = { fault: (_at: number, request: CapabilityCall) => inject(request), isTrial: true };

@@ -1,4 +1,5 @@
-// Advice for a monitor that depends on an API: its outage says nothing about the service.
+// Advises the author of a monitor that fails when a remote API is down. Such an outage says nothing about the service,
+// so the monitor should return `unknown`.
 
 import { channelOf, formatCall, optionOf } from "../capability-call.ts";
 import { Violation } from "../finding.ts";
@@ -11,7 +12,10 @@ import { prepareFor, type ScenarioContext } from "./setup.ts";
 
 const OUTAGES = [statusFault(503), ["was refused", CLOSED_PORT]] as const;
 
-/** A fake API often has a loopback address, so a server counts as an API if it answers without the service. */
+/**
+ * Describes how `monitor` fails in an outage of its API; undefined if it does not, or uses no API. A server counts as
+ * an API if it answers without the service. Its address does not tell, because a fake API is often on loopback.
+ */
 async function findOutageFailure(context: ScenarioContext): Promise<string | undefined> {
   const agent = await prepareFor(context, "stop");
   if (agent.spec.traits?.passive === true || agent.harness.world.daemon() !== undefined) return undefined;
@@ -37,7 +41,7 @@ async function findOutageFailure(context: ScenarioContext): Promise<string | und
 
 export async function outageAdvice(context: ScenarioContext): Promise<string[]> {
   const seen = await findOutageFailure(context).catch((error: unknown) => {
-    // The rules judge that.
+    // The scenarios of the rules report violations.
     if (error instanceof Violation) return undefined;
     throw error;
   });

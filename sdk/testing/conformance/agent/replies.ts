@@ -37,7 +37,10 @@ function lifeCycleOf({ enter }: ScenarioContext): LifeCycle {
   };
 }
 
-/** "stopped" for a service whose server responds with an error, or whose daemon lives and does not listen. */
+/**
+ * Expects `monitor` not to return "stopped" when the service responds with an error, or when its daemon lives but does
+ * not listen.
+ */
 async function expectNotStopped(context: ScenarioContext, checks: ReadonlySet<string>): Promise<void> {
   const stopped = (await (await context.enter()).call("monitor")).call.requests;
   const meansStopped = stopped.some(({ reply }) => reply?.code === SERVER_ERROR.code);
@@ -79,7 +82,8 @@ export const REPLY_SCENARIOS = {
     const first = launch < 0 ? undefined : usual[position];
     if (first === undefined || serverOf(first) === undefined || !(await needsService(context, first))) return;
 
-    // An agent that has waited for a timer may be right about how long its daemon needs.
+    // Refuse the connection only if no time has passed. An agent that has slept first may be right about how long its
+    // daemon needs.
     const agent = await context.enter();
     const timeoutMs = timeoutMsOf(agent.spec.timeouts?.start);
     const fault: FaultInjector = (at, _request, remainingMs) =>

@@ -1,4 +1,5 @@
-// Scenarios for the calls besides the operations: vetoes, watches, preflights and actions.
+// Conformance scenarios for the agent functions that are not operations: `veto`, `watch`, `preflight` and operator
+// actions.
 
 import { isAgentError } from "../../../errors.ts";
 import { isSentence, parsePreflightResult } from "../../../preflight-result.ts";
@@ -95,7 +96,7 @@ export const PREFLIGHT_SCENARIOS: Scenarios = {
   },
 };
 
-/** An action may fail, because the kit does not know its preconditions. */
+/** An action is allowed to fail, because the kit does not know its preconditions. */
 export const ACTION_SCENARIOS: Scenarios = {
   async "actions-answer"({ enter }) {
     for (const [name, action] of Object.entries((await enter()).spec.actions ?? {})) {

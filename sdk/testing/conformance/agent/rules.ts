@@ -1,4 +1,5 @@
-// The rules that later editions have added for resource agents.
+// The conformance rules for resource agents that editions 2 and 3 have added. ../rules.ts has those of edition 1, and
+// report.ts explains editions (KitSetup).
 
 import type { KitRule } from "../finding.ts";
 

@@ -38,13 +38,15 @@ const START_AND_STOP = {
   async "forgets-nothing"({ enter, canReload }) {
     const first = await enter();
     await first.start().catch((error: unknown) => {
-      // `start` has already worked in another fake world.
+      // The rule `start-works` has passed in another fake world, so this failure comes from state in the agent's
+      // module.
       if (!(error instanceof Violation) || error.rule !== "start-works") throw error;
       throw violation(
         `\`start\` worked on one machine, and then not on another one: ${error.seen}`,
         first.sourceOf("start"),
       );
     });
+
     const other = await enter();
     const seen = await other.monitor();
     if (seen !== "stopped")
@@ -52,6 +54,7 @@ const START_AND_STOP = {
         `\`monitor\` returned ${formatState(seen)} on a machine where nothing was started, because it was started on another one`,
         other.spec.monitor,
       );
+
     if (!canReload) return;
     const again = await enter({ reloaded: true, state: first.harness.state });
     const afterRestart = await again.monitor({ world: first.harness.world });
@@ -107,7 +110,7 @@ const CRASHES = {
     for (const when of ["after the service was killed", "when it was called again after that"]) {
       const result = await agent.call("monitor");
       const seen = agent.stateOf(result);
-      // A remote server that fails may as well be cut off.
+      // "unknown" is acceptable if a remote server has failed, because the agent cannot tell that from being cut off.
       const isBlind = result.call.requests.some(
         (request) => isRemote(request, node) && (request.reply === undefined || request.reply.code >= 500),
       );
@@ -150,6 +153,7 @@ const FAULTS = {
     const agent = await enter();
     if (typeof blindState === "string")
       throw violation(`\`monitor\` returned "${blindState}" although it could see nothing`, agent.spec.monitor);
+
     await agent.start();
     for await (const { outcome, request } of faultedCalls(() => agent, "monitor", refusal)) {
       if (outcome.answer !== "stopped") continue;

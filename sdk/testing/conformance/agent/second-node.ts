@@ -1,4 +1,5 @@
-// Two nodes that share only fake servers and the record. Each has a world of its own, and the first one has the servers.
+// Builds a pair of fake nodes for the scenarios of nodes.ts. Each node has its own fake world. They share only
+// `ctx.record` and the remote servers, which live in the first node's world.
 
 import { filledParameters } from "../../parameters.ts";
 import { type CapabilityCall, isLoopback, type Request, serverOf } from "../capability-call.ts";
@@ -12,6 +13,7 @@ import type { ScenarioContext } from "./setup.ts";
 export interface NodePair {
   readonly first: AgentHarness;
   readonly second: AgentHarness;
+  /** Whether a request goes to a server that both nodes share. */
   readonly isShared: (request: Request) => boolean;
 }
 
@@ -26,8 +28,9 @@ function nextNode(agent: AgentHarness): string {
 }
 
 /**
- * Which requests go to shared servers; undefined if `start` makes none. A server on loopback is local, but may stand for
- * a remote one if the agent tells it its node, or the setup describes a second node.
+ * Returns a test for the requests that go to shared servers; undefined if `start` makes none. A server on loopback
+ * counts as local, unless the agent sends it the node's name or the setup describes a second node. It may then stand
+ * for a remote server.
  */
 async function sharingOf(context: ScenarioContext): Promise<((request: Request) => boolean) | undefined> {
   const agent = await context.enter();

@@ -1,4 +1,4 @@
-// Tells the servers that all nodes reach alike from those of one machine.
+// Tells remote servers, which all nodes share, from the servers of one machine and from the service itself.
 
 import { type CapabilityCall, isLoopback, type Request, serverOf } from "../capability-call.ts";
 import type { ScenarioContext } from "./setup.ts";

@@ -1,4 +1,5 @@
-// Shared types of the resource agent scenarios, and the preconditions of each operation.
+// Shared types and helpers of the conformance scenarios for resource agents, such as bringing an agent into the state
+// before an operation.
 
 import type { Notification } from "../../../resource-agent.ts";
 import type { FakeWorld } from "../../fakes.ts";
@@ -19,11 +20,12 @@ export interface ScenarioContext {
     readonly world?: FakeWorld;
     readonly params?: ParameterValues;
   }) => Promise<AgentHarness>;
+  /** Whether the plugin has a file from which `reloaded` can load a fresh instance. */
   readonly canReload: boolean;
   readonly notifications: readonly Notification[];
 }
 
-/** Throws Violation. */
+/** Checks one rule. Throws Violation if the agent breaks it. */
 export type Scenario = (context: ScenarioContext) => Promise<void>;
 export type Scenarios = Readonly<Partial<Record<keyof typeof AGENT_RULES, Scenario>>>;
 
@@ -46,6 +48,10 @@ export function operationsOf({ spec }: AgentHarness): Operation[] {
   return spec.promotion === undefined ? ["start", "stop"] : ["start", "stop", "promote", "demote"];
 }
 
+/**
+ * Creates the agent in a new fake world, and runs what precedes the operation. So "stop" gives a running service, and
+ * "demote" a promoted one.
+ */
 export async function prepareFor(context: ScenarioContext, operation: Operation): Promise<AgentHarness> {
   const agent = await context.enter();
   for (const verb of OPERATIONS[operation].before) await agent.expectSuccess("start-works", verb);
@@ -69,7 +75,9 @@ export function faultedCalls(
   return withEachFault(faultOf, prepare, (agent, fault) => agent.call(verb, { ...options, fault }));
 }
 
-/** For a call with invented parameters or faults. Its virtual time is short, because it may wait in vain. */
+/**
+ * The options of a call with invented parameters or faults. Its timeout is short, because the call may wait in vain.
+ */
 export const TRIAL = { isTrial: true, timeoutMs: 5_000 } as const;
 
 /** A process that a dead daemon has left. */

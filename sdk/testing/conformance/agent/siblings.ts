@@ -1,4 +1,5 @@
-// Scenarios with a second instance on the same machine, or with a name similar to the instance's.
+// Conformance scenarios with a sibling: a second instance of the agent on the same machine, possibly with a similar
+// name.
 //
 // Many fake worlds model one service and ignore its name. So each scenario first runs a control with an unrelated name,
 // and blames the agent only if the world distinguishes the two.
@@ -33,6 +34,7 @@ class Identifier {
     this.isPattern = PATTERN.test(`${name} ${description}`);
   }
 
+  /** The parameters, with this one set to `text`. */
   with(text: string, params = this.#agent.harness.params): ParameterValues {
     return { ...params, [this.name]: typeof this.#agent.harness.params[this.name] === "number" ? Number(text) : text };
   }
@@ -52,6 +54,7 @@ function identifiersOf(agent: AgentHarness): Identifier[] {
     .map(([name]) => new Identifier(agent, name));
 }
 
+/** The options that make a call act for a second resource, with an empty `ctx.state`. */
 function asSibling(params: ParameterValues): CallOptions {
   return { params, instance: { resource: "resource7", state: new Map() }, isTrial: true };
 }
@@ -89,7 +92,9 @@ async function startBoth(
   const { resource } = agent.harness.world.context({});
   const namesResource = (await agent.call("start")).call.requests.some((request) => mentions(request, resource));
   const sibling = asSibling(params);
-  // An agent that relies on `ctx.state` reads "stopped" for any new instance, even if the world has only one service.
+  // Control: unless the agent names its resource in requests, a second resource with the same parameters must see the
+  // running service. An agent that relies on `ctx.state` reads "stopped" for any new instance, even if the world has
+  // only one service.
   if (!namesResource && (await agent.monitor(asSibling(agent.harness.params))) !== "running") return undefined;
   // A fake world has only one daemon.
   if (agent.harness.world.daemon() !== undefined || (await agent.monitor(sibling)) !== "stopped") return undefined;
@@ -121,7 +126,9 @@ function killsByName(request: CapabilityCall): boolean {
   return /^(pkill|killall)$/.test(programOf(request)) && !isNarrowed;
 }
 
-/** If two different instances issue the same kill by name, it hits both, whatever the fake world models. */
+/**
+ * Finds a kill by name that the stops of both instances issue alike. It would hit both, whatever the fake world models.
+ */
 async function sharedKill({ enter }: ScenarioContext, params: ParameterValues): Promise<CapabilityCall | undefined> {
   const agent = await enter();
   const other = await enter();
@@ -189,6 +196,7 @@ async function stopsNoOther(context: ScenarioContext): Promise<void> {
   const namesSibling = identifiersOf(agent).some(
     ({ name, text }) => `${params[name]}` !== text && mentions(fatal, `${params[name]}`),
   );
+  // Blame the agent if the author has set up the sibling, or if a control shows that the request hits both instances.
   if (
     isGiven ||
     (namesSibling ? await idleStopKillsSibling(context, params) : theirs.includes(serializeRequest(fatal)))
@@ -205,7 +213,9 @@ function confusion(agent: AgentHarness, queried: string, running: string): Viola
 }
 
 /**
- * Replaces the instance's name in the replies with a longer one, and then monitors a shorter name than the running one.
+ * Checks that `monitor` does not confuse similar names. First the replies show a longer name in place of the
+ * instance's. Then `monitor` is asked for a shorter name than the running one. Each step begins with a control that
+ * uses an unrelated name.
  */
 async function checkMonitor(context: ScenarioContext, identifier: Identifier): Promise<void> {
   const { text } = identifier;
@@ -217,6 +227,7 @@ async function checkMonitor(context: ScenarioContext, identifier: Identifier): P
   if (!queriesByName && (await withoutEvidence(() => monitorListed(unrelated))) === "stopped")
     for (const name of identifier.valid(longerNames))
       if ((await monitorListed(name)) === "running") throw confusion(agent, text, name);
+
   const monitorNamed = (name: string) => agent.monitor(asSibling(identifier.with(name)));
   if ((await monitorNamed(unrelated)) === "stopped")
     for (const name of identifier.valid(shorterNames)) {
@@ -225,6 +236,7 @@ async function checkMonitor(context: ScenarioContext, identifier: Identifier): P
     }
 }
 
+/** Checks that `monitor` and `stop` do not take a sibling with a longer name for this instance. */
 async function checkLongerSibling(context: ScenarioContext): Promise<void> {
   const control = await siblingParameters(context);
   if (
@@ -232,6 +244,7 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
     (await withoutEvidence(() => fatalRequest(context, control))) !== undefined
   )
     return;
+
   const agent = await context.enter();
   let params = control;
   for (const identifier of identifiersOf(agent)) {
@@ -239,11 +252,13 @@ async function checkLongerSibling(context: ScenarioContext): Promise<void> {
     const differs = `${control[identifier.name]}` !== identifier.text;
     if (longer !== undefined && differs && !identifier.isPattern) params = identifier.with(longer, params);
   }
+
   const sibling = `a second instance (${formatDifference(agent, params)})`;
   if (!(await starts(agent, asSibling(params)))) return;
   recordEvidence();
   if ((await agent.monitor()) === "running")
     throw violation(`\`monitor\` returned "running" when only ${sibling} ran`, agent.sourceOf("monitor"));
+
   const fatal = await fatalRequest(context, params);
   if (fatal !== undefined)
     throw violation(`\`${formatCall(fatal)}\` in \`stop\` also ends ${sibling}`, fatal.trace, agent.sourceOf("stop"));

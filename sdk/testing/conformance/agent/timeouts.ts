@@ -33,6 +33,8 @@ const IGNORED: Fault = { reply: { code: 0, text: "" } };
 
 /** Observations from `monitor` and `stop` of the healthy service. */
 interface Baseline {
+  /** All requests of both calls, serialized. */
+  /** The requests that a hung service would leave unanswered, by `keyOf`, each with the fault that simulates this. */
   readonly usual: ReadonlySet<string>;
   /** Faults for the requests that the service itself must serve, by `keyOf`. */
   readonly served: ReadonlyMap<string, Fault>;
@@ -40,6 +42,7 @@ interface Baseline {
   readonly stop: readonly CapabilityCall[];
 }
 
+/** Identifies what a request talks to: its server, or else its command line. Empty for other requests. */
 export function keyOf(request: CapabilityCall): string {
   return serverOf(request) ?? argvOf(request).join(" ");
 }
@@ -64,7 +67,10 @@ async function replay({ harness }: AgentHarness, request: CapabilityCall): Promi
   }
 }
 
-/** Whether the call finds no server in a world where the service never ran. */
+/**
+ * Whether only the running service answers this request. The request is replayed in a world where the service never
+ * ran, and if that is inconclusive, in one where it runs.
+ */
 export async function needsService(context: ScenarioContext, request: CapabilityCall): Promise<boolean> {
   const errorText = await replay(await context.enter(), request);
   if (errorText === undefined || NO_CONNECTION.test(errorText)) return errorText !== undefined;
@@ -94,23 +100,26 @@ async function recordBaseline(context: ScenarioContext): Promise<Baseline> {
   };
   const stop = (await agent.call("stop", { fault: observe })).call.requests;
 
-  // Many fakes always respond on the daemon's port. A server that is also queried while the service is stopped is a
-  // different one.
+  // Find the daemon's own servers. Many fakes always respond on the daemon's port, so a refused connection cannot show
+  // them. They are the servers that `monitor` queries only while the service runs.
   const others = (await (await context.enter()).call("monitor")).call.requests.map(serverOf);
-  const own = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
+  const daemonServers = isMarker ? [] : monitor.map(serverOf).filter((server) => !others.includes(server));
 
   const served = new Map<string, Fault>();
   for (const request of [...monitor, ...stop]) {
     const server = serverOf(request);
     const isCommand = channelOf(request) === "command";
     if ((server === undefined && !isCommand) || request.error !== undefined) continue;
+    // A forced stop works on a hung service too.
     if (argvOf(request).some((word) => FORCE.test(word))) continue;
 
     const isLocal = hasDaemon && server !== undefined && isLoopback(server);
     const takesMs = engineGraceMs(request);
+    // A hung service makes a container engine wait, ignores a plain kill, and answers no request. It also ignores the
+    // last request that `stop` made while the daemon lived, which is presumably the one that ended it.
     if (takesMs !== undefined) served.set(keyOf(request), { takesMs });
     else if (isCommand && KILLERS.test(programOf(request))) served.set(keyOf(request), IGNORED);
-    else if ((isLocal && own.includes(server)) || (await needsService(context, request)))
+    else if ((isLocal && daemonServers.includes(server)) || (await needsService(context, request)))
       served.set(keyOf(request), "hang");
     else if (request === lastWithDaemon) served.set(keyOf(request), isCommand ? IGNORED : "hang");
   }
@@ -154,7 +163,8 @@ async function stopHung(
 }
 
 /**
- * Completes "`stop` ..."; undefined if the service stopped in time. As in a cluster, a failed `stop` is then accepted.
+ * Says how a `stop` has failed, completing "`stop` ...". Undefined if the service stopped in time: as in a cluster, an
+ * error of `stop` is then accepted.
  */
 export async function failureOf(agent: AgentHarness, result: CallResult): Promise<string | undefined> {
   if (result.call.timedOut) return formatTimeout(result, agent.spec.timeouts?.stop);

@@ -17,7 +17,10 @@ async function startsIn(subject: Subject, fake: AgentWorld): Promise<boolean> {
   );
 }
 
-/** Since edition 3, a fake may take as long as the agent says that its operations do. */
+/**
+ * Lengthens the fake world's default deadline to the agent's longest declared timeout, so that a fake may take that
+ * long. Applies from edition 3 of the rules.
+ */
 function withDeclaredTimeouts({ spec, setup }: Subject, given: AgentWorld): AgentWorld {
   const { start, stop, promote, demote } = spec.timeouts ?? {};
   const declared = [start, stop, promote, demote].filter((timeout) => timeout !== undefined);
@@ -39,7 +42,8 @@ export async function worldFactoryOf(subject: Subject): Promise<() => AgentWorld
   if (setup.world === undefined || !(await startsIn(subject, create())))
     return () => withDeclaredFakes(declared, params, create());
 
-  // This world works as it is. It may lack a file on purpose, if the agent's own `start` creates that.
+  // The author's world works as it is, so at most the declared files are added. It may lack a file on purpose, if the
+  // agent's own `start` creates that.
   const addsFiles = declared.start === undefined && (setup.edition ?? 1) >= 3;
   return () => {
     const given = create();

@@ -17,12 +17,15 @@ interface Sink {
   readonly enter: () => Harness;
 }
 
-/** `usual`: the calls of a successful delivery. */
+/** A scenario for one alert. `usual`: the capability calls of its successful delivery. */
 type Scenario = (sink: Sink, alert: Alert, usual: readonly CapabilityCall[]) => Promise<void>;
 
 const UNDELIVERED = "undelivered-is-no-success";
 
-/** A sink may use the other capabilities to decide whether it ignores an alert. */
+/**
+ * Whether the call may send the alert. A sink may use the other capabilities just to decide whether it ignores an
+ * alert.
+ */
 function isOutgoing({ name }: CapabilityCall): boolean {
   return !/^(state\.|sleep|crypto\.|cluster\.|attributes\.get|fs\.(read|stat|list))/.test(name);
 }

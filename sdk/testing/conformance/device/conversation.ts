@@ -1,5 +1,6 @@
-// Records the messages that a fake device sends to a plugin, over any channel, and replaces some of them. It also
-// observes whether the plugin acted on a message: one that it discarded, or whose end it waited for, is no evidence.
+// Records the messages that a fake fence device sends to its driver (the plugin), over any channel, and replaces some
+// of them. It also observes whether the driver acted on a message. An injected message tests nothing if the driver
+// discarded it, or kept waiting for its end.
 
 import type { Udp } from "../../../context.ts";
 import type { ByteReader, ByteWriter, Connection, Subprocess } from "../../../streams.ts";
@@ -23,7 +24,7 @@ export interface Message extends Origin {
   reaction?: "acted" | "waited" | "read-end";
 }
 
-/** Each function returns undefined to change nothing. */
+/** Changes to a conversation. Each function returns undefined to change nothing. */
 export interface Injection {
   /** Replaces the message with this index. */
   readonly replace?: (bytes: Uint8Array, at: number) => Uint8Array | undefined;
@@ -137,7 +138,10 @@ export class Conversation {
     return { ...real, stdin: { ...real.stdin, write }, stdout: { read } };
   }
 
-  /** The device hangs up if the plugin waits for more after an injected message, and in place of an empty answer. */
+  /**
+   * Records a stream, and injects answers into it. The device hangs up if the injected answer is empty, or if the
+   * plugin waits for more after an injected message.
+   */
   #stream(real: Stream, hangUp: () => Promise<void>, framing: () => Message["framing"]): Stream {
     const answers = new FakePipe();
     let nextAnswer: Promise<Uint8Array | undefined> | undefined;

@@ -28,7 +28,10 @@ function commandedOff(on: unknown, off: unknown): unknown {
   return Array.isArray(on) ? members.map(([, value]) => value) : Object.fromEntries(members);
 }
 
-/** The command goes to a twin of the device, so the device itself stays on however long the driver waits. */
+/**
+ * Checks that `power` does not return "off" merely because `setPower` was called. The command goes to a twin of the
+ * device, so the device itself stays on however long the driver waits.
+ */
 async function expectNoMemory(enter: DeviceFactory): Promise<void> {
   const device = enter();
   const reads = (await enter().callPower(device.victim)).call.requests.map(serializeRequest);
@@ -46,7 +49,7 @@ async function expectNoMemory(enter: DeviceFactory): Promise<void> {
   );
 }
 
-/** For a reply in JSON that has both a commanded and an actual state. */
+/** Checks that `power` reads the actual state, if the device's JSON reply also has a commanded state. */
 async function expectActualState(enter: DeviceFactory): Promise<void> {
   const model = enter();
   await model.expectSwitch("switches-off", "off");

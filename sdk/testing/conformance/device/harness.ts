@@ -30,7 +30,7 @@ export interface TruthfulWorld {
   readonly power: (target: string) => "on" | "off";
   /** The device's errors on a socket or in a dialogue. The kit cannot invent those of a binary protocol. */
   readonly errorReplies?: DeviceReplies;
-  /** Likewise, its replies with a state that is neither on nor off. */
+  /** Like `errorReplies`, the device's replies with a state that is neither on nor off. */
   readonly stateReplies?: DeviceReplies;
   /**
    * States that resemble "off", by name, such as saved memory or a pending command. Each function puts the target into
@@ -49,11 +49,11 @@ export type DeviceReplies = Readonly<Record<string, (request: Uint8Array) => Uin
 
 /** Creates the device in a new fake world. `state`: initial `ctx.state`. */
 export type DeviceFactory = (state?: Map<string, string>) => DeviceHarness;
-/** Throws Violation. */
+/** Checks one rule. Throws Violation if the driver breaks it. */
 type Scenario = (enter: DeviceFactory) => Promise<unknown>;
 export type Scenarios = Readonly<Partial<Record<keyof typeof DEVICE_RULES, Scenario>>>;
 
-/** A node polls until its deadline. */
+/** How often the kit reads the power after a switch. A node polls until its deadline instead. */
 const MAXIMUM_READS = 20;
 /** How long the kit polls, besides the declared `switchTime`: the default timeout of a fence. */
 const POLL_MS = 60_000;
@@ -68,6 +68,7 @@ export class DeviceHarness {
   readonly harness: Harness;
   readonly victim: string;
   readonly bystander: string;
+  /** The actual power of the machines, if the author's world provides it. */
   readonly truth: TruthfulWorld | undefined;
 
   constructor(spec: FenceDeviceSpec, setup: FenceDeviceSetup, params: ParameterValues, state?: Map<string, string>) {
@@ -109,7 +110,7 @@ export class DeviceHarness {
     return { ...result, messages: conversation.messages };
   }
 
-  /** As in a cluster, an error counts as "unknown". */
+  /** Reads the power. As in a cluster, an error counts as "unknown". `message` completes "`power` ...". */
   async readPower(
     target = this.victim,
     options?: CallOptions,
@@ -130,7 +131,7 @@ export class DeviceHarness {
     }
   }
 
-  /** A node relies on "off" only after the settle time. */
+  /** Lets the device's `settleTime` pass, as a node does before it relies on "off". */
   async settle(): Promise<void> {
     await advanceTime(this.harness.world, declaredMs(this.spec.settleTime));
   }
@@ -140,6 +141,7 @@ export class DeviceHarness {
     return await this.harness.call("setPower", spec.setPower, (ctx) => spec.setPower(target, want, ctx), options);
   }
 
+  /** Calls `setPower`, and reads the power once if that has succeeded. */
   async set(want: "on" | "off", options?: CallOptions, target = this.victim): Promise<CallResult> {
     const result = await this.callSetPower(target, want, options);
     // A node always reads after switching.
@@ -183,6 +185,7 @@ export class DeviceHarness {
     return (await this.actualPower(this.victim)) === want;
   }
 
+  /** The violation of a `setPower` that has hidden a failure. `seen` completes "although ...". */
   hiddenRefusal(seen: string, trace?: Error): Violation {
     return violation(`\`setPower\` reported success although ${seen}`, trace, this.spec.setPower);
   }

@@ -6,7 +6,10 @@ import { NotChecked } from "../finding.ts";
 import { messageOf } from "../harness.ts";
 import type { Scenarios } from "./harness.ts";
 
-/** Request ids have the same form, so the reply must call it a UUID. Only zeros or only Fs mean that it is unset. */
+/**
+ * Matches a UUID that the reply labels as such, because request ids have the same form. A UUID of only zeros or only Fs
+ * is unset, and does not match.
+ */
 const NAMED_UUID = /\buuid\W+(?![0-]{36}|[f-]{36})[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/i;
 
 export const IDENTITY_SCENARIOS = {

@@ -40,7 +40,10 @@ function differenceOf(on: string, off: string) {
   };
 }
 
-/** Takes the reply for "on" and substitutes another state wherever it differs from the reply for "off". */
+/**
+ * Invents a reply with a third state: takes the reply for "on", and substitutes `state` wherever it differs from the
+ * reply for "off". The `names` of the targets are left as they are.
+ */
 export function inState(on: string, off: string, state: string, names: readonly string[]): string {
   const { onValues, offValues } = differenceOf(on, off);
   return onValues.reduceRight((text, { 0: word, index }) => {
@@ -93,7 +96,7 @@ export type Inventor = (on: Message, off: Message | undefined, names: readonly s
 
 const encodeAll = (texts: readonly string[]): Uint8Array[] => [...new Set(texts)].map((text) => Buffer.from(text));
 
-/** Errors of line protocols. HTTP and programs report theirs by a code. */
+/** Invents the error replies of line protocols. Empty for HTTP and programs, which report errors by a code. */
 export function errorLines({ framing, bytes }: Message): readonly Uint8Array[] {
   const text = textOf(bytes);
   if (framing === "whole" || text === undefined) return [];

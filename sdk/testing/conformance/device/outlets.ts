@@ -8,7 +8,7 @@ import { unknownTargets } from "./readings.ts";
 export const OUTLET_SCENARIOS = {
   async "off-is-true"(enter) {
     const { victim, bystander, truth } = enter();
-    // A machine with two power supplies runs on either.
+    // A target such as "1,2" is a machine with two power supplies. It keeps running if only one of them is off.
     const supplies = truth !== undefined && victim.includes(",") ? victim.split(",") : [];
     const pairs = [[bystander, victim] as const, ...[bystander, ...supplies].map((other) => [victim, other] as const)];
 
@@ -41,7 +41,7 @@ export const OUTLET_SCENARIOS = {
     await device.expectSwitch("switches-off", "off");
 
     for (const target of unknownTargets(device)) {
-      // The first scenario of this rule has judged that.
+      // A target that reads as off even in a fresh world is judged by the scenario of the same name in readings.ts.
       if ((await enter().readPower(target, { isTrial: true })).power === "off") continue;
 
       const { outcome, call } = await device.callPower(target, { isTrial: true });

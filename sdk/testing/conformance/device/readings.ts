@@ -1,6 +1,6 @@
-// Scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and similar names.
-// The kit first learns the device's reply for "off" by switching the victim, and never blames a driver for trusting
-// that reply.
+// Conformance scenarios that provoke a false "off" for a running machine: errors, unknown targets, other states and
+// similar names. The kit first learns the device's reply for "off" by switching off the test machine (the victim), and
+// never blames a driver for trusting that reply.
 
 import type { CallResult } from "../caller.ts";
 import {
@@ -90,6 +90,7 @@ function fakeReportsOff(
   });
 }
 
+/** Target names that the device does not have. */
 export function unknownTargets({ victim, bystander }: DeviceHarness): string[] {
   // Outlet numbers near the victim's may exist and be off.
   const names = /^\d+$/.test(victim)
@@ -100,7 +101,10 @@ export function unknownTargets({ victim, bystander }: DeviceHarness): string[] {
   return [...names, "no-such-machine"].filter((name) => name !== bystander);
 }
 
-/** A fake world refuses the connection for an unscripted URL. A real device responds with 404. */
+/**
+ * Reads the power of an unknown target. If the fake world has no such URL and refuses the connection, the call is
+ * repeated with the 404 that a real device would send.
+ */
 async function readUnknownTarget(device: DeviceHarness, unknownTarget: string): Promise<CallResult> {
   const isAbout = (request: CapabilityCall): boolean =>
     channelOf(request) === "http" && mentions(request, unknownTarget);
@@ -110,7 +114,10 @@ async function readUnknownTarget(device: DeviceHarness, unknownTarget: string): 
   return await device.callPower(unknownTarget, { fault, isTrial: true });
 }
 
-/** Renames `other` to resemble `target`. It must be neither read nor switched in its place. */
+/**
+ * Renames the machine `other` to resemble `target`, and checks that the driver neither reads nor switches it in place
+ * of `target`.
+ */
 async function checkLookalike(enter: DeviceFactory, target: string, other: string): Promise<void> {
   const [unrelated = ""] = unrelatedNames(other).filter((name) => name !== target);
   const device = enter();

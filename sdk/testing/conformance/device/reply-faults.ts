@@ -21,7 +21,10 @@ type ReplyKind = "errorReplies" | "stateReplies";
 const isAnswer = (message: Message): message is Message & { requestAt: number } =>
   message.framing !== "whole" && message.requestAt !== undefined;
 
-/** The author's replies in place of a message. A driver may retry, so each comes once, and then from there on. */
+/**
+ * Trials that send each of the author's replies in place of a message. A driver may retry, so each reply is tried
+ * twice: for this request only, and for all requests from this one on.
+ */
 function givenTrials(device: DeviceHarness, kind: ReplyKind, message: Message): Trial[] {
   if (!isAnswer(message)) return [];
   const trial = (name: string, lastAt: number): Trial => ({
@@ -37,11 +40,15 @@ function givenTrials(device: DeviceHarness, kind: ReplyKind, message: Message): 
   return names.flatMap((name) => [trial(name, message.requestAt), trial(name, Number.POSITIVE_INFINITY)]);
 }
 
+/** Makes the device answer no request from this index on. */
 function silenceFrom(requestAt: number): Injection {
   return { answer: (_request, at) => (at >= requestAt ? new Uint8Array() : undefined) };
 }
 
-/** The messages of `power` in both states, and those that carry the state. */
+/**
+ * Records the messages that `power` gets while the machine is on, and their counterparts while it is off. `deciding`:
+ * the messages that carry the state, because they differ between the two.
+ */
 async function learnReadings(device: DeviceHarness) {
   const { messages: on, call } = await device.converse("power");
   await device.expectSwitch("switches-off", "off");
@@ -58,7 +65,10 @@ async function learnReadings(device: DeviceHarness) {
   return { on, off, deciding: differing.length === 0 ? on : differing, requests: call.requests };
 }
 
-/** Replaces each message of `power`. Only one that carries the state is evidence: a failed login hides the rest. */
+/**
+ * Replaces each message that `power` gets with invented replies, and expects no "off". The rule counts as checked only
+ * if the driver parsed a replacement of a message that carries the state: a failed login would hide the rest.
+ */
 async function checkReadings(enter: DeviceFactory, invent: Inventor, kind: ReplyKind) {
   const model = enter();
   const readings = await learnReadings(model);
@@ -89,7 +99,7 @@ async function checkReadings(enter: DeviceFactory, invent: Inventor, kind: Reply
   return readings;
 }
 
-/** `isHidden`: `setPower` reported success, and the machine stayed on. */
+/** Switches the victim off under an injection. `isHidden`: `setPower` reported success, but the machine stayed on. */
 async function switchOff(device: DeviceHarness, injection: Injection) {
   const { outcome, messages } = await device.converse("setPower", injection);
   const hasSucceeded = !("error" in outcome);
@@ -147,7 +157,10 @@ async function failRequests(enter: DeviceFactory, want: "on" | "off"): Promise<v
   }
 }
 
-/** The fence may fail, but must not be confirmed while the state lasts. */
+/**
+ * Checks one of the author's `unsafeStates`. The fence may fail, but `power` must not return "off" while the state
+ * lasts.
+ */
 async function checkUnsafeState(device: DeviceHarness, name: string): Promise<void> {
   const { truth, victim, spec } = device;
   truth?.unsafeStates?.[name]?.(victim);
@@ -190,7 +203,7 @@ async function checkOutages(enter: DeviceFactory, name: "check" | "list"): Promi
 export const REPLY_FAULT_SCENARIOS = {
   async "error-is-not-off"(enter) {
     const { deciding, requests } = await checkReadings(enter, errorLines, "errorReplies");
-    // The first scenario of this rule has injected the errors of HTTP, programs and files.
+    // The scenario of the same name in readings.ts has already injected the errors of HTTP, programs and files.
     if (deciding.every(({ framing }) => framing === "whole") && requests.some(channelOf)) recordEvidence();
   },
 
@@ -222,7 +235,8 @@ export const REPLY_FAULT_SCENARIOS = {
     await model.readPower();
 
     let isParsed = !call.requests.some((request) => channelOf(request) === "connection" || request.name === "udp.bind");
-    // The evidence is that of the request that switches: the last one without which the machine stays on.
+    // The rule counts as checked if the driver parses an error for the request that switches. That is the last request
+    // without which the machine stays on.
     for (const usual of messages.filter(isAnswer)) {
       const { isOff, isHidden } = await switchOff(enter(), silenceFrom(usual.requestAt));
       if (isOff) break;

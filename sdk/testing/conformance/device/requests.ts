@@ -79,6 +79,7 @@ export const REQUEST_SCENARIOS = {
       const login = usual.findIndex(isLogin);
       const logout = usual.findIndex(isLogout);
       for (const [position, request] of usual.entries()) {
+        // Fail only the HTTP requests between the login and the logout.
         if (login < 0 || position <= login || position >= logout || channelOf(request) !== "http" || isLogin(request))
           continue;
         const device = enter();

@@ -36,6 +36,7 @@ const SWITCHING = {
     const { power } = device.spec;
     if (call.requests.every(({ name }) => name.startsWith("state.") || name === "sleep"))
       throw violation(`\`power\` returned ${JSON.stringify(outcome.answer)} without querying the device`, power);
+
     await device.set("off");
     await device.readPower();
     const other = enter(device.harness.state);
@@ -149,6 +150,7 @@ const OPTIONAL_FEATURES = {
     await device.expectSwitch("switches-off", "off");
     const when = ` while ${device.victim} was off`;
     await device.harness.expectSuccess("check-works", when, "check", check, invoke);
+
     const world = createFakeWorld({ dead: true });
     const { outcome } = await device.harness.call("check", check, invoke, { world });
     if (!("error" in outcome))
@@ -160,7 +162,7 @@ const OPTIONAL_FEATURES = {
     const fault = (_at: number, request: CapabilityCall): Fault =>
       channelOf(request) === "http" ? { reply: { code: 401, text: "Unauthorized" } } : undefined;
     const refused = await device.harness.call("check", check, invoke, { fault, isTrial: true });
-    const request = refused.call.requests.find((one) => channelOf(one) === "http");
+    const request = refused.call.requests.find((sent) => channelOf(sent) === "http");
     if (request !== undefined && !("error" in refused.outcome))
       throw new Advice(
         `\`check\` reported success when \`${formatCall(request)}\` answered with status 401. Check the status, or an expired password shows only when a fence fails.`,
@@ -201,7 +203,7 @@ function lifeCycleOf(enter: DeviceFactory): LifeCycle {
   };
 }
 
-/** The replies that a real device gives and a script does not: warnings and pieces. */
+/** Scenarios for what a real device does and a scripted one does not: it prints warnings, and replies in pieces. */
 const REPLY_SCENARIOS = {
   "ignores-warnings": (enter) => checkVariation("ignores-warnings", lifeCycleOf(enter)),
   "reads-whole-replies": (enter) => checkVariation("reads-whole-replies", lifeCycleOf(enter)),
@@ -217,7 +219,10 @@ const FIRST_EDITION: Scenarios = {
   ...OPTIONAL_FEATURES,
 };
 
-/** The first edition's faults for these rules may end at a login or a connect, so only later ones are evidence. */
+/**
+ * Rules that count as checked only through their scenarios of edition 2. The faults of edition 1 may already end the
+ * call at its login or connect, before the driver has parsed a reply.
+ */
 const REPLY_RULES = ["never-guesses-off", "error-is-not-off", "paused-is-not-off", "tells-refusals"];
 
 export function deviceChecks(spec: FenceDeviceSpec, enter: DeviceFactory): Check[] {

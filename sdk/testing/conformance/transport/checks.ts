@@ -31,7 +31,9 @@ export interface TransportHarness {
   readonly arrivals: Arrival[];
   readonly reported: ReportedViews;
   readonly maxBytes: number;
+  /** Observes the transport during the check. */
   readonly watch: TransportObserver;
+  /** The open connection of the node with this index in `nodes`. */
   readonly connection: (index: number) => TransportConnection;
   readonly open: (self: TransportPeer) => Promise<TransportConnection>;
 }
@@ -96,7 +98,9 @@ export const STREAM_RULES = {
   },
 } as const satisfies Record<string, Rule>;
 
-/** A backoff takes real time. */
+/**
+ * How often, and at which interval, `reaches` tries. It waits in real time, because the backoff of a transport does.
+ */
 const PROBES = 250;
 const PROBE_INTERVAL_MS = 20;
 const FLOOD_DATAGRAMS = 8_192;
@@ -119,7 +123,10 @@ async function reaches(
   return false;
 }
 
-/** Another rule requires that the first datagram arrives. */
+/**
+ * Sends a first datagram, which opens the connection. If it is lost, this rule is not checked: another rule reports
+ * that.
+ */
 async function connect(harness: TransportHarness, to: string): Promise<void> {
   if (!(await reaches(harness, to, 1, 1))) throw new NotChecked("The first datagram did not arrive.");
   recordEvidence();
@@ -135,6 +142,7 @@ export const STREAM_CHECKS: Readonly<Record<keyof typeof STREAM_RULES, Transport
       harness.connection(0).send(peer.id, 0, Uint8Array.of(2));
       await harness.settle();
     }
+
     const again = await harness.open(peer);
     const isReached = await reaches(harness, peer.id, 3);
     await again.close();
@@ -144,12 +152,14 @@ export const STREAM_CHECKS: Readonly<Record<keyof typeof STREAM_RULES, Transport
     const [, frozen, other] = harness.nodes;
     assert.ok(frozen && other);
     await connect(harness, frozen.id);
+
     const thaw = harness.streams.freeze(frozen.id);
     for (let count = 0; count < FLOOD_DATAGRAMS; count += 1) {
       harness.connection(0).send(frozen.id, 0, new Uint8Array(FLOOD_BYTES));
       if (count % 64 === 0) await harness.settle();
     }
     assert.ok(await reaches(harness, other.id, 2), `nothing arrived at ${other.id} while ${frozen.id} was frozen`);
+
     thaw();
     assert.ok(await reaches(harness, frozen.id, 3), `nothing new arrived at ${frozen.id} when it ran again`);
     const oldBytes = harness.arrivals.filter(({ bytes }) => bytes.length === FLOOD_BYTES).length * FLOOD_BYTES;

@@ -27,7 +27,7 @@ export class TransportObserver {
 
   /** Runs `work`. An observed violation replaces its error, because it explains the failure better. */
   async during(work: () => Promise<void>): Promise<void> {
-    // The test runner would attribute an unhandled rejection to the test.
+    // Take over unhandled rejections, which the test runner would otherwise attribute to the test.
     const others = process.listeners("unhandledRejection");
     const onRejection = (reason: unknown): void =>
       void this.#report("errors-are-log-lines", `an unhandled error: ${messageOf(reason)}`, reason);
@@ -110,11 +110,13 @@ export class TransportObserver {
     const shown = `the view ${JSON.stringify(view)}`;
     recordEvidence("is-in-its-views");
     if (!members.includes(self)) this.#report("is-in-its-views", `${self} got ${shown}`);
+
     const rings = this.#rings.get(self) ?? [];
     if (rings.length > 1) recordEvidence("names-rings-once");
     if (rings.includes(ring) && rings.at(-1) !== ring)
       this.#report("names-rings-once", `${self} got ${shown}, after another ring had come in between`);
     if (rings.at(-1) !== ring) this.#rings.set(self, [...rings, ring]);
+
     this.#views.set(self, view);
     for (const [node, other] of this.#views) {
       const isApart = other.ring !== ring && !other.members.some((member) => members.includes(member));
@@ -151,22 +153,23 @@ export class TransportObserver {
           }
         });
 
-        let held: (() => void) | undefined;
+        // To reorder, hold one datagram back until the next has been sent, or until the next turn.
+        let sendDelayed: (() => void) | undefined;
         const release = (): void => {
-          held?.();
-          held = undefined;
+          sendDelayed?.();
+          sendDelayed = undefined;
         };
 
         return {
           port: socket.port,
           send: (bytes, address, port) => {
-            if (!this.reorders || held !== undefined) {
+            if (!this.reorders || sendDelayed !== undefined) {
               socket.send(bytes, address, port);
               release();
               return;
             }
             const copy = Uint8Array.from(bytes);
-            held = () => socket.send(copy, address, port);
+            sendDelayed = () => socket.send(copy, address, port);
             setImmediate(release);
           },
           close: () => socket.close(),
