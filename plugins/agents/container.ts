@@ -1,8 +1,8 @@
 // Resource agent for a Podman container. Each start creates it, and each stop removes it, so nothing but the cluster
 // can bring it back.
 //
-// It is not the instance's daemon: the node would count helpers that containers share, such as Podman's DNS server,
-// among its processes.
+// The container is not run as `ctx.daemon`, because the node would then count helpers that containers share, such as
+// Podman's DNS server, among the resource's processes.
 
 import {
   defineResourceAgent,
@@ -29,7 +29,10 @@ import { checkTimeMs } from "./shared/http.ts";
 import { untilRunning } from "./shared/startup.ts";
 import { storeProcess } from "./shared/stored-process.ts";
 
-/** Podman waits for conmon to report the exit. */
+/**
+ * Resumes conmon, Podman's monitor process for the container, if a signal has stopped it. Podman waits for conmon to
+ * report the container's exit.
+ */
 async function thawConmon(ctx: Ctx, main: LiveProcess): Promise<void> {
   const conmon = await inspectProcess(ctx, main.parent);
   if (conmon?.isFrozen) await ctx.processes.signal?.(conmon.identity, "SIGCONT");
@@ -79,7 +82,8 @@ export default defineResourceAgent({
   },
 
   async stop(ctx) {
-    // Identified first: Podman can end conmon, and report success, while a thread of the container hangs on a volume.
+    // Identify the main process first. While a thread of the container hangs on a volume, Podman can end conmon and
+    // report success, and the process could not be verified afterwards.
     const { verified: known } = await findMain(ctx);
     if (known !== undefined) {
       await storeProcess(ctx, known);
@@ -93,6 +97,7 @@ export default defineResourceAgent({
     const main = known ?? (await findMain(ctx)).verified;
     if (main !== undefined) await terminateProcess(ctx, main, gracePeriodMs(ctx, ctx.params.killAfter));
 
+    // A process that is still exiting has no command line.
     const { main: left } = await findMain(ctx);
     if (left !== undefined && problem instanceof Error) throw problem;
     if (left !== undefined && left.command === undefined) await awaitExit(ctx, left);

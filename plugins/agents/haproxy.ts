@@ -83,8 +83,8 @@ async function readBinds(fs: FileReader, params: Parameters): Promise<readonly B
 }
 
 /**
- * HAProxy's own check binds nothing. Only IPv4 is checked, and a listener may be transparent, so a missing address
- * proves no failure.
+ * Checks that the node has the addresses on which HAProxy listens, because `haproxy -c` binds nothing. Only IPv4 is
+ * checked. A missing address gives `unknown`, because the listener may be transparent.
  */
 async function checkAddresses(fs: FileReader, binds: readonly Bind[]): Promise<PreflightResult> {
   const hosts = binds.flatMap(({ host = "" }) => (/^(?!0\.|127\.)[\d.]+$/.test(host) ? host : []));

@@ -72,7 +72,8 @@ export default defineResourceAgent({
     const problem = await urlProblem(observedFetch, params.url, expectedResponse(params, checkTimeMs(remainingMs())));
     if (problem === undefined) return "ready";
 
-    // A wrong response is not the absence of the server: another one has its port.
+    // A refused connection on loopback means that the local service is not running yet. A wrong response does not:
+    // another server then has the port.
     const { reason } = problem;
     const notReady = reason.includes(params.url) ? reason : `${params.url} does not respond as expected: ${reason}`;
     return isRefused && LOOPBACK.test(new URL(params.url).hostname) ? { notReady, cause: "service" } : { notReady };

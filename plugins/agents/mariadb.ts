@@ -1,5 +1,5 @@
-// Resource agent for one MariaDB server on one data directory. The server is the instance's daemon, so its exit is an
-// event.
+// Resource agent for one MariaDB server on one data directory. The server runs as `ctx.daemon`, so the node notices its
+// exit at once.
 
 import { defineResourceAgent, gracePeriodMs, requireReady, terminateProcess } from "systole/sdk";
 import { serverHealth } from "./mariadb/health.ts";
@@ -17,7 +17,10 @@ import {
 import { LAYOUT, readSettings, runningLayout } from "./mariadb/settings.ts";
 import { untilRunning } from "./shared/startup.ts";
 
-/** A server that is merely slower is still not killed while it saves. */
+/**
+ * How long a stop waits for a ping. A slower server counts as unresponsive, but is still not killed while it writes its
+ * data.
+ */
 const STOP_PING_TIMEOUT_MS = 3_000;
 
 async function isResponsive(ctx: Ctx): Promise<boolean> {
@@ -84,8 +87,8 @@ export default defineResourceAgent({
   },
 
   async stop(ctx) {
-    // A shutdown has phases without writes, such as the wait for clients. So a server that answers gets all the time,
-    // and another only while it saves.
+    // A server that answers gets the whole grace period, because a shutdown has phases without writes, such as the wait
+    // for clients. An unresponsive server gets the default period, which the node extends only while it writes.
     const isWell = (await ctx.daemon.adopt()).identity !== undefined && (await isResponsive(ctx));
     await ctx.daemon.stop(isWell ? { graceMs: gracePeriodMs(ctx) } : {});
 

@@ -75,8 +75,9 @@ async function checkConfiguration(
 }
 
 /**
- * Starts nginx before `nginx -t`, which would make clients wait twice for the configuration to load. A worker that
- * listens proves it valid. False if nginx does not run, and needs the arguments that the test finds.
+ * Starts nginx without running `nginx -t` first, which would make clients wait twice for the configuration to load. A
+ * worker that listens proves the configuration valid. Returns false if nginx does not run, and the caller must start it
+ * with the arguments from `checkConfiguration`.
  */
 async function startDirectly(service: Service, standard: StandardVerbs): Promise<boolean> {
   const { daemon, fs, params, run } = service;
@@ -100,8 +101,8 @@ function withoutChown(run: Run): Run {
 }
 
 /**
- * `nginx -t` gives the temporary directories to the configuration's user. It must not take them from another server
- * that runs here.
+ * The preflight test of the configuration and its ports. `nginx -t` makes the configuration's user the owner of the
+ * temporary directories. If another nginx runs here, the test runs without the capability to do that.
  */
 async function testConfiguration(run: Run, params: Parameters): Promise<PreflightResult> {
   const isAlone = (await run("pgrep", FIND_SERVERS, { allowFailure: true })).code === 1;

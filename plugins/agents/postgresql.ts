@@ -1,8 +1,11 @@
 // Resource agent for PostgreSQL with streaming replication. The promoted instance is the primary, and all others are
-// its standbys.
+// its standbys. This file has the operations; postgresql/ has their parts.
 //
 // No instance starts as a primary; shared/replication/ decides which may be promoted. Needs PostgreSQL 13, which can
 // change its primary without a restart.
+//
+// While its server is down, an instance runs a "job", such as a copy from the primary (postgresql/jobs.ts). "The
+// record" is the cluster's record of the last primary. docs/internals/replication.md explains the other terms.
 
 import {
   AgentError,
@@ -57,14 +60,17 @@ const CONNECT_MS = 500;
 /** Time from a failed query to the exit of a dying server. */
 const EXIT_WAIT_MS = 500;
 /**
- * State key: the node that is promoted after this one's demotion, or nothing if none is. Absent if that was not
- * announced.
+ * State key: the node that is promoted after this one's demotion; empty if none is. Absent if no notification has
+ * announced the demotion.
  */
 const SUCCESSOR = "successor";
 
 type Answer = ResourceState | ResourceReport;
 
-/** Rejects if the server exits, as it does with an invalid configuration. */
+/**
+ * Waits briefly until a started standby has read its own WAL, and connects it to the primary. Rejects if the server
+ * exits, as it does with an invalid configuration.
+ */
 async function untilSettled(ctx: Ctx): Promise<void> {
   const primary = primaryOf(await readPeers(ctx));
   const budgetMs = ctx.remainingMs();
@@ -77,13 +83,13 @@ async function untilSettled(ctx: Ctx): Promise<void> {
       throw exitError(ended, output);
     }
 
-    // If it does not answer because it is exiting, the next round sees that.
+    // If the server does not answer because it is exiting, the next round sees that.
     const reading = (await isReady(ctx)) ? await read(ctx).catch(ignoreUnavailable) : undefined;
     const waitedMs = budgetMs - ctx.remainingMs();
     if (primary === undefined || reading?.isSettled !== true)
       return reading?.isSettled === true || waitedMs >= SHORT_RECOVERY_MS;
 
-    // The first WAL from the primary can still crash it.
+    // Wait until it streams, because the first WAL from the primary can still crash the server.
     if (await isFollowing(ctx, primary)) return reading.isStreaming || waitedMs >= connectedMs + CONNECT_MS;
     connectedMs = waitedMs;
     return (await connect(ctx, primary, reading).catch(ignoreNotCommitted)) !== "connected";
@@ -98,7 +104,10 @@ function ignoreNotCommitted(error: unknown): undefined {
   if (!(error instanceof NotCommitted)) throw error;
 }
 
-/** For the instance's own server as a primary. Resolves with whether someone else has promoted it. */
+/**
+ * Resolves with whether the local server, which runs as a primary, was promoted outside the cluster. If so, it notes
+ * what that may have written.
+ */
 async function checkPromotion(ctx: Ctx): Promise<boolean> {
   const record = await readRecord(ctx.record);
   if (record === undefined || record.primary === ctx.node) return false;
@@ -130,7 +139,7 @@ async function isStartingAfterCleanStop(ctx: Ctx): Promise<boolean> {
 }
 
 async function monitorServer(ctx: Ctx, isRecurring: boolean): Promise<Answer> {
-  // Clients wait for the read-back of a demotion.
+  // Skip the query in the monitor that verifies a demotion, because clients wait for that monitor.
   const reading = !isRecurring && (await isStartingAfterCleanStop(ctx)) ? undefined : await readIfReady(ctx);
   const answer = await monitorRole(ctx, reading, isRecurring);
   if (reading === undefined || typeof answer === "string" || "failed" in answer) return answer;
@@ -150,15 +159,16 @@ async function monitorJob(ctx: Ctx, job: Job, isRecurring: boolean): Promise<Res
 }
 
 async function monitorInstance(ctx: Ctx): Promise<Answer> {
-  // A probe is read-only.
+  // A single monitor (interval 0), such as a probe, repairs nothing.
   const isRecurring = (await ctx.schedule.intervalMs()) > 0;
   const { identity, leftBehind, ended } = await ctx.daemon.adopt();
   const job = await currentJob(ctx);
   const hung = identity !== undefined && job === undefined ? await monitorDisks(ctx, false) : undefined;
   if (hung !== undefined) return hung;
 
-  // pg_rewind runs a server of its own.
+  // Look for a stray server only while nothing runs here: pg_rewind starts a server of its own.
   const isIdle = job === undefined ? identity === undefined : job === "waiting" || job === "resting";
+
   if (isIdle && leftBehind.length === 0 && (await hasStrayServer(ctx))) {
     await examineStrayServer(ctx, true);
     return { failed: `A server that the cluster has not started runs on ${ctx.params.dataDirectory}` };
@@ -168,7 +178,8 @@ async function monitorInstance(ctx: Ctx): Promise<Answer> {
   if (job !== undefined) return (await monitorJob(ctx, job, isRecurring)) ?? (await monitorServer(ctx, isRecurring));
   if (identity !== undefined) return await monitorServer(ctx, isRecurring);
 
-  // After "stopped", a demotion would wait for the server until its timeout, and the next promotion with it.
+  // The restart after a demotion has failed. If this returned "stopped", the demotion would wait for the server until
+  // its timeout, and so would the next promotion.
   if (!isRecurring && ended !== undefined && (await isStartingAfterCleanStop(ctx))) return { failed: ended };
 
   const report = isRecurring ? await repairFailedReplay(ctx, ended) : undefined;
@@ -199,6 +210,7 @@ async function monitor(ctx: Ctx): Promise<Answer> {
   }
 }
 
+/** Whether a monitor has given the server up while its disk hangs. */
 async function hasDiskFailed(ctx: Ctx): Promise<boolean> {
   return (await ctx.state.get(HUNG)) !== undefined && (await wasDiskHung(ctx));
 }
@@ -228,6 +240,7 @@ async function demote(ctx: Ctx): Promise<void> {
   } else await shutDown(ctx, successor !== "");
 
   await ctx.state.remove(SUCCESSOR);
+  // With another successor, the server restarts as a standby. Otherwise it may stay down (postgresql/resting.ts).
   await bringUp(ctx, !successor || successor === ctx.node);
 }
 
@@ -237,12 +250,12 @@ async function notify(ctx: Ctx, notification: Notification): Promise<void> {
   if (type === "post") await ctx.schedule.recheck(operation === "demote" || operation === "promote" ? CONNECT_MS : 100);
   const isImminent = type === "pre" && operation === "promote";
   if (isImminent && (await currentJob(ctx)) === "resting") {
-    // Data that may no longer resume has to be promoted as a standby.
+    // If the data can no longer continue as the primary's, start it as a standby, which is then promoted.
     if ((await rest(ctx, await readControl(ctx), true)) === undefined) await bringUp(ctx);
     return;
   }
 
-  // Such a standby must not stand for election, and follows the next primary once its disk responds.
+  // With a hung disk, a standby must not stand for election. It follows the next primary once its disk responds.
   if ((await wasDiskHung(ctx)) && ((await hasDiskFailed(ctx)) || !(await isKnownAsPrimary(ctx)))) return;
   if (!(await isServing(ctx))) return;
   if (!(await isStandby(ctx))) return await notifyPrimary(ctx, notification);
@@ -279,6 +292,7 @@ async function promoteInstance(ctx: Ctx): Promise<void> {
   await promote(ctx, reading);
 }
 
+/** The operator's action `reinit`. */
 async function copyAgain(ctx: Ctx): Promise<string> {
   const primary = primaryOf(await readPeers(ctx));
   if (primary === undefined)

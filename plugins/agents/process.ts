@@ -22,7 +22,7 @@ import { portOf, ReadyUrl, servingUrl } from "./shared/http.ts";
 
 const ABSOLUTE_PATH = { pattern: "^/", title: "an absolute path" };
 const LOOPBACK_URL = /^https?:\/\/(127\.[\d.]+|localhost|\[::1\])([:/]|$)/;
-/** A server that takes longer is not taken for a healthy one. */
+/** The timeout for a server that already has the port of `readyUrl`. A slower one does not count as healthy. */
 const STRANGER_TIMEOUT_MS = 1_000;
 const LIMIT = `(${LIMIT_NAMES.join("|")})=(\\d{1,15}|unlimited)`;
 
@@ -105,7 +105,8 @@ export default defineDaemon({
   },
   timeouts: { monitor: "10s", start: "20s", stop: "20s" },
   command: ({ params }) => commandOf(params),
-  // The command can be anything, so an equal one does not prove the same service.
+  // Another process with the same command may be another service. So look for copies only if a URL or data paths
+  // identify this one.
   copies: ({ params }) => servingUrl(params.readyUrl) ?? (params.dataPaths?.length ? {} : undefined),
   configuration: "{configurationFiles}",
   data: "{dataPaths}",
@@ -114,7 +115,8 @@ export default defineDaemon({
       ? { incomplete: "The files of a program are not known. Set configurationFiles and dataPaths." }
       : { configuration: configurationFiles ?? [], data: dataPaths ?? [] },
   health: "{readyUrl}",
-  // A proxy may have the port. But what is healthy before the start is a copy, or would answer in the program's place.
+  // Refuses a start if a process outside the cluster already answers `readyUrl` as healthy. It is a copy of the
+  // service, or would answer in the program's place. Merely holding the port is allowed, as a proxy does.
   async validate(ctx) {
     const { readyUrl = "" } = ctx.params;
     const criteria = LOOPBACK_URL.test(readyUrl) ? servingUrl(readyUrl) : undefined;
@@ -126,7 +128,7 @@ export default defineDaemon({
     const remedy = "If it is this service, stop it. Otherwise set readyUrl to a port of the program's own.";
     throw new AgentError("generic", `${name} already answers ${readyUrl}, but the cluster did not start it. ${remedy}`);
   },
-  // Nothing tells a program that leaves connections waiting from one that hangs.
+  // Only dropped connections show a full server. A program that leaves them waiting looks the same as one that hangs.
   isFull: async ({ params, run }, symptom) =>
     symptom === "dropped" && params.readyUrl !== undefined && (await hasClients(run, [portOf(params.readyUrl)])),
   shutdown: ({ params: { stopSignal: signal, killAfter } }) =>

@@ -1,6 +1,7 @@
 // Resource agent for Redis with replication. The promoted instance is the primary, and all others are its replicas.
 //
-// Every instance starts as a detached replica; shared/replication/ decides which may be promoted.
+// Every instance starts as a detached replica, which follows no primary. shared/replication/ decides which may be
+// promoted, and docs/internals/replication.md explains its terms. This file has the operations; redis/ has their parts.
 
 import { AgentError, defineResourceAgent, type ResourceReport, type ResourceState, requireReady } from "systole/sdk";
 import { isHung, monitorBusy, monitorHungDisk, readActivity, recordUnblocked } from "./redis/busy.ts";
@@ -78,7 +79,7 @@ async function monitorServer(
     await recordUnblocked(ctx);
     await recordDirectories(ctx, redis, pid);
     if ((await ctx.schedule.intervalMs()) > 0) await recordPersistence(ctx, redis, reading);
-    // As the primary, it would block at its first write.
+    // A replica with an append-only file on a hung disk must not be promoted: it would block at its first write.
     if (disk !== undefined && !reading.isPrimary && reading.appendOnlyFile !== undefined)
       return await monitorHungDisk(ctx, disk, false);
 
@@ -116,13 +117,14 @@ async function monitorAbsence(ctx: Ctx): Promise<ResourceState> {
     return "stopped";
   }
 
-  // The stop examines it again.
+  // Errors are ignored, because the stop examines the server again.
   await withServerBriefly(ctx, (redis) => examineStrayServer(ctx, redis)).catch(() => false);
   return { failed: `A server that the cluster has not started runs (pid ${pid})` };
 }
 
 async function monitorProcess(ctx: Ctx, pid: number): Promise<ResourceState | ResourceReport> {
-  // Clients wait for the read-back of a demotion or a promotion, and a recurring monitor follows it.
+  // Skip the disks in the monitor that verifies a demotion or a promotion: clients wait for it, and a recurring monitor
+  // follows.
   const isDiskDue = (await ctx.schedule.intervalMs()) > 0 || (await wasDiskHung(ctx));
   const disk = isDiskDue ? await checkDisks(ctx, pid) : undefined;
   const before = await readActivity(ctx, pid);
@@ -139,7 +141,7 @@ async function monitorProcess(ctx: Ctx, pid: number): Promise<ResourceState | Re
   }
 }
 
-/** What the disk shows, whatever the server does. A hung disk must not be searched. */
+/** Adds a full disk and kept copies to the report. A hung disk must not be searched. */
 async function withDiskFindings(ctx: Ctx, report: ResourceReport, pid: number): Promise<ResourceReport> {
   if (await wasDiskHung(ctx)) return report;
 
@@ -168,8 +170,9 @@ async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
 }
 
 /**
- * Without a grace period, the host waits while the server saves. A primary that could not be demoted first waits for
- * its replicas, which nothing shows.
+ * The grace period of a stop. By default none is passed, and the node waits for as long as the server writes data. A
+ * primary that could not be demoted gets all the time if it answers: it first waits for its replicas, and writes
+ * nothing meanwhile.
  */
 async function gracePeriod(ctx: Ctx): Promise<{ readonly graceMs?: number }> {
   if (ctx.params.killAfter !== undefined) return { graceMs: ctx.params.killAfter };
@@ -225,6 +228,7 @@ export default defineResourceAgent({
   promotion: {
     promote: withDefaults(async (ctx) => {
       if (!(await isAlive(ctx))) throw new AgentError("generic", "Not promoted: Redis does not run here.");
+
       await withServer(ctx, async (redis) => {
         const reading = await undoManualPromotion(ctx, redis, await read(redis));
         if (reading.isPrimary) return;
@@ -260,12 +264,14 @@ export default defineResourceAgent({
     if (type === "pre" && operation === "demote") await checkCutOff(ctx, notification);
     // A monitor between the steps of a switchover would delay it.
     await ctx.schedule.recheck(type === "post" && operation !== "demote" ? 100 : RETRY_MS);
+
     if (operation !== "promote" || !(await isAlive(ctx))) return;
     await withServer(ctx, async (redis) => {
       const found = await read(redis);
       const reading = type === "pre" ? await undoManualPromotion(ctx, redis, found) : found;
       if (reading.isPrimary || reading.loadedPercent !== undefined) return;
       if (type === "pre") return void (await monitorCandidate(ctx, redis, await detach(ctx, redis, reading), true));
+
       const chosen = (await readPeers(ctx)).find(({ node }) => promoting.some((one) => one.node === node));
       if (chosen?.isPromoted === true || chosen?.notice?.role === "primary")
         await monitorFollower(ctx, redis, reading, chosen);

@@ -36,7 +36,7 @@ const permissions = {
 
 type Ctx = Context<Static<typeof parameters>, typeof permissions>;
 
-/** The published value, and how many results in a row have contradicted it: `1 0`. */
+/** State key: the published value, and how many results in a row have contradicted it: `1 0`. */
 const STANDING = "standing";
 /** Time reserved for publishing the result. */
 const RESERVE_MS = 1_000;

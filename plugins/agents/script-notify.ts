@@ -1,5 +1,5 @@
-// Resource agent that runs commands when its role changes, like the notify scripts of keepalived. Run it as a promotable
-// clone whose promoted role follows a virtual IP.
+// Resource agent that runs commands when its role changes, like the notify scripts of keepalived. Run it as a
+// promotable clone whose promoted role follows a virtual IP.
 //
 // The commands run in the background, so none can fail or delay an operation. A sleeping process marks where the agent
 // is active, so that its state ends with the machine and survives a restart of Systole.
@@ -36,13 +36,13 @@ const permissions = {
 type Ctx = Context<Static<typeof parameters>, typeof permissions>;
 
 const COMMANDS = { MASTER: "onMaster", BACKUP: "onBackup", FAULT: "onFault", STOP: "onStop" } as const;
-/** The state that the commands were told last. */
+/** State key: the state that the commands were told last. */
 const STATE_KEY = "state";
-/** The pid of the shell that has the last command. */
+/** State key: the pid of the shell that runs the last command. */
 const QUEUE_KEY = "queue";
 /** All nodes are equal: a colocation chooses among them. */
 const SCORE = 1;
-/** For the shell that only forks. Two of them fit into any operation. */
+/** The timeout of the launcher, which only forks. Two such timeouts fit into any operation. */
 const LAUNCH_TIMEOUT_MS = 5_000;
 
 /**
@@ -62,7 +62,7 @@ async function launch({ log, params, resource, run, state }: Ctx, text: string, 
     SYSTOLE_NOTIFY: text,
     SYSTOLE_LABEL: `A command of ${resource} for ${next}`,
     SYSTOLE_PREVIOUS: (await state.get(QUEUE_KEY)) ?? "0",
-    // The machine may be about to shut down.
+    // At a stop, wait up to a second for the command, because the machine may be about to shut down.
     SYSTOLE_WAIT: next === "STOP" ? "10" : "0",
   };
   const user = params.user === undefined ? {} : { user: params.user };

@@ -82,7 +82,10 @@ const permissions = {
   write: ["/run/systemd/system/*.d/*-systole*.conf"],
 } as const;
 
-/** By unit: the stops that no monitor has read back yet. */
+/**
+ * By unit: the stops that no monitor has confirmed yet. `isTriggered`: another resource that can start the unit, such
+ * as its socket, is active.
+ */
 const unconfirmedStops = new Map<string, { readonly isTriggered: boolean }>();
 
 type Ctx = Context<Static<typeof parameters>, typeof permissions>;
@@ -129,7 +132,7 @@ function checksOf(ctx: Ctx) {
   return serviceChecks(ctx, {
     address,
     health: health ?? exchange,
-    // Nothing tells a service that leaves connections waiting from one that hangs.
+    // Only dropped connections show a full service. One that leaves them waiting looks the same as one that hangs.
     isFull: async (symptom) => symptom === "dropped" && (await hasClients(ctx.run, ports)),
   });
 }
@@ -180,12 +183,12 @@ async function untilReady(ctx: Ctx): Promise<void> {
 async function monitor(ctx: Ctx): Promise<ResourceState | ResourceReport> {
   const { unit } = ctx.params;
   const stop = unconfirmedStops.get(unit);
-  // The unit then runs for the resource of its trigger, whose stop ends it.
+  // A unit that its trigger has started again runs for the trigger's resource, whose stop ends it.
   const state = stop?.isTriggered ? "stopped" : await unitOf(ctx).state(ctx, checksOf(ctx).health);
   if (state === "stopped") unconfirmedStops.delete(unit);
 
   if (typeof state === "object" && "failed" in state) return { failed: state.failed, final: state.final === true };
-  // A failure has the node repeat the stop.
+  // Reporting a failure makes the node repeat the stop.
   return stop === undefined || state === "stopped" ? state : { failed: `${unit} was started again after its stop.` };
 }
 

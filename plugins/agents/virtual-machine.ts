@@ -16,10 +16,10 @@ import { paths } from "./virtual-machine/paths.ts";
 import { checkStart, preflight } from "./virtual-machine/preflight.ts";
 import { stop } from "./virtual-machine/stop.ts";
 
-/** Shares of a monitor's time. */
+/** The shares of a monitor's time for libvirt, and for the health check. */
 const LIBVIRT_SHARE = 0.25;
 const HEALTH_SHARE = 0.75;
-/** Of the time that is left after those. */
+/** The share of the time that is left after those, for recording the disks. */
 const DISKS_SHARE = 0.25;
 
 async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation> {

@@ -39,7 +39,10 @@ const parameters = Type.Object({
   ),
 });
 
-/** A server may store a message as it is, and its readers print it on a terminal (RFC 5424, 8.2). */
+/**
+ * Escapes control characters. A server may store a message as it is, and its readers print it on a terminal (RFC 5424,
+ * 8.2).
+ */
 function escapedLine(text: string): string {
   return text
     .replace(/\s+/g, " ")
@@ -92,6 +95,7 @@ export default defineAlertSink({
       await sendStream(message, params, tcp);
       return;
     }
+
     if (!/^[\d.]+$|:/.test(address))
       throw new AgentError("not-configured", `${address} is not an IP address, which transport udp needs.`);
     const socket = await udp.bind({ address: address.includes(":") ? "::" : "0.0.0.0", port: 0 }, () => undefined);

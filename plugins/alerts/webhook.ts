@@ -63,12 +63,14 @@ export default defineAlertSink({
         "not-configured",
         "There is no URL: set the instance attribute url, or add a recipient with one.",
       );
+
     const body = JSON.stringify(alert);
     const { ca, pinSha256, key, token } = params;
     const trust = { ...(ca === undefined ? {} : { ca }), ...(pinSha256 === undefined ? {} : { pinSha256 }) };
     const tls = Object.keys(trust).length === 0 ? {} : { tls: trust };
     const headers = headersFor(alert, body, key, token);
     const { status, text, headers: responseHeaders } = await fetch(url, { method: "POST", headers, body, ...tls });
+
     if (status >= 200 && status < 300) return;
     const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
     const reason = `The server answered ${status}${excerpt === "" ? "" : `: ${excerpt}`}`;

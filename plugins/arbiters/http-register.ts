@@ -1,6 +1,6 @@
-// Arbiter on a web server, with conditional requests (RFC 9110, section 13): GET returns the content and its ETag, PUT
-// with If-Match replaces it, and PUT with If-None-Match: * creates it. `systole arbiter` is such a server. Any other
-// must honor If-Match for PUT and write durably.
+// Arbiter that keeps its register, one small document, on a web server, with conditional requests (RFC 9110, section
+// 13). GET returns the content and its ETag, PUT with If-Match replaces it, and PUT with If-None-Match: * creates it.
+// `systole arbiter` is such a server. Any other must honor If-Match for PUT and write durably.
 
 import { AgentError, defineArbiter, type RegisterContent, Secret, type Static, Type } from "systole/sdk";
 

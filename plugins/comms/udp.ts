@@ -17,7 +17,8 @@ import {
 
 const REBIND_INTERVAL_MS = 1_000;
 /**
- * The address, its interface (EINVAL for a link-local address) or its family is missing. Other errors are permanent.
+ * The errors of a bind whose address, interface (EINVAL for a link-local address) or family is missing. Other errors
+ * are permanent.
  */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|EINVAL|EAFNOSUPPORT)\b/;
 
@@ -26,8 +27,8 @@ export default defineTransport({
   summary: "Unicast UDP between the configured nodes, over one or several links",
   parameters: Type.Object({}),
   permissions: { net: ["{self}/udp", "{peers}/udp"] },
-  // The IPv4 maximum, less room for options. Small datagrams are never fragmented, and the kernel keeps bulk transfers
-  // small.
+  // The IPv4 maximum, less room for options. Small datagrams are never fragmented, and Systole's kernel keeps bulk
+  // transfers small.
   provides: { maxBytes: 60_000, ordered: false, views: false },
   async open(sink, ctx) {
     const { self, peers, log, signal } = ctx;

@@ -8,7 +8,7 @@ import { describe, findInstance, findInstanceToStop, type Instance, PAGE } from 
 import { ASSET_TAG, requireRunningCaller, requireStoppable } from "./ec2/stop-checks.ts";
 import { PROXY_GRANT } from "./shared/https.ts";
 
-/** Not "stopping" and "shutting-down": the instance may still run. */
+/** The power for each state. "stopping" and "shutting-down" are unknown, because the instance may still run. */
 const POWERS: ReadonlyMap<string, Power> = new Map([
   ["pending", "on"],
   ["running", "on"],
@@ -42,7 +42,7 @@ async function stop(api: Api, { id, state }: Instance, ctx: Context): Promise<vo
 async function start(api: Api, instance: Instance): Promise<void> {
   if (instance.state === "shutting-down" || instance.state === "terminated")
     throw new AgentError("unimplemented", `${instance.id} is ${instance.state}, and cannot be started again.`);
-  // The reading also rejects for a hibernated instance, which a start would resume.
+  // `powerOf` also throws for a hibernated instance, which a start would resume.
   const power = powerOf(instance);
   if (power === "unknown")
     throw new AgentError("generic", `${instance.id} is ${instance.state}, and cannot be started yet.`);

@@ -75,6 +75,7 @@ async function request({ fetch, params }: Deps, path: string, change: { method?:
   const { status, text } = await fetch(`${server}${path}`, options).catch((error: unknown) => {
     throw obsoleteTls(error, "Update the firmware of the switch") ?? error;
   });
+
   if (status >= 200 && status <= 299) return text;
   const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
   const code = status === 401 || status === 403 ? "not-configured" : "generic";
@@ -127,6 +128,7 @@ export default defineFenceDevice({
     const { powerPath, onText, offText } = ctx.params;
     const text = await request(ctx, pathFor(powerPath, target));
     const [isOn, isOff] = [onText, offText].map((one) => containsText(text, one, target));
+
     if (isOn !== isOff) return isOn ? "on" : "off";
     const which = isOn ? "both onText and offText" : "neither onText nor offText";
     const excerpt = text.trim().slice(0, QUOTED_CHARACTERS);
@@ -139,7 +141,7 @@ export default defineFenceDevice({
     checkPlug(ctx.params);
     const { method, onPath, offPath, onBody, offBody } = ctx.params;
     const body = want === "on" ? onBody : offBody;
-    // JSON needs quotes escaped, and in other formats no plug name has one.
+    // Escape the plug's name for JSON. That does no harm in other formats, where no plug name has a quote.
     const text = body?.replaceAll(TARGET, () => JSON.stringify(target).slice(1, -1));
     const path = pathFor(want === "on" ? onPath : offPath, target);
     await request(ctx, path, { method, ...(text === undefined ? {} : { body: text }) });

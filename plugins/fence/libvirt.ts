@@ -63,6 +63,7 @@ export default defineFenceDevice({
     const response = await virsh(ctx, "domstate", "--reason", "--domain", target);
     if (response.code !== 0) throw fault(ctx.params, `read the state of "${target}"`, response);
     const [, state = "", reason = ""] = /^(.*?) \((.*)\)$/.exec(response.stdout.trim()) ?? [];
+
     if (ON.has(state)) return "on";
     if (state !== "shut off") return "unknown";
     const problem = await whyNotOff(ctx, target, reason);
@@ -76,6 +77,7 @@ export default defineFenceDevice({
     const response = await virsh(ctx, ...command, "--domain", target);
     if (response.code !== 0 && !ALREADY_IN_STATE.test(response.stderr))
       throw fault(ctx.params, `switch "${target}" ${want}`, response);
+
     if (want === "on" || (await hasSavedState(ctx, target)) !== true) return;
     const removal = await virsh(ctx, "managedsave-remove", "--domain", target);
     if (removal.code !== 0) throw fault(ctx.params, `remove the saved memory of "${target}"`, removal);

@@ -50,7 +50,7 @@ function accessOf({ address, port, answerTimeout: timeoutMs, ...login }: Setting
 }
 
 function outletsOf(target: string): string[] {
-  const outlets = target.split(",").map((one) => one.trim());
+  const outlets = target.split(",").map((outlet) => outlet.trim());
   if (outlets.includes(""))
     throw new AgentError(
       "not-configured",

@@ -1,10 +1,9 @@
 // Fence device for nodes that are processes on this machine, for demonstrations and tests. It kills the target and
 // everything that it started.
 //
-// A target is identified by an environment variable of its node. The host finds its services even if they have
-// overwritten their environment or left their session, and the node is dead. "off" is observed: none of these processes
-// is alive (a zombie is not).
-// A node on another machine would also look "off", hence the parameter bootId.
+// A target is identified by an environment variable of its node. The plugin host finds the node's services even if they
+// have overwritten their environment or left their session, and the node is dead. "off" means that none of these
+// processes is alive; a zombie is not. A node on another machine would also look "off", hence the parameter bootId.
 
 import { AgentError, backoff, defineFenceDevice, type Processes, pollUntil, Type, Words } from "systole/sdk";
 
@@ -18,7 +17,9 @@ const MAXIMUM_ROUNDS = 20;
  * supervisor: the fence has succeeded, and the new process must not be killed in place of the old one.
  */
 const seenOffMs = new Map<string, number>();
-/** The reading after a power-off comes at once. A later one scans again. */
+/**
+ * How long an entry of `seenOffMs` counts. The reading after a power-off comes at once, and a later one scans again.
+ */
 const SEEN_FOR_MS = 5_000;
 
 function wasJustSeenOff(mark: string): boolean {

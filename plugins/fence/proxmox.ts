@@ -83,7 +83,9 @@ async function powerOf({ api, vmid, path }: Guest): Promise<Power> {
   return "off";
 }
 
-/** Aborts a backup that has locked the guest, if the user has the privilege. Nothing else would lift the lock for hours. */
+/**
+ * Aborts a backup that has locked the guest, if the user has the privilege. Nothing else would lift the lock for hours.
+ */
 async function abortBackup({ api, vmid, node, path }: Guest, ctx: Context): Promise<void> {
   const isUnlocked = async () => (await api.call(`${path}/status/current`, Status)).lock !== "backup";
   if (await isUnlocked()) return;
@@ -106,13 +108,13 @@ async function requestStop({ api, path }: Guest, ctx: Context): Promise<string> 
     // A pending shutdown would block the stop.
     return await api.call(`${path}/status/stop`, Type.String(), { ...force, "overrule-shutdown": "1" });
   } catch (error) {
-    // It is refused for a guest of the HA manager, and by older releases.
+    // `overrule-shutdown` is refused for a guest of the HA manager, and by older releases of Proxmox VE.
     if (!(error instanceof ParameterError)) throw error;
     return await api.call(`${path}/status/stop`, Type.String(), force);
   }
 }
 
-/** An accepted task can still fail. */
+/** Waits for a task and checks its result, because an accepted task can still fail. */
 async function awaitTask({ api, vmid, node }: Guest, id: string, ctx: Context): Promise<void> {
   await pollUntil(ctx, { interval: backoff(100, 1_000) }, async () => {
     const { status, exitstatus = "" } = await api.call(`/nodes/${node}/tasks/${encodeURIComponent(id)}/status`, Task);
@@ -152,7 +154,7 @@ export default defineFenceDevice({
 
   async setPower(target, want, ctx) {
     const guest = await findGuest(target, ctx);
-    // The reading also rejects for a hibernated guest, which a start would resume.
+    // `powerOf` also rejects for a hibernated guest, which a start would resume.
     if (want === "on" && (await powerOf(guest)) === "on") return;
     // The stop is tried in any case, and reports a lock that remains.
     if (want === "off" && ctx.params.username !== ROOT)

@@ -93,6 +93,7 @@ class Bmc {
     let response = await this.#request(body === undefined ? "GET" : "POST", path, body);
     if (response.status === UNAUTHORIZED && this.#maySwitch && (await this.#switchToSession()))
       response = await this.#request(body === undefined ? "GET" : "POST", path, body);
+
     const { status, text } = response;
     if (status === MISSING && mayMiss) return undefined;
     if (status < 200 || status > 299) throw this.#refusal(status, text);
@@ -132,6 +133,7 @@ class Bmc {
     return isOpen;
   }
 
+  /** State key: the outcome of the session login after basic authentication has failed, `session` or `refused`. */
   get #loginKey(): string {
     return `login ${this.address}`;
   }
@@ -147,6 +149,7 @@ class Bmc {
     const isOpen = status === CREATED && token !== undefined;
     this.#login = isOpen ? { "x-auth-token": token } : plain;
     this.#session = isOpen && location !== undefined ? pathOf(location) : undefined;
+    // A response without a token means that the BMC has no usable sessions.
     return status === CREATED && !isOpen ? MISSING : status;
   }
 
@@ -258,12 +261,13 @@ async function findSystem(bmc: Bmc, id: string | undefined): Promise<string> {
   );
 }
 
-/** Tries the cached path first, because BMCs are slow. */
+/** Reads the system's document. It tries the cached path first, because BMCs are slow. */
 async function systemOf(bmc: Bmc, id: string | undefined, state: State): Promise<unknown> {
   const key = id === undefined ? bmc.address : `${bmc.address}/${id}`;
   const known = await state.get(key);
   const there = known === undefined ? undefined : await bmc.call(known, undefined, true);
   if (there !== undefined) return there;
+
   const path = await findSystem(bmc, id);
   // A full disk must not prevent fencing.
   if (path !== known) await state.set(key, path).catch(() => undefined);
@@ -282,6 +286,7 @@ async function withSystem<Result>(
       "not-configured",
       `"${address}" is not one of the BMC addresses (${addresses.join(", ")}). Map each node to its BMC in pcmk_host_map, as NODE:ADDRESS.`,
     );
+
   const bmc = new Bmc(address, deps);
   try {
     return await work(bmc, await systemOf(bmc, id, deps.state));

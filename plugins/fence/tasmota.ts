@@ -38,7 +38,10 @@ function relaysIn(members: Members): ReadonlyMap<number, unknown> {
   return new Map(relays.map(([name, state]) => [Number(name.slice("POWER".length) || 1), state]));
 }
 
-/** With SetOption128 0, a plug drops a request unless the Referer has its IPv4 address or its own name, not an alias. */
+/**
+ * The header Referer for a plug. With SetOption128 0, a plug drops a request unless this has its IPv4 address or its
+ * own name, not an alias.
+ */
 async function refererOf(host: string, { udp, params: { port } }: Context): Promise<string> {
   const isName = !IPV4.test(host) && !host.includes(":");
   // The request itself reports a name that cannot be resolved.
@@ -99,7 +102,7 @@ class Tasmota implements Plug {
     return wattsOfRelay(meters, areOn, channel - 1);
   }
 
-  /** Not the command Power: even without a value, that restarts timers. */
+  /** The states of all relays. This uses Status, because the command Power restarts timers even without a value. */
   async #relays(): Promise<ReadonlyMap<number, unknown>> {
     return relaysIn(membersOf((await this.#command("Status 11")).get("StatusSTS")));
   }

@@ -41,7 +41,10 @@ async function connectedHosts(session: Session): Promise<string[]> {
   return (await session.get("/host", Hosts, { connection_states: ["CONNECTED"] })).map(({ host }) => host);
 }
 
-/** Of a host that it cannot reach, vCenter shows the last state that it knew. */
+/**
+ * Throws unless the machine's host is connected. For a host that it cannot reach, vCenter shows the last state that it
+ * knew.
+ */
 async function requireConnectedHost(session: Session, vm: string): Promise<void> {
   const all = await connectedHosts(session);
   for (let at = 0; at < all.length; at += HOSTS_PER_QUERY) {

@@ -1,14 +1,14 @@
-// Parameters and permissions of the agent.
+// Parameters and permissions of the container agent.
 
 import { type Context, Duration, Secret, type Static, Type, Words } from "systole/sdk";
 import { ReadyUrl } from "../shared/http.ts";
 
-/** For pid files, and briefly for environment files. Like the containers' processes, it does not survive a reboot. */
+/** Holds pid files, and briefly environment files. Like the containers' processes, it does not survive a reboot. */
 export const RUNTIME_DIRECTORY = "/run/systole-containers";
 
 /**
- * With these, Podman would restart the container, delete volumes or another container, or hide the container from the
- * agent.
+ * The options of `podman run` that the parameter `options` must not contain. With them, Podman would restart the
+ * container, delete volumes or another container, or hide the container from the agent.
  */
 const RESERVED_OPTIONS = ["restart", "rm", "rmi", "replace", "name", "pull", "detach", "pidfile", "pid"];
 

@@ -1,4 +1,5 @@
-// Reads the state of the container. Podman knows most, but its first process decides while Podman does not answer.
+// The monitor of the container agent. It asks Podman for the container's state. If Podman does not answer, the
+// container counts as running while its first process exists.
 
 import { inspectProcess, isAgentError, quotedOutput } from "systole/sdk";
 import { frozenHealth } from "../shared/frozen.ts";
@@ -17,13 +18,16 @@ import {
   podmanError,
 } from "./podman.ts";
 
-/** Shares of a monitor's time. */
+/** The shares of a monitor's time for a query to Podman, and for the health checks. */
 const PODMAN_SHARE = 0.25;
 const HEALTH_SHARE = 0.75;
 /** The exit code for an error of Podman itself. */
 const PODMAN_FAILED = 125;
 
-/** A restart would need Podman too, and interrupt a service that works. */
+/**
+ * The report for a container that runs while Podman fails. That is no failure: a restart would need Podman too, and
+ * would interrupt a service that works.
+ */
 function unseen({ message }: Error): Health {
   return { state: "running", degraded: `The container's process is running, but Podman cannot show it: ${message}` };
 }
@@ -42,7 +46,10 @@ async function commandHealth({ params, run }: Ctx, { id }: Container, timeoutMs:
   }
 }
 
-/** No preflight runs where the container does. The node refuses a restart after these first words. */
+/**
+ * Warns if the running container could not be started again, because no preflight runs on the node where it is active.
+ * The node recognises the warning by its first words (`UNSTARTABLE`), and then refuses a restart.
+ */
 async function restartHealth(ctx: Ctx, timeoutMs: number): Promise<Health> {
   const ofImage = (await lacksImage(ctx, timeoutMs)) ? `This node lacks the image ${ctx.params.image}.` : undefined;
   const problem = environmentProblem(ctx) ?? ofImage;
@@ -50,6 +57,7 @@ async function restartHealth(ctx: Ctx, timeoutMs: number): Promise<Health> {
   return { state: "running", degraded: `It cannot be started here again: ${problem}` };
 }
 
+/** Warns about an anonymous volume, which the next start replaces with an empty one. */
 function volumeHealth(ctx: Ctx, { mounts }: Container): Health {
   const [path] = unmountedVolumes(ctx, mounts);
   if (path === undefined) return "running";
@@ -58,7 +66,10 @@ function volumeHealth(ctx: Ctx, { mounts }: Container): Health {
   return { state: "running", degraded: `The next start loses what the container has written to ${path}. ${advice}` };
 }
 
-/** All checks run at once, so that each can take all the time. A failure outweighs a warning. */
+/**
+ * Combines `others` with the check of `readyUrl`. All run concurrently, so each can use the whole timeout. A failure
+ * outweighs a warning.
+ */
 async function worstHealth(
   ctx: Ctx,
   others: readonly (Health | Promise<Health>)[],
@@ -107,7 +118,7 @@ export async function observe(ctx: Ctx, timeoutMs: number): Promise<Observation>
   return await worstHealth(ctx, checks, healthMs);
 }
 
-/** Runs no health check in the container. */
+/** Describes the container if it runs. Unlike the monitor, this runs no health check in it. */
 export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
   const container = await inspect(ctx, ctx.remainingMs() / 2);
   const main = container?.isOwn ? await inspectProcess(ctx, container.pid) : undefined;

@@ -1,15 +1,15 @@
-// Lists where a container keeps its data: as Podman has mounted it, or else as it would. Sources: podman-run(1),
-// podman-volume-create(1).
+// Lists a container's configuration files and data directories. For a running container, these follow from its actual
+// mounts; otherwise from the parameters and the image. Sources: podman-run(1), podman-volume-create(1).
 
 import { matchesSchema, parseJson, type ResourcePaths, type Static, Type } from "systole/sdk";
 import { resolvePath } from "../shared/path-names.ts";
 import type { Ctx } from "./manifest.ts";
 import { inspect, type Mount } from "./podman.ts";
 
-/** Interfaces of the kernel, and sockets. */
+/** Paths that hold no data: interfaces of the kernel, and sockets. */
 const DISPOSABLE = /^\/((proc|sys|run|var\/run|dev\/(shm|log|null|zero|u?random|fuse|net))(\/|$)|dev\/?$)/;
 
-/** The name that Podman makes up. It differs at each start. */
+/** The name that Podman generates for an anonymous volume. It differs at each start. */
 const ANONYMOUS = /^[\da-f]{64}$/;
 
 const Volume = Type.Object({
@@ -19,7 +19,7 @@ const Volume = Type.Object({
   Options: Type.Object({ device: Type.Optional(Type.String()), type: Type.Optional(Type.String()) }),
 });
 
-/** Undefined if there is no such object. */
+/** One field of `podman KIND inspect`. Undefined if there is no such object. */
 async function query({ run }: Ctx, kind: string, name: string, field: string): Promise<unknown> {
   const args = [kind, "inspect", `--format={{json .${field}}}`, "--", name];
   return parseJson((await run("podman", args, { allowFailure: true })).stdout);
@@ -30,12 +30,13 @@ function optionValues({ params }: Ctx, name: string): string[] {
   return params.options.flatMap((option) => (option.startsWith(prefix) ? option.slice(prefix.length) : []));
 }
 
-/** Writes to an overlay (`O`) are discarded. */
+/** Parses a value of `--volume`. An overlay (`O`) counts as read-only, because writes to it are discarded. */
 function parseVolume(text: string): Mount {
   const [Source = "", Destination = "", flags = ""] = (text.includes(":") ? text : `:${text}`).split(":");
   return { Source, Destination, RW: !/(^|,)(ro|O)(,|$)/.test(flags) };
 }
 
+/** Parses a value of `--mount`. */
 function parseMount(text: string): Mount {
   const field = (names: string) => new RegExp(`(?:^|,)(?:${names})=([^,]*)`).exec(text)?.[1] ?? "";
   const isReadOnly = /(^|,)((ro|readonly)(=true)?|rw=false)(,|$)/.test(text);
@@ -43,7 +44,10 @@ function parseMount(text: string): Mount {
   return { Source: field("src|source"), Destination: field("dst|dest|destination|target"), RW };
 }
 
-/** `imageVolumes`: the image's `VOLUME`s. Each gets an anonymous volume, unless something is mounted there. */
+/**
+ * The mounts that a start would make. `imageVolumes` are the image's `VOLUME`s: each gets an anonymous volume, unless
+ * something is mounted there.
+ */
 function plannedMounts(ctx: Ctx, imageVolumes: readonly string[]): Mount[] {
   const mounts = [
     ...[...ctx.params.volumes, ...optionValues(ctx, "volume")].map(parseVolume),
@@ -66,7 +70,7 @@ export function unmountedVolumes(ctx: Ctx, mounts: readonly Mount[]): string[] {
   return anonymous.filter((path) => !declared.includes(resolvePath(path)));
 }
 
-/** Nothing for a volume on the network, in memory, or of a plugin. */
+/** The local path of a volume. Empty for a volume on the network, in memory, or of a volume plugin. */
 function locationOf({ Driver, Mountpoint, Options }: Static<typeof Volume>): string[] {
   const { device = Mountpoint, type } = Options;
   return Driver === "local" && type !== "tmpfs" && /^\/(?!\/)/.test(device) ? [device] : [];
@@ -78,14 +82,15 @@ async function dataPaths(ctx: Ctx, mounts: readonly Mount[]): Promise<string[]> 
 
   let directory: string | undefined;
   for (const name of sources.filter((source) => !source.startsWith("/"))) {
-    // Some versions print a list.
+    // Some versions of Podman print a list.
     const [volume] = name === "" ? [] : [await query(ctx, "volume", name, "")].flat();
-    // Podman also takes a name for the prefix of another.
+    // Compare the name, because Podman also finds a volume by a prefix of its name.
     if (matchesSchema(Volume, volume) && volume.Name === name) {
       paths.push(...locationOf(volume));
       continue;
     }
 
+    // The volume does not exist yet, so list where Podman would create it.
     directory ??= (await ctx.run("podman", ["info", "--format={{.Store.VolumePath}}"])).stdout.trim();
     paths.push(name === "" ? directory : `${directory}/${name}/_data`);
   }

@@ -14,12 +14,13 @@ import {
 import { storedProcess } from "../shared/stored-process.ts";
 import { type Ctx, RUNTIME_DIRECTORY } from "./manifest.ts";
 
-/** Its value is the id of the resource that has created the container. */
+/** The label that holds the id of the resource that has created the container. */
 const OWNER_LABEL = "systole.resource";
 const FORMAT = `{{.Id}} {{.Name}} {{.State.Status}} {{.State.Pid}} {{.State.ExitCode}} {{index .Config.Labels "${OWNER_LABEL}"}} {{json .Mounts}}`;
-/** Podman also takes a name for the prefix of an id. */
+/** "More than one result" also means not found: Podman then took the name for the prefix of several ids. */
 const NOT_FOUND = /no such (container|object)|more than one result/i;
 const NAME_IN_USE = /container name "[^"]*" is already in use/;
+/** A valid line of an environment file: empty, a comment, or NAME=value. */
 const VARIABLE = /^\s*($|#|[A-Za-z_][\w.]*=)/;
 
 /** `Source` is a path or the name of a volume; empty for an anonymous volume that does not exist yet. */
@@ -33,7 +34,9 @@ const Mounts = Type.Array(
 );
 export type Mount = Static<typeof Mounts>[number];
 
-/** An entry of `podman ps` that its database lacks. `Command` is `buildah` if that tool has created it. */
+/**
+ * A container that is in Podman's storage, but not in its database. `Command` is `buildah` if Buildah has created it.
+ */
 const StorageContainer = Type.Object({
   Id: Type.String(),
   Names: Type.Array(Type.String()),
@@ -43,6 +46,7 @@ const StorageContainer = Type.Object({
 
 export interface Container {
   readonly id: string;
+  /** Whether this resource has created it. */
   readonly isOwn: boolean;
   /** Such as `created`, `running`, `paused`, `stopping` or `exited`. */
   readonly status: string;
@@ -70,7 +74,10 @@ async function podman({ run }: Ctx, args: readonly string[], timeoutMs?: number)
   if (code !== 0) throw podmanError(args[0] ?? "", stderr);
 }
 
-/** The container of that name, whoever has created it. Podman waits forever while its database is locked. */
+/**
+ * The container with the resource's name, whoever has created it. The timeout is required, because Podman waits forever
+ * while its database is locked.
+ */
 export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | undefined> {
   const args = ["container", "inspect", "--format", FORMAT, containerName(ctx)];
   const { code, stdout, stderr } = await ctx.run("podman", args, { allowFailure: true, timeoutMs });
@@ -87,10 +94,11 @@ export async function inspect(ctx: Ctx, timeoutMs: number): Promise<Container | 
 }
 
 interface MainProcess {
-  /** Since the last stop or boot. */
+  /** Whether the container was started since the last stop or boot. */
   readonly wasStarted: boolean;
+  /** The process with the container's pid. */
   readonly main: LiveProcess | undefined;
-  /** The same, if a reused pid is ruled out. */
+  /** The same process, if it is certain that the pid has not been reused. */
   readonly verified: LiveProcess | undefined;
 }
 
@@ -113,13 +121,16 @@ export async function lacksImage({ params, run }: Ctx, timeoutMs: number): Promi
   return (await run("podman", ["image", "exists", params.image], options).catch(() => undefined))?.code === 1;
 }
 
-/** Empty if Podman cannot tell. */
+/** The container's last output, quoted for a message. Empty if Podman cannot tell. */
 export async function lastOutput({ run }: Ctx, { id }: Container, timeoutMs: number): Promise<string> {
   const logs = await run("podman", ["logs", "--tail=5", id], { timeoutMs }).catch(() => undefined);
   return logs === undefined ? "" : quotedOutput(`${logs.stdout}\n${logs.stderr}`);
 }
 
-/** For a line without a value, Podman would pass on a variable of the node. */
+/**
+ * Why `secretEnvironment` is invalid, if it is. For a line without a value, Podman would pass on a variable of the
+ * node.
+ */
 export function environmentProblem({ params: { secretEnvironment = "" } }: Ctx): string | undefined {
   const invalid = secretEnvironment.split("\n").findIndex((line) => !VARIABLE.test(line));
   return invalid < 0 ? undefined : `Line ${invalid + 1} of secretEnvironment is not NAME=value.`;
@@ -134,8 +145,9 @@ export function environmentFile(ctx: Ctx): string {
 }
 
 /**
- * A power loss can leave the container in Podman's storage but not in its database. It then has no label, and only its
- * name identifies it. False if the name belongs to anything else, such as a container of Buildah.
+ * Removes a container of the resource's name that a power loss has left in Podman's storage but not in its database.
+ * Such a container has no label, so only its name identifies it. Returns false if the name belongs to anything else,
+ * such as a container of Buildah.
  */
 async function removeFromStorage(ctx: Ctx): Promise<boolean> {
   const listed = parseJson((await ctx.run("podman", ["ps", "--all", "--external", "--format", "json"])).stdout);
@@ -150,8 +162,8 @@ async function removeFromStorage(ctx: Ctx): Promise<boolean> {
 }
 
 /**
- * Variables go through a file: arguments are visible to all users, and in its own environment, HOME or PATH would
- * affect Podman.
+ * Creates and starts the container. Its variables go through a file: arguments are visible to all users, and in
+ * Podman's own environment, HOME or PATH would affect Podman.
  */
 export async function runContainer(ctx: Ctx): Promise<void> {
   const { image, command, ports, volumes, network, options } = ctx.params;
@@ -184,7 +196,7 @@ export async function stopContainer(ctx: Ctx, { id, status }: Container, graceMs
   await podman(ctx, ["stop", `--time=${Math.floor(graceMs / 1_000)}`, id], graceMs + spareMs);
 }
 
-/** Its volumes stay, also the anonymous ones. */
+/** Keeps the container's volumes, including anonymous ones. */
 export async function removeContainer(ctx: Ctx, { id }: Container): Promise<void> {
   await podman(ctx, ["rm", "--force", "--time=0", id], ctx.remainingMs() / 3);
 }

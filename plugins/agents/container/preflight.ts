@@ -26,7 +26,7 @@ async function checkNetwork(ctx: Ctx): Promise<PreflightResult> {
   return isMode ? "ready" : await checkExists(ctx, "network", name);
 }
 
-/** Podman creates a named volume, but no directory. */
+/** Checks that the host path of a volume exists. Podman creates a missing named volume, but no missing directory. */
 async function checkVolume(ctx: Ctx, volume: string): Promise<PreflightResult> {
   const [, path] = /^(\/[^:]*):/.exec(volume) ?? [];
   if (path === undefined || (await exists(systemCalls(ctx), path))) return "ready";
@@ -34,7 +34,7 @@ async function checkVolume(ctx: Ctx, volume: string): Promise<PreflightResult> {
 }
 
 export async function preflight(ctx: Ctx): Promise<PreflightResult> {
-  // It throws for an invalid secret.
+  // Called only for its check: it throws if `secretEnvironment` is invalid.
   environmentFile(ctx);
 
   return await checkAll(

@@ -5,7 +5,7 @@ import { type Ctx, READ_ONLY_TYPES, SHARE_TYPES } from "./manifest.ts";
 import { isOnDisk, type Mount, mountOf } from "./mounts.ts";
 import { systemCodeOf } from "./status.ts";
 
-/** Timeout for a file server, and its largest share of the call's remaining time. */
+/** The timeout for a file server: `ms`, but at most this `share` of the call's remaining time. */
 const SERVER_TIMEOUT = { ms: 5_000, share: 0.25 };
 /** Errors that only a remount fixes. Others, such as a share that refuses root, say nothing about health. */
 const BROKEN: Readonly<Record<string, string>> = {
@@ -17,6 +17,7 @@ const BROKEN: Readonly<Record<string, string>> = {
 const SILENCE_CODES = ["ETIMEDOUT", "EHOSTDOWN"];
 const SEE_KERNEL_LOG = "See the kernel's messages (dmesg) for the error of the disk.";
 
+/** Whether a server or a FUSE program provides the filesystem, so that an access may hang. */
 export function hasServer({ type }: Mount): boolean {
   return SHARE_TYPES.includes(type) || /^fuse(\.|$)/.test(type);
 }
@@ -26,7 +27,7 @@ function failureOf(call: Promise<unknown>): Promise<string> {
   return call.then(() => "", systemCodeOf);
 }
 
-/** Probes the server of a share: `statfs` is never cached. */
+/** Asks the server of a share for its free space, because `statfs` is never cached. */
 export async function probeServer(
   ctx: Ctx,
   { directory }: Mount,

@@ -56,8 +56,9 @@ export async function configuredDisk(ctx: Ctx): Promise<{ path: string; number: 
 }
 
 /**
- * Where ext4, XFS, btrfs and some others list a block device while they use it, also after a lazy unmount and in any
- * namespace: `/sys/fs/ext4/sdb1`, `/sys/fs/btrfs/UUID/devices/sdb1`.
+ * The path under /sys/fs at which the filesystem driver lists a block device, such as `/sys/fs/ext4/sdb1` or
+ * `/sys/fs/btrfs/UUID/devices/sdb1`. ext4, XFS, btrfs and some others list a device while they use it, also after a
+ * lazy unmount and in any namespace.
  */
 export async function driverEntry(ctx: Ctx, path: string): Promise<string | undefined> {
   const number = await blockDevice(ctx, path);
@@ -78,13 +79,18 @@ function isConfiguredSubvolume({ options }: Parameters, mount: Mount): boolean {
 async function isConfiguredDisk(ctx: Ctx, mount: Mount): Promise<boolean> {
   if (!isConfiguredSubvolume(ctx.params, mount)) return false;
   const disk = await configuredDisk(ctx);
+
+  // Without a block device, the parameter may name an image file.
   if (disk === undefined) {
     if (mount.source === ctx.params.device) return true;
     const image = await loopAttribute(ctx, mount, "loop/backing_file");
     return image !== undefined && image === (await realPath(ctx, ctx.params.device));
   }
+
+  // btrfs has the major number 0 instead of that of its disk.
   if (!mount.device.startsWith("0:")) return mount.device === disk.number;
   if ((await blockDevice(ctx, mount.source)) === disk.number) return true;
+
   // btrfs on several disks names only one of them as its source.
   const ours = await driverEntry(ctx, disk.path);
   const theirs = await driverEntry(ctx, mount.source);
@@ -94,9 +100,9 @@ async function isConfiguredDisk(ctx: Ctx, mount: Mount): Promise<boolean> {
 async function isConfiguredBind(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
   const path = await realPath(ctx, ctx.params.device);
   // The mount may hide its own source.
-  const own = subtree(mounts, mount);
+  const ownMounts = subtree(mounts, mount);
   const origin = mountOf(
-    mounts.filter((one) => !own.includes(one)),
+    mounts.filter((other) => !ownMounts.includes(other)),
     path,
   );
   if (origin?.device !== mount.device) return false;
@@ -108,7 +114,7 @@ async function isConfiguredBind(ctx: Ctx, mounts: readonly Mount[], mount: Mount
 function isConfiguredName({ device, type: configuredType }: Parameters, { source, type }: Mount): boolean {
   // Some FUSE programs list only their own name.
   if (type === `fuse.${source}`) return configuredType === type || device.startsWith(`${source}#`) || device === source;
-  // These list the servers as they resolved them.
+  // Ignore the server names of these filesystems, which the mount table shows as they were resolved.
   const servers = /ceph|gluster|lustre/.test(type) ? /^.*:/ : /^/;
   const normal = (name: string): string =>
     name
@@ -118,6 +124,7 @@ function isConfiguredName({ device, type: configuredType }: Parameters, { source
   return normal(source) === normal(device);
 }
 
+/** Whether the mount is of the device that the parameters name. */
 export async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mount): Promise<boolean> {
   if (isBind(ctx.params)) return await isConfiguredBind(ctx, mounts, mount);
   return isOnDisk(mount) ? await isConfiguredDisk(ctx, mount) : isConfiguredName(ctx.params, mount);
@@ -125,10 +132,14 @@ export async function isConfigured(ctx: Ctx, mounts: readonly Mount[], mount: Mo
 
 export interface Identified {
   readonly mount: Mount;
+  /** The image in its loop device; see `mediumOf`. */
   readonly medium: string;
 }
 
-/** The validity scope of a record. After a reboot, the same device number may be another disk. */
+/**
+ * The boot id and the parameters for which a record is valid. After a reboot, the same device number may be another
+ * disk.
+ */
 async function scopeOf({ fs, params }: Ctx): Promise<string> {
   const boot = await fs.readText("/proc/sys/kernel/random/boot_id");
   return `${boot?.trim()} ${params.device} ${params.directory}`;
@@ -182,6 +193,7 @@ export interface Located {
   readonly mounts: readonly Mount[];
   /** The configured directory without symbolic links. */
   readonly directory: string;
+  /** The resource's mount; undefined if it is not mounted. */
   readonly own: Mount | undefined;
   /** The former root of the mount, if its subvolume or source directory was renamed. */
   readonly renamedFrom?: string;
@@ -203,6 +215,8 @@ export async function locate(ctx: Ctx): Promise<Located> {
   const mounts = await mountTable(ctx);
   const known = await findRecorded(ctx, mounts);
   if (known !== undefined) return known;
+
+  // A path that is in the mount table has no symbolic links, and need not be resolved.
   const isReal = mounts.some((one) => one.directory === ctx.params.directory);
   const directory = isReal ? ctx.params.directory : await realPath(ctx, ctx.params.directory);
   for (const mount of mounts.filter((one) => one.directory === directory)) {

@@ -83,7 +83,10 @@ export const SHARE_TYPES = [
 ];
 export const READ_ONLY_TYPES = ["iso9660", "squashfs", "erofs", "cramfs", "romfs"];
 
-/** The option `ro` is no exception: ext4 and XFS replay their journal even then. */
+/**
+ * Keeps the resource on one node at a time. The option `ro` is no exception: ext4 and XFS replay their journal even
+ * then.
+ */
 export const exclusive: Exclusive = {
   reason: "a filesystem such as ext4, XFS or btrfs is destroyed when two nodes mount the same disk",
   unless: {
@@ -96,5 +99,5 @@ export const exclusive: Exclusive = {
 export type Parameters = Static<typeof parameters>;
 export type Ctx = Context<Parameters, typeof permissions>;
 
-/** For programs whose messages are parsed. */
+/** Options of `run` for a program whose failure is handled by the caller, and whose messages are parsed. */
 export const TOLERANT = { allowFailure: true, env: { LC_ALL: "C" } } as const;

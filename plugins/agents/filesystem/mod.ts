@@ -30,7 +30,7 @@ function mountError({ device, directory }: Parameters, stderr: string): AgentErr
   return new AgentError("generic", text);
 }
 
-/** The new mount would hide a foreign one on the directory or below it. */
+/** Throws if something else is mounted on the directory or below it, because the new mount would hide that. */
 function refuseForeignMount({ device }: Parameters, { mounts, directory }: Located): void {
   const foreign = hiddenMount(mounts, directory);
   if (foreign === undefined) return;
@@ -45,13 +45,16 @@ async function mountDevice(ctx: Ctx, located: Located): Promise<Mount> {
   const { device, type, options } = ctx.params;
   const { directory } = located;
   refuseForeignMount(ctx.params, located);
+
   const disk = await configuredDisk(ctx);
   // Blocks that this node has cached are stale once another node has written to the disk.
   if (disk !== undefined) await ctx.run("blockdev", ["--flushbufs", disk.path], TOLERANT);
+
   const args = options === "" ? "X-mount.mkdir" : `${options},X-mount.mkdir`;
   const how = [...(type === undefined ? [] : ["-t", type]), "-o", args];
   const { code, stderr } = await ctx.run("mount", [...how, device, directory], TOLERANT);
   if (code !== 0) throw mountError(ctx.params, stderr);
+
   const mount = mountOf(await mountTable(ctx), directory);
   if (mount?.directory !== directory)
     throw new AgentError("generic", `mount succeeded, but nothing is on ${directory}.`);
@@ -78,6 +81,7 @@ export default defineResourceAgent({
   async monitor(ctx) {
     const { mounts, own, renamedFrom } = await locate(ctx);
     if (own === undefined) return await stateWithoutMount(ctx);
+
     const health = await healthOf(ctx, mounts, own);
     if (health !== "running" || renamedFrom === undefined) return health;
     const what = `${renamedFrom} of ${own.source}, which is mounted on ${own.directory}, was renamed to ${own.root}`;

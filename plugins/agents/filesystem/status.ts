@@ -1,4 +1,5 @@
-// Examines files, and tells the kernel's errors from those that say nothing about a file.
+// Helpers for `stat`. They separate the kernel's errors from those that say nothing about a file, such as a denied
+// permission of the plugin.
 
 import { type InodeStatus, isAgentError, type StatusOptions, systemCalls } from "systole/sdk";
 import type { Ctx } from "./manifest.ts";

@@ -4,7 +4,10 @@ import { configuredDisk, isBind, isConfigured, locate } from "./identity.ts";
 import { type Ctx, exclusive } from "./manifest.ts";
 import { isOnDisk, isSystemDisk, type Mount } from "./mounts.ts";
 
-/** Two mounts damage such a disk on whichever directories they are. On an excluded node, its name may mean another. */
+/**
+ * Whether a mount of the device on any directory is a stray one, because a second mount would damage the disk. On a
+ * node from which constraints exclude the resource, the device's name may mean another disk.
+ */
 function isExclusiveDisk({ params, placement }: Ctx): boolean {
   const isShareable = params.forceClone === true || exclusive.unless?.["type"]?.includes(params.type ?? "") === true;
   return !isShareable && !isBind(params) && placement?.isExcluded !== true;

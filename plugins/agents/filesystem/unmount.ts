@@ -12,7 +12,10 @@ import { describeProcesses, usersOf } from "./users.ts";
 const RETRY_MS = 50;
 /** Largest share of the stop timeout for the grace period after SIGTERM. */
 const GRACE_SHARE = 0.6;
-/** Time reserved for reporting what keeps the filesystem busy. It grows with the timeout, for loaded machines. */
+/**
+ * The time reserved for reporting what keeps the filesystem busy: a `share` of the timeout, between `least` and `most`.
+ * A loaded machine needs more.
+ */
 const REPORT_MS = { least: 1_000, most: 5_000, share: 0.25 };
 
 /** Terminates the processes that block an unmount: SIGTERM, then SIGKILL after the grace period. */
@@ -20,7 +23,7 @@ class Eviction {
   readonly #ctx: Ctx;
   readonly #graceMs: number;
   readonly #reportMs: number;
-  /** The remaining time of the call when each process got SIGTERM. */
+  /** By pid: the call's remaining time when the process got SIGTERM. All times in this class count down. */
   readonly #signalledAtMs = new Map<string, number>();
   /** All grace periods end at this remaining time. */
   readonly #graceEndsAtMs: number;
@@ -66,8 +69,8 @@ class Eviction {
 }
 
 /**
- * An unmount propagates to the peers of its parent. Peers that stay, such as the source of a bind mount, must keep
- * their submounts.
+ * Makes the parent of `mount` private if it has peers that are not `selected` for unmounting. An unmount propagates to
+ * the peers of its parent, and a peer that stays, such as the source of a bind mount, must keep its submounts.
  */
 async function isolateParent(
   ctx: Ctx,
@@ -77,7 +80,7 @@ async function isolateParent(
 ): Promise<void> {
   const parent = selected.find(({ id }) => id === mount.parent);
   if (parent?.peerGroup === undefined || parent.directory === mount.directory) return;
-  if (mounts.some((one) => one.peerGroup === parent.peerGroup && !selected.includes(one)))
+  if (mounts.some((peer) => peer.peerGroup === parent.peerGroup && !selected.includes(peer)))
     await ctx.run("mount", ["--no-canonicalize", "--make-private", parent.directory]);
 }
 
@@ -109,7 +112,7 @@ async function unmountAll(ctx: Ctx, eviction: Eviction, select: (mount: Mount) =
     const { code, stderr } = await ctx.run("umount", ["--no-canonicalize", ...force, mount.directory], TOLERANT);
     if (code === 0) continue;
 
-    const isWhole = mounts.every((one) => one.device !== mount.device || selected.includes(one));
+    const isWhole = mounts.every((other) => other.device !== mount.device || selected.includes(other));
     await eviction.evict(await usersOf(ctx, { mount, isWhole }), stderr.trim());
   }
 }
@@ -134,7 +137,8 @@ export async function unmount(ctx: Ctx, identified: Identified): Promise<void> {
   const { mount } = identified;
   const eviction = new Eviction(ctx);
   const isOwner = ownsDisk(ctx.params, await mountTable(ctx), mount);
-  const isStacked = (one: Mount): boolean => isSameMount({ ...one, id: mount.id }, mount);
-  await unmountAll(ctx, eviction, (one) => (isOwner ? isViewOf(one, mount) : isStacked(one)));
+  // The same mount may have been made several times on the directory.
+  const isStacked = (other: Mount): boolean => isSameMount({ ...other, id: mount.id }, mount);
+  await unmountAll(ctx, eviction, (other) => (isOwner ? isViewOf(other, mount) : isStacked(other)));
   if (isOwner) await releaseDisk(ctx, eviction, identified);
 }

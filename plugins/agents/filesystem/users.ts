@@ -10,7 +10,7 @@ import { systemCodeOf } from "./status.ts";
 
 /** Paths per command line. */
 const BATCH = 500;
-/** The device is not checked for a process with more open files on the path. */
+/** A process with more open files below the path counts as a user, without a check of their devices. */
 const MAXIMUM_CHECKED_LINKS = 32;
 const CALLS_AT_A_TIME = 32;
 /** Without native calls, as in an exported agent, a status waits for the server of a share. */
@@ -65,14 +65,18 @@ export async function namespaceHolders(ctx: Ctx, mount: Mount): Promise<readonly
   return signallable(views.map(({ pid }) => pid));
 }
 
-/** By the device of the file. One that cannot be examined is on a file system that has failed, as the mount may have. */
+/**
+ * Whether a link below /proc/PID leads to a file on the mount, by the file's device. A file that cannot be examined
+ * counts too: its filesystem has failed, and may be this mount.
+ */
 async function leadsToMount(ctx: Ctx, mount: Mount, link: string): Promise<boolean> {
   const status = await systemCalls(ctx)
     .status(link, { cached: true, timeoutMs: STATUS_TIMEOUT_MS })
     .catch(systemCodeOf);
   if (typeof status !== "object") return status !== undefined;
 
-  // Files on these have anonymous device numbers of their own, or those of a lower layer.
+  // The device proves nothing on these filesystems: their files have anonymous device numbers, or those of a lower
+  // layer.
   const isUnclear =
     mount.type === "overlay" || (/^(btrfs|bcachefs)$/.test(mount.type) && status.device.startsWith("0:"));
   return status.device === mount.device || isUnclear;
@@ -100,16 +104,16 @@ async function linkUsers(ctx: Ctx, mount: Mount, directory: string): Promise<rea
 
   const links = new Map<string, string[]>();
   for (const [link, pid = ""] of (await ctx.run("find", search, TOLERANT)).stdout.matchAll(/^\/proc\/(\d+)\/.*$/gm)) {
-    const own = links.get(pid) ?? [];
-    if (own.length <= MAXIMUM_CHECKED_LINKS) links.set(pid, [...own, link]);
+    const ofProcess = links.get(pid) ?? [];
+    if (ofProcess.length <= MAXIMUM_CHECKED_LINKS) links.set(pid, [...ofProcess, link]);
   }
 
-  const checked = [...links.values()].flatMap((own) => own.slice(0, MAXIMUM_CHECKED_LINKS));
+  const checked = [...links.values()].flatMap((ofProcess) => ofProcess.slice(0, MAXIMUM_CHECKED_LINKS));
   const elsewhere = new Set<string>();
   const check = async (link: string) => (await leadsToMount(ctx, mount, link)) || elsewhere.add(link);
   while (checked.length > 0) await Promise.all(checked.splice(0, CALLS_AT_A_TIME).map(check));
 
-  return [...links].filter(([, own]) => own.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
+  return [...links].filter(([, ofProcess]) => ofProcess.some((link) => !elsewhere.has(link))).map(([pid]) => pid);
 }
 
 /** `ss` splits the kernel's internal device number as if it came from `stat`. This reverses that. */
@@ -118,7 +122,7 @@ function socketDevice(major: number, minor: number): string {
   return `${internal >>> 20}:${internal & 0xfffff}`;
 }
 
-/** The stop continues without `ss`: the mount may be busy only briefly. */
+/** The output of `ss`. Without that program the stop continues, because the mount may be busy only briefly. */
 async function listSockets({ run, log }: Ctx): Promise<string> {
   try {
     return (await run("ss", ["-xaHpe"], TOLERANT)).stdout;
@@ -143,13 +147,14 @@ async function socketUsers(ctx: Ctx, { mount, isWhole }: Busy, listing: string):
   return pids;
 }
 
+/** A mount that could not be unmounted. */
 export interface Busy {
   readonly mount: Mount;
   /** No mount of this filesystem stays, so every user blocks the stop, through whichever path. */
   readonly isWhole: boolean;
 }
 
-/** The costlier searches run only when the cheaper ones find nothing. */
+/** The pids that keep the mount busy. The costlier searches run only when the cheaper ones find nothing. */
 export async function usersOf(ctx: Ctx, busy: Busy): Promise<readonly string[]> {
   const { mount, isWhole } = busy;
   const others = await inOtherNamespaces(ctx, "mnt");

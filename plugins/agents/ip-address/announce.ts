@@ -16,16 +16,16 @@ export interface Version6 {
 }
 
 /**
- * Linux prefers the newest IPv6 address as a source, unless it is deprecated. A deprecated address accepts connections
- * like any other.
+ * The flags of `ip address` that keep an address from becoming the source of connections. Linux prefers the newest IPv6
+ * address as a source, unless it is deprecated. A deprecated address accepts connections like any other.
  */
 export function flagsOf({ isSource }: Version6): readonly string[] {
   return isSource ? [] : ["preferred_lft", "0"];
 }
 
 /**
- * Adds IPv6 addresses that are usable at once, and advertises each several times. Resolves with the reason if they were
- * not advertised. They are added after `ready`.
+ * Waits for `ready`, then adds IPv6 addresses that are usable at once, and advertises each several times. If they
+ * cannot be advertised, it adds them anyway, and resolves with the reason.
  */
 export async function addVersion6(
   ctx: Ctx,
@@ -36,13 +36,13 @@ export async function addVersion6(
   if (addresses.length === 0) return undefined;
   const problem = await advertising(ctx, async () => {
     await ready;
-    for (const one of addresses) await add(run, one.address, params.device, flagsOf(one));
+    for (const entry of addresses) await add(run, entry.address, params.device, flagsOf(entry));
     for (let sent = 1; sent < BURST; sent += 1) await addAgain(ctx, addresses);
   });
   if (problem === undefined) return undefined;
 
   await ready;
-  for (const one of addresses) await add(run, one.address, params.device, [...flagsOf(one), "nodad"]);
+  for (const entry of addresses) await add(run, entry.address, params.device, [...flagsOf(entry), "nodad"]);
   return problem;
 }
 
@@ -52,13 +52,13 @@ export async function announceVersion6(ctx: Ctx, addresses: readonly Version6[])
 }
 
 /**
- * The kernel advertises only new addresses, so each is removed for a few milliseconds. Connections survive by
- * retransmission.
+ * Removes each address for a few milliseconds and adds it again, because the kernel advertises only new addresses.
+ * Connections survive by retransmission.
  */
 async function addAgain({ run, params: { device } }: Ctx, addresses: readonly Version6[]): Promise<void> {
-  for (const one of addresses) {
-    await remove(run, one.address, device);
-    await add(run, one.address, device, flagsOf(one));
+  for (const entry of addresses) {
+    await remove(run, entry.address, device);
+    await add(run, entry.address, device, flagsOf(entry));
   }
 }
 

@@ -1,6 +1,6 @@
-// When addresses are announced: at the start, and again after a link loss or when a node rejoins, because neighbour
-// caches may be stale then. The following monitors repeat an IPv4 announcement, so that it spans seconds without
-// delaying the start.
+// Decides when a virtual IP is announced to its neighbours: at the start, and again after a link loss or when a node
+// rejoins, because neighbour caches may be stale then. The following monitors repeat an IPv4 announcement, so that it
+// spans seconds without delaying the start.
 
 import { type Address, ofVersion } from "./addresses.ts";
 import { announceVersion6, type Version6 } from "./announce.ts";
@@ -10,9 +10,11 @@ import type { Ctx } from "./manifest.ts";
 import { sourcesOf } from "./source.ts";
 import { keepSource, waitUntilUsable } from "./source-upkeep.ts";
 
-/** The link and member state at the last announcement; see reannounceReason. Empty after a stop. */
+/**
+ * State key: the link's count of carrier changes and the online nodes, as of the last announcement. Empty after a stop.
+ */
 const STATE_KEY = "announced";
-/** By IP version: the warning while its last announcement has failed. */
+/** State keys by IP version: the warning, for as long as the last announcement has failed. */
 const UNANNOUNCED_KEYS = { 4: "unannounced-4", 6: "unannounced-6" } as const;
 const REPEATS = 4;
 const REPEAT_INTERVAL_MS = 1_000;
@@ -29,7 +31,7 @@ export async function noteStop({ resource, state }: Pick<Ctx, "resource" | "stat
   if (await isSetUp({ state })) await state.set(STATE_KEY, "", { lazy: true });
 }
 
-/** False for addresses that something else has added, until they are adopted. */
+/** Whether the agent has started or adopted the addresses. False for addresses that something else has added. */
 export async function isSetUp({ state }: Pick<Ctx, "state">): Promise<boolean> {
   return Boolean(await state.get(STATE_KEY));
 }
@@ -49,6 +51,7 @@ function reannounceReason(now: string, announced: string): string | undefined {
   return back.length === 0 ? undefined : `${back.join(" and ")} rejoined the cluster`;
 }
 
+/** The IPv6 addresses among `some`, each with whether it is the source address among `all`. */
 export function version6({ params }: Ctx, all: readonly Address[], some = all): readonly Version6[] {
   const sources = params.source ? sourcesOf(all) : [];
   return ofVersion(some, 6).map((address) => ({ address, isSource: sources.includes(address) }));
@@ -73,25 +76,29 @@ export async function noteAnnouncement(
 /** Sends the announcements that are due in a monitor: all if `isStale`, otherwise repeats and retries. */
 async function announceDue(ctx: Ctx, addresses: readonly Address[], isStale: boolean): Promise<void> {
   const { params, resource, schedule, state } = ctx;
-  // The start waits for its read-back, which is not a recurring monitor.
+  // The interval 0 marks a single monitor, such as the one that verifies a start. The start waits for it, so it sends
+  // no repeats.
   if (!isStale && (await schedule.intervalMs()) === 0) return;
+
   const hasFailed = async (version: 4 | 6) => (await state.get(UNANNOUNCED_KEYS[version])) !== undefined;
   if (isStale || (await hasFailed(6))) {
     await noteAnnouncement(ctx, 6, await announceVersion6(ctx, version6(ctx, addresses)));
     if (params.source) await waitUntilUsable(ctx, ofVersion(addresses, 6));
     await keepSource(ctx, addresses, "repair");
   }
+
   const version4 = ofVersion(addresses, 4);
   const due = isStale ? 1 + REPEATS : (repeats.get(resource) ?? 0);
   repeats.delete(resource);
   if (version4.length === 0 || (due === 0 && !(await hasFailed(4)))) return;
+  // One request per address, at once.
   await noteAnnouncement(ctx, 4, await announceVersion4(ctx, version4, 1, 0));
   if (due <= 1) return;
   repeats.set(resource, due - 1);
   await schedule.recheck(REPEAT_INTERVAL_MS);
 }
 
-/** Records the announcement of a start. `isRepeated`: it has IPv4 addresses. */
+/** Records the announcement of a start. `isRepeated`: the next monitors are to repeat it, as they do for IPv4. */
 export async function noteStart(
   { resource, state }: Ctx,
   found: Interface,
@@ -102,7 +109,7 @@ export async function noteStart(
   if (isRepeated) repeats.set(resource, REPEATS);
 }
 
-/** For a monitor, on an interface with a carrier and neighbours. */
+/** Sends the announcements that are due. Called by the monitor, for an interface with a carrier and neighbours. */
 export async function keepAnnounced(
   ctx: Ctx,
   found: Interface,

@@ -13,7 +13,7 @@ import type { Ctx } from "./manifest.ts";
  * timeout of a monitor.
  */
 const ATTEMPTS_MS = [5, 20, 80, 320, 1_280];
-/** Half of the programs that a resource may run at a time. */
+/** The most arping processes at a time: half of the programs that a resource may run at once. */
 export const MAX_PROCESSES = 8;
 /**
  * Short, because a stop waits for the monitor that probes. A host in the same network answers within a few
@@ -37,7 +37,8 @@ async function sendRequest(
     const arping = await spawn("arping", ["-U", "-c", "1", "-I", params.device, local]);
     await Promise.all([arping.stdin.end(), sleep(attemptMs)]);
     const [, output] = await Promise.all([arping.kill("SIGINT"), readText(arping.stdout)]);
-    // Its exit comes much later: the kernel waits for all CPUs before it releases a packet socket.
+    // Avoid waiting for the exit, which comes much later: the kernel waits for all CPUs before it releases a packet
+    // socket.
     if (!awaitsExit && SENT.test(output)) return undefined;
 
     const { code, signal } = await arping.wait();
@@ -49,8 +50,8 @@ async function sendRequest(
 }
 
 /**
- * Asks who has the address. Resolves with arping's output if a host has answered. The announcements report an arping
- * that cannot run.
+ * Asks who has the address. Resolves with arping's output if a host has answered. An arping that cannot run is ignored
+ * here, because the announcements report that.
  */
 export async function probe({ params, sleep, spawn }: Ctx, { local }: Address): Promise<string | undefined> {
   const arping = await spawn("arping", ["-D", "-c", "1", "-I", params.device, local]).catch((error: unknown) => {
@@ -81,6 +82,7 @@ export async function announceVersion4(
 
   const sent: Promise<string | undefined>[] = [];
   for (const { address, delayMs } of requests) {
+    // Each request waits for the one MAX_PROCESSES places before it, and for its own delay.
     const turn = Promise.all([sent.at(-MAX_PROCESSES), delayMs > 0 && ctx.sleep(delayMs)]);
     sent.push(turn.then(() => sendRequest(ctx, address, awaitsExit)).catch((error) => startProblem("arping", error)));
   }

@@ -1,14 +1,18 @@
-// Detects that `address` is the node's own address by mistake. Removing it would isolate the node and get it fenced.
+// Detects that the parameter `address` names, by mistake, an address through which the cluster itself communicates.
+// Removing it would isolate the node and get it fenced.
 //
-// That the agent did not add an address proves nothing: it may come from another cluster manager, and must then be
-// stopped. The proof is a UDP socket of the cluster on it. The node publishes that in an attribute, because other nodes
-// must not start the address either.
+// An address that the agent did not add may still be a virtual IP, from another cluster manager, and must then be
+// stopped. So an address counts as the node's own only if the cluster has a UDP socket on it. The node publishes such
+// an address in an attribute, because other nodes must not start it either.
 
 import { type Address, canonicalAddress } from "./addresses.ts";
 import { tryRun } from "./interface.ts";
 import type { Configured } from "./manifest.ts";
 
-/** Addresses that were added here or checked already. Cached, because `ss` reads the open files of all processes. */
+/**
+ * The addresses known to be virtual IPs: added here, or checked already. Cached, because `ss` reads the open files of
+ * all processes.
+ */
 const floating = new Set<string>();
 
 export function noteFloating(addresses: readonly Address[]): void {
@@ -21,6 +25,7 @@ export async function clusterLinksAmong(
   present: readonly Address[],
 ): Promise<readonly Address[]> {
   if (present.every(({ local }) => floating.has(local))) return [];
+
   const [shown, stat] = await Promise.all([
     tryRun(run, "ss", ["-Hlunp"]),
     // The node's process reads the files, so `self` is the node.
@@ -30,8 +35,10 @@ export async function clusterLinksAmong(
   const bound = ("stdout" in shown ? shown.stdout.split("\n") : [])
     .filter((line) => owners.some((owner) => line.includes(owner)))
     .map((line) => canonicalAddress(/\s\[?([0-9a-f.:]+)\]?(%\S+)?:\d+\s/.exec(line)?.[1] ?? ""));
+
   const links = present.filter(({ local }) => bound.includes(canonicalAddress(local)));
   noteFloating(present.filter((address) => !links.includes(address)));
+
   const value = links.map(({ local }) => canonicalAddress(local)).join(" ");
   // This must not fail a stop.
   if (value !== "") await attributes.set(`own-address-${resource}`, value).catch(() => undefined);

@@ -1,7 +1,7 @@
 // Finds other hosts that have one of the addresses. A start never waits for an answer: monitors report it.
 //
-// IPv4 is probed with ARP (RFC 5227). The kernel drops the answer for an IPv6 address that the node has itself, so that
-// is solicited only before it is added.
+// IPv4 is probed with ARP (RFC 5227). For IPv6, a neighbour solicitation is sent only before the address is added,
+// because the kernel drops the answer for an address that the node has itself.
 
 import type { Run } from "systole/sdk";
 import { type Address, ofVersion } from "./addresses.ts";
@@ -11,7 +11,10 @@ import type { Ctx } from "./manifest.ts";
 
 /** A healthy address is probed this often. */
 const PROBE_INTERVAL_MS = 300_000;
-/** The warning about IPv6; empty while the answers to the start's solicitations are unread. */
+/**
+ * State key: the warning about a duplicate IPv6 address. Empty until a monitor has read the answers to the start's
+ * solicitations.
+ */
 const STATE_KEY = "duplicate-6";
 const HARDWARE_ADDRESS = /(?<![0-9a-f:])[0-9a-f]{2}(:[0-9a-f]{2}){5}(?![0-9a-f:])/i;
 
@@ -76,7 +79,9 @@ async function probeVersion4(ctx: Ctx, addresses: readonly Address[]): Promise<s
   return undefined;
 }
 
-/** For a recurring monitor. `isRecent`: the addresses have just been announced. */
+/**
+ * Called by a recurring monitor. `isRecent`: the addresses have just been announced, so probe even if no probe is due.
+ */
 export async function lookForDuplicates(ctx: Ctx, addresses: readonly Address[], isRecent: boolean): Promise<void> {
   await readSolicited(ctx, ofVersion(addresses, 6));
   if (!isRecent && !isProbeDue(ctx.resource)) return;

@@ -28,7 +28,7 @@ function hasVersion6(list: string, { local }: Address, device: string): boolean 
   const fields = list
     .split("\n")
     .map((line) => line.trim().split(/\s+/))
-    .find((one) => one[0] === digits && one[5] === device);
+    .find((columns) => columns[0] === digits && columns[5] === device);
   return fields !== undefined && (Number.parseInt(fields[4] ?? "", 16) & IS_TENTATIVE) === 0;
 }
 
@@ -56,8 +56,8 @@ export async function readFingerprint(
   ]);
   if (tree === undefined || list === undefined || changes === undefined) return undefined;
   if ((Number.parseInt(flags ?? "", 16) & IS_UP) === 0) return undefined;
-  const counts = addresses.map((one) =>
-    one.version === 4 ? countVersion4(tree, one) : Number(hasVersion6(list, one, device)),
+  const counts = addresses.map((address) =>
+    address.version === 4 ? countVersion4(tree, address) : Number(hasVersion6(list, address, device)),
   );
   return counts.includes(0) ? undefined : `${changes.trim()} ${counts.join()}`;
 }

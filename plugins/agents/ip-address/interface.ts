@@ -105,7 +105,7 @@ export async function remove(run: Run, { local, prefix }: Prefixed, device: stri
   await change(run, ["address", "del", `${local}/${prefix}`, "dev", device]);
 }
 
-/** Runs an optional program. A failure or a missing program is returned as a clause. */
+/** Runs an optional program. A failure or a missing program is returned as `problem`, a clause for a message. */
 export async function tryRun(
   run: Run,
   program: string,

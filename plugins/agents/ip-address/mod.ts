@@ -29,13 +29,13 @@ import { releaseSource } from "./source.ts";
 import { keepSource, waitUntilUsable, withRoutes } from "./source-upkeep.ts";
 import { onlyDevice, rememberedDevices } from "./subnet.ts";
 
-/** The parameter `address` at the last stop that left the node's own address in place. */
+/** State key: the parameter `address` at the last stop that left the node's own address in place (cluster-link.ts). */
 const SPARED_KEY = "spared";
-/** Soon, because the request of a start may be lost. */
+/** The first repeat of an announcement comes soon, because the start's packet may be lost. */
 const FIRST_REPEAT_MS = 200;
 /** By resource: the fast-path fingerprint at the last healthy monitor. A new process runs the full check first. */
 const healthyFingerprints = new Map<string, string>();
-/** The resources whose start or stop no monitor has followed yet. */
+/** The resources whose next monitor is a read-back: the one with which the node verifies a start or stop. */
 const changed = new Set<string>();
 
 function presentOf(found: Interface | undefined, addresses: readonly Address[]): readonly Address[] {
@@ -54,8 +54,8 @@ function problemOf(found: Interface | undefined, addresses: readonly Address[], 
 }
 
 /**
- * A stop and its read-back get only the parameters that are valid. Without an address nothing was added, and a failed
- * stop would fence the node.
+ * Whether `address` is missing. A stop and the monitor after it get only the parameters that are valid. Without an
+ * address nothing was added, so both succeed: a failed stop would fence the node.
  */
 function isIncomplete({ address }: Partial<Configured["params"]>): boolean {
   return address === undefined;
@@ -65,7 +65,10 @@ async function devicesOf(ctx: Configured, addresses: readonly Address[]): Promis
   return ctx.params.device === undefined ? await rememberedDevices(ctx, addresses) : [ctx.params.device];
 }
 
-/** Sets up what a start would have, without removing an address. So IPv6 is not announced. */
+/**
+ * Takes over addresses that something else has added. It sets up what a start would, but removes no address, so IPv6 is
+ * not announced.
+ */
 async function adopt(ctx: Ctx, found: Interface, addresses: readonly Address[], nodes: string): Promise<void> {
   for (const entry of version6(ctx, addresses)) {
     // The address works without its flags, so a failure must not restart it.
@@ -92,7 +95,8 @@ async function fullMonitor(
   const present = presentOf(found, addresses);
   const links = await clusterLinksAmong(ctx, present);
   if (links[0] !== undefined) {
-    // Until a stop it counts as running: otherwise the cluster would start it on another node.
+    // The node's own address counts as running until a stop has been asked for. Otherwise the cluster would start it on
+    // another node.
     const isStopped = links.length === present.length && (await state.get(SPARED_KEY)) === params.address;
     return isStopped ? "stopped" : { state: "running", degraded: linkWarning(links[0], ctx.node) };
   }
@@ -105,6 +109,7 @@ async function fullMonitor(
   }
 
   const isRecurring = (await schedule.intervalMs()) > 0;
+  // An unmanaged address that something else has added is left as it is.
   const mayChange = isRecurring && (!ctx.placement?.isUnmanaged || (await isSetUp(ctx)));
   if (mayChange && !(await isSetUp(ctx))) await adopt(ctx, found, addresses, nodes);
   if (found.hasNeighbours) await keepAnnounced(ctx, found, addresses, nodes);
@@ -124,13 +129,16 @@ async function isHolder(ctx: Configured, isReadBack: boolean): Promise<boolean> 
   return (await schedule.intervalMs()) > 0 && (await cluster.instances()).some((one) => one.node === node);
 }
 
-/** Reads the interface, after adding again what systemd-networkd has removed. A failure would restart the dependents. */
+/**
+ * Reads the interface, after adding again what systemd-networkd has removed. Reporting that as a failure would restart
+ * the dependent resources.
+ */
 async function readRestored(
   ctx: Configured,
   device: string,
   { addresses, nodes, isReadBack }: { addresses: readonly Address[]; nodes: string; isReadBack: boolean },
 ): Promise<Interface | undefined> {
-  // It removes one address after the other.
+  // Repeat, because systemd-networkd removes one address after the other.
   for (;;) {
     const found = await readInterface(ctx.run, device);
     if (found?.up !== true || presentOf(found, addresses).length === addresses.length) return found;
@@ -146,7 +154,7 @@ async function monitor(ctx: Configured): Promise<ResourceState | ResourceReport>
   if (isIncomplete(params)) return "stopped";
   const addresses = readAddresses(params.address, params.prefix);
 
-  // A move waits for the read-backs of the stop and the start, and they have no use for a fingerprint.
+  // A move waits for the read-backs of the stop and the start, so these skip the fingerprint.
   const isReadBack = changed.delete(resource);
   // Requested together, so that the node wakes only once. That costs more than the reads themselves.
   const [nodes, quick] = await Promise.all([
@@ -199,7 +207,8 @@ async function addAddresses(ctx: Ctx, found: Interface, addresses: readonly Addr
   const { params, run, schedule } = ctx;
   const missing = addresses.filter((address) => find(found, address) === undefined);
   const announced = found.hasNeighbours ? ofVersion(addresses, 4) : [];
-  // Each request takes a program, and the next resource waits for them. The monitors repeat it.
+  // Normally one request per address: each runs a program, and the next resource waits for them. The monitors repeat
+  // the announcement.
   const count = params.announceFor > 0 ? BURST : 1;
 
   for (const address of ofVersion(missing, 4)) await add(run, address, params.device);

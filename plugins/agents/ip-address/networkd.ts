@@ -1,12 +1,15 @@
-// Recognises the loss of an address to systemd-networkd. Whenever it configures an interface, as at the restart by an
-// upgrade of systemd, it removes the addresses that are not in its own files. That is no fault of the node.
+// Recognises that systemd-networkd has removed a virtual IP. Whenever it configures an interface, as when an upgrade of
+// systemd restarts it, it removes the addresses that are not in its own files. That is no failure of the node.
 
 import type { Interface } from "./interface.ts";
 import type { Configured } from "./manifest.ts";
 
-/** It removes an address once for each restart. What does so more often than this is something else. */
+/** systemd-networkd removes an address once per restart. More frequent removals than this have another cause. */
 const RESTORATION_LIMIT = { count: 10, periodMs: 60_000 };
-/** It manages the interface, or has yet to say so after its start. networkctl shows the same, but needs D-Bus. */
+/**
+ * Matches the state file of an interface that systemd-networkd manages, or has not classified yet. networkctl shows the
+ * same, but needs D-Bus.
+ */
 const MANAGED = /^ADMIN_STATE=(pending|initialized|configuring|configured|failed)$/m;
 /** By resource: when its addresses were added again. */
 const restorationsMs = new Map<string, readonly number[]>();
@@ -15,7 +18,7 @@ function recentRestorationsMs(resource: string): readonly number[] {
   return (restorationsMs.get(resource) ?? []).filter((atMs) => performance.now() - atMs < RESTORATION_LIMIT.periodMs);
 }
 
-/** For an address that is missing on this interface. */
+/** Whether systemd-networkd is the likely reason why an address is missing on this interface. */
 export async function isRemovedByNetworkd({ fs, resource }: Configured, { index }: Interface): Promise<boolean> {
   if (recentRestorationsMs(resource).length >= RESTORATION_LIMIT.count) return false;
 

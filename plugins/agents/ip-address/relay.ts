@@ -1,5 +1,5 @@
-// Relays connection requests to the next holder of an IPv4 address. Until that announces itself, clients send them here,
-// and TCP repeats a lost one only after whole seconds.
+// Relays connection requests to the next holder of an IPv4 address, with nftables. Until the next holder announces
+// itself, clients send their requests to this node, and TCP repeats a lost request only after whole seconds.
 //
 // A copy of each SYN is sent to the address itself. It waits in the kernel's queue for the unresolved neighbour, which
 // the next holder's announcement releases. This node neither answers nor drops anything.
@@ -25,7 +25,10 @@ const RULE = [
   "dup to ip daddr device iif",
 ].join(" ");
 
-/** One transaction. Only a deletion renews the timeout of an element, and it fails unless that exists. */
+/**
+ * The rules, as one transaction. The element is added, deleted and added again: only a deletion renews its timeout, and
+ * a deletion fails unless the element exists.
+ */
 function ruleset(local: string, device: string): string {
   return [
     `add table ${TABLE}`,

@@ -24,11 +24,14 @@ export function comesFrom(route: Route, local: string): boolean {
   return source !== undefined && canonicalAddress(source) === canonicalAddress(local);
 }
 
-/** Only IPv6 routes have a preference, and `default` alone is ambiguous. */
+/**
+ * The IP version of a route. The destination `default` is ambiguous, but only IPv6 routes have a preference (`pref`).
+ */
 export function versionOf(route: Route): 4 | 6 {
   return route.includes("pref") || route[0]?.includes(":") ? 6 : 4;
 }
 
+/** Identifies a route, whatever its source. */
 export function keyOf(route: Route): string {
   return [versionOf(route), route[0], valueAfter(route, "metric") ?? "", valueAfter(route, "tos") ?? ""].join(" ");
 }

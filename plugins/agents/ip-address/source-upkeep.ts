@@ -1,5 +1,5 @@
-// Applies `source` for a resource: waits until its addresses can be a source, and serializes the changes of one
-// interface's routes.
+// Applies the parameter `source`, which makes a virtual IP the source of outgoing connections. It waits until the
+// addresses can be a source, and serializes the changes of one interface's routes. source.ts makes the changes.
 
 import { pollUntil } from "systole/sdk";
 import type { Address } from "./addresses.ts";
@@ -28,7 +28,10 @@ export function withRoutes<Result>({ params, run }: Ctx, work: (found: Interface
   });
 }
 
-/** With `source`: resolves with a warning if outgoing connections do not use the addresses. */
+/**
+ * Does nothing without the parameter `source`. Resolves with a warning if outgoing connections do not use the
+ * addresses.
+ */
 export async function keepSource(ctx: Ctx, addresses: readonly Address[], claim: Claim): Promise<string | undefined> {
   if (!ctx.params.source) return undefined;
   return await withRoutes(ctx, (found) => claimSource(ctx, found, addresses, claim));

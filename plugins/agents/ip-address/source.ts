@@ -21,6 +21,7 @@ import {
   writeRoute,
 } from "./routes.ts";
 
+/** State key: the routes as they were before the resource changed their source. */
 const STATE_KEY = "routes";
 /** With less time left in a call, the remaining routes wait for the next monitor. */
 const RESERVE_MS = 2_000;
@@ -28,7 +29,10 @@ const RESERVE_MS = 2_000;
 /** By device and IP version: the address that owns the routes. */
 const holders = new Map<string, string>();
 
-/** `start` takes all routes. `repair` skips networks that were added since. `check` is read-only. */
+/**
+ * `start` sets the source of all routes. `repair` skips the kernel's routes to networks that were added since the
+ * start. `check` changes nothing.
+ */
 export type Claim = "start" | "repair" | "check";
 
 /** The first address of each version is the source. */
@@ -45,10 +49,10 @@ function isClaimed(route: Route, found: Interface): boolean {
 }
 
 /** Another address that owns the routes. A new process knows no holder, and decides by the routes alone. */
-function otherOwner(routes: readonly Route[], found: Interface, holder: string | undefined, own: string) {
+function otherOwner(routes: readonly Route[], found: Interface, holder: string | undefined, ownAddress: string) {
   const isHeld = (route: Route) => isClaimed(route, found) || (holder !== undefined && comesFrom(route, holder));
-  const held = routes.find((route) => isHeld(route) && !comesFrom(route, own));
-  return held && sourceOf(held);
+  const foreign = routes.find((route) => isHeld(route) && !comesFrom(route, ownAddress));
+  return foreign && sourceOf(foreign);
 }
 
 /** Sets the source of the routes and records their previous state. Resolves with a warning if some were not changed. */
@@ -123,7 +127,7 @@ export async function releaseSource(ctx: Ctx, found: Interface, addresses: reado
       const known = before.find((one) => keyOf(one) === keyOf(route));
       const source = kernelSourceOf(route, found) ?? (known && sourceOf(known));
       let problem = await writeRoute(run, device, route, source);
-      // That address may be gone by now. Without a source, the kernel chooses one.
+      // The former source address may be gone by now. Without a source, the kernel chooses one.
       if (problem !== undefined && source !== undefined) problem = await writeRoute(run, device, route, undefined);
       if (problem !== undefined) log.warn(`The route to ${route[0]} was not restored, and may be lost: ${problem}`);
     }

@@ -29,7 +29,7 @@ function inSubnet(interfaces: readonly Listed[], { local }: Address): string[] {
   return [...new Set(matches.flatMap(({ name, prefix }) => (prefix === longest ? name : [])))];
 }
 
-/** The backends of a load balancer have its address on their loopback interface. */
+/** Ignores addresses that were added to `lo`: the backends of a load balancer have its address there. */
 function withoutLoopbackAliases({ name, addresses }: Listed): Listed {
   return { name, addresses: name === "lo" ? addresses.filter(({ local }) => local.startsWith("127.")) : addresses };
 }
@@ -46,8 +46,8 @@ export async function candidateDevices(run: Run, addresses: readonly Address[]):
 }
 
 /**
- * The same, or else the interface that was found last: a network manager may remove a subnet while its link has no
- * carrier.
+ * Like `candidateDevices`, but falls back on the interface that was found last: a network manager may remove a subnet
+ * while its link has no carrier.
  */
 export async function rememberedDevices(
   { run, state }: { readonly run: Run; readonly state: State },
@@ -63,7 +63,7 @@ export async function rememberedDevices(
   return candidates;
 }
 
-/** Throws unless there is exactly one. The error concerns this node only. */
+/** The only candidate. Otherwise it throws with the code `arguments`, which concerns this node only. */
 export function onlyDevice(candidates: readonly string[], address: string): string {
   const [device] = candidates;
   if (device !== undefined && candidates.length === 1) return device;

@@ -1,5 +1,5 @@
-// Keeps a resource on one data directory. With `siteDefaults`, each node's option file could name another, so the
-// shared record holds the one in use.
+// Keeps a MariaDB resource on one data directory. With `siteDefaults`, each node's option file could name a different
+// one, so the directory in use is stored in the record that all nodes share (`ctx.record`).
 
 import { isAgentError, matchesSchema, type PreflightResult, parseJson, systemCalls, Type } from "systole/sdk";
 import { isSameFile } from "../shared/file-queries.ts";
@@ -8,7 +8,10 @@ import type { Layout } from "./settings.ts";
 
 const DirectoryRecord = Type.Object({ dataDirectory: Type.String({ pattern: "^/" }) });
 
-/** The parameter overrides the record. A record of another form is that of a deleted resource. */
+/**
+ * The recorded directory, unless the parameter `dataDirectory` overrides it. A record of another form was left by a
+ * deleted resource with the same id.
+ */
 function requiredDirectory({ params }: Ctx, text: string | undefined): string | undefined {
   const stored = parseJson(text);
   return params.dataDirectory === undefined && matchesSchema(DirectoryRecord, stored)
@@ -16,7 +19,7 @@ function requiredDirectory({ params }: Ctx, text: string | undefined): string | 
     : undefined;
 }
 
-/** Called while the server runs. Without quorum it fails, and the next monitor tries again. */
+/** Records the directory of the running server. Without quorum this only warns, and the next monitor tries again. */
 export async function recordDataDirectory(ctx: Ctx, { dataDirectory }: Layout): Promise<void> {
   if (!ctx.params.siteDefaults) return;
 

@@ -1,4 +1,4 @@
-// Judges a running server: its disks, its answer, and whether clients and other nodes could use it.
+// The monitor of a running MariaDB server: checks its disks, pings it, and checks that clients can reach it.
 
 import { findHungDisk, fullDiskProblem } from "../shared/disks.ts";
 import { checkTimeMs, type Health } from "../shared/http.ts";
@@ -15,7 +15,10 @@ const LOG_NAMED_BY_HOST =
 /** Bounds the work of a probe. */
 const MAX_TABLE_DIRECTORIES = 64;
 
-/** For the next probe, because the search would hang with the disk. */
+/**
+ * Stores the directories of tables outside the data directory, for the next disk probe. That probe cannot search for
+ * them itself, because the search would hang with the disk.
+ */
 async function recordTableDirectories(ctx: Ctx, layout: Layout): Promise<void> {
   const timeoutMs = checkTimeMs(ctx.remainingMs()) / 8;
   const tables = await externalTables(ctx, layout.dataDirectory, { timeoutMs }).catch(() => undefined);
@@ -27,7 +30,7 @@ async function recordTableDirectories(ctx: Ctx, layout: Layout): Promise<void> {
 
 export async function serverHealth(ctx: Ctx): Promise<Health> {
   const layout = await runningLayout(ctx);
-  // Probed every time, so that a server is not restarted for a disk that has just begun to hang.
+  // `true` forces a probe at each monitor, so that a server is not restarted for a disk that has just begun to hang.
   const disk = await findHungDisk(ctx, [...layout.directories, ...(layout.tableDirectories ?? [])], true);
   if (disk?.isOverdue) return { failed: disk.problem };
   if (disk !== undefined) return { state: "running", detail: disk.detail, degraded: disk.problem };

@@ -1,4 +1,4 @@
-// Parameters and permissions of the agent.
+// Parameters and permissions of the MariaDB agent.
 
 import { type Context, type Static, Type } from "systole/sdk";
 import { DISK_PERMISSIONS } from "../shared/disks.ts";
@@ -6,9 +6,9 @@ import { RUNTIME_DIRECTORY_PERMISSION } from "../shared/runtime-directory.ts";
 import { SiteDefaults } from "../shared/site-defaults.ts";
 import { WORKER_PERMISSIONS } from "../shared/workers.ts";
 
-/** Resources without `siteDefaults` rely on them, so they must never change. */
+/** The defaults without `siteDefaults`. Existing resources rely on them, so they must never change. */
 export const FIXED_DEFAULTS = { dataDirectory: "/var/lib/mysql", socket: "/run/mysqld/mysqld.sock" } as const;
-/** Of Debian and Ubuntu, and of RHEL. */
+/** The main option file of Debian and Ubuntu, and that of RHEL. */
 export const OPTION_FILES = ["/etc/mysql/my.cnf", "/etc/my.cnf"] as const;
 export const RHEL_PROGRAM = "/usr/libexec/mariadbd";
 

@@ -9,12 +9,12 @@ import { configuredLayout, readSettings, type Settings, storedLayout } from "./s
 /** Files that the server only reads, and that every node needs. */
 export function keyFiles({ options, layout }: Settings): string[] {
   const files = ["file-key-management-filename", "ssl-key", "ssl-cert", "ssl-ca"].map((name) => options.get(name));
-  // Without the prefix, it is the password itself.
+  // Without the prefix `FILE:`, this option holds the password itself.
   files.push(/^FILE:(.*)/.exec(options.get("file-key-management-filekey") ?? "")?.[1]);
   return files.flatMap((file) => (file ? resolvePath(layout.dataDirectory, file) : []));
 }
 
-/** Adds to `files` all that they include. */
+/** Adds to `files` every option file that they include, directly or indirectly. */
 async function addIncludes({ fs }: Ctx, files: Set<string>): Promise<void> {
   for (const file of files) {
     const text = (await fs.readText(file)) ?? "";
@@ -27,7 +27,10 @@ async function addIncludes({ fs }: Ctx, files: Set<string>): Promise<void> {
   }
 }
 
-/** Linked databases and tables, and InnoDB's tables with a `DATA DIRECTORY`, each of which a .isl file names. */
+/**
+ * Finds the data outside the data directory: databases and tables that are symbolic links, and InnoDB tables with a
+ * `DATA DIRECTORY`, which .isl files name.
+ */
 export async function externalTables({ params: { user }, run }: Ctx, dataDirectory: string, options: RunOptions = {}) {
   const lines = async (program: string, ...args: readonly string[]): Promise<string[]> =>
     (await run(program, args, { ...options, user, allowFailure: true })).stdout.match(/^\/.*/gm) ?? [];
@@ -54,7 +57,7 @@ export async function paths(ctx: Ctx): Promise<ResourcePaths> {
   // The option file may have changed since the start.
   const started = (await ctx.daemon.adopt()).identity && (await storedLayout(ctx));
   const configured = settings?.layout ?? (await configuredLayout(ctx));
-  // No server starts on another directory than the one in use.
+  // If the option file names another directory than the recorded one, a start is refused, so list the recorded one.
   const used = configured && (await otherDataDirectory(ctx, configured).catch(note));
   const directories = used ? [used] : configured?.directories;
   const dataDirectory = started?.dataDirectory ?? used ?? configured?.dataDirectory;

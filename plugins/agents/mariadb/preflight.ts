@@ -8,13 +8,16 @@ import { keyFiles } from "./paths.ts";
 import { describeStray, ping, runtimeDirectories, runtimeDirectory, serverArguments, strayServer } from "./server.ts";
 import { findInstallation, NO_DATA, readSettings, type Settings, showHelp } from "./settings.ts";
 
-/** Without a server, the ping fails at once. Only one that hangs takes this long. */
+/** Without a server, the ping fails at once. Only a server that hangs takes this long. */
 const PING_TIMEOUT_MS = 5_000;
 /** The rows of `--help --verbose` that name a file, or directories, without which the server does not start. */
 const FILE_OPTION = /^(?:log-bin|log-bin-index|pid-file) +(\/.*)\/.*$/gm;
 const DIRECTORY_OPTION = /^(?:tmpdir|aria-log-dir-path|innodb-(?:data|log-group)-home-dir) +(\/.*)$/gm;
 
-/** A new server would take over the socket, and the monitor would mistake the other's answers for its own. */
+/**
+ * Refuses a start while another server uses the data or the socket. A new server would take over the socket, and the
+ * monitor would mistake the other server's answers for its own.
+ */
 async function checkOtherServers(ctx: Ctx, { layout: { socket } }: Settings): Promise<PreflightResult> {
   const stray = await strayServer(ctx);
   if (stray !== undefined) return { notReady: describeStray(stray), cause: "local" };
@@ -24,7 +27,10 @@ async function checkOtherServers(ctx: Ctx, { layout: { socket } }: Settings): Pr
   return { notReady: `Another server answers at ${socket}. Stop it, or change socket.`, cause: "local" };
 }
 
-/** A server would create new, empty tablespaces, for example below a mount point. */
+/**
+ * Refuses a data directory without a database, such as an empty mount point. The server would create new, empty
+ * tablespaces there.
+ */
 async function checkData(ctx: Ctx, { layout: { dataDirectory } }: Settings): Promise<PreflightResult> {
   const path = `${dataDirectory}/mysql`;
   if (await isDirectory(systemCalls(ctx), path)) return "ready";
@@ -42,7 +48,10 @@ async function checkAccess(ctx: Ctx, access: "read" | "write to", paths: readonl
   return "ready";
 }
 
-/** Without those of the data, and those that a start creates. */
+/**
+ * The directories that the output of `--help --verbose` names, except those inside the data directory and those that a
+ * start creates.
+ */
 function directoriesIn(help: string, settings: Settings): string[] {
   const ofFiles = [...help.matchAll(FILE_OPTION)].map(([, directory = ""]) => directory);
   const named = [...help.matchAll(DIRECTORY_OPTION)].flatMap(([, list = ""]) => list.split(":"));
@@ -59,13 +68,14 @@ async function checkOptions(ctx: Ctx, settings: Settings): Promise<PreflightResu
   const error = /\[ERROR\] (.*)/.exec(stderr)?.[1] ?? (code === 0 ? undefined : stderr.trim());
   if (error === undefined) return await checkAccess(ctx, "write to", directoriesIn(stdout, settings));
 
-  // The data directory lists the plugins of INSTALL PLUGIN.
+  // A plugin may define the option. Plugins from INSTALL PLUGIN are listed in the data directory, which this check does
+  // not read.
   if (/unknown (variable|option)/.test(error))
     return { unknown: `Unless a plugin defines it, a start fails with: ${error}` };
   return { notReady: `MariaDB rejects ${configuration}: ${error}`, cause: "file", path: configuration };
 }
 
-/** What the server would not refuse by itself, or not without harm. */
+/** The checks before each start: for what the server would not refuse by itself, or not without harm. */
 export function checkStart(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   return checkAll(
     () => checkDataDirectory(ctx, settings.layout),
@@ -76,7 +86,7 @@ export function checkStart(ctx: Ctx, settings: Settings): Promise<PreflightResul
 
 function checkSettings(ctx: Ctx, settings: Settings): Promise<PreflightResult> {
   const { dataDirectory } = settings.layout;
-  // The data comes last: on shared storage it is missing, which would hide the other findings.
+  // The data comes last: on shared storage it is missing, which would hide the other problems.
   return checkAll(
     () => checkDataDirectory(ctx, settings.layout),
     () => checkOtherServers(ctx, settings),
@@ -108,7 +118,10 @@ export function preflight(ctx: Ctx): Promise<PreflightResult> {
   return checkInstallation(ctx, (settings) => checkSettings(ctx, settings));
 }
 
-/** Without the test of the options, which may open logs that the running server has locked. */
+/**
+ * Checks whether the running server could start again. It skips the test of the options, which may open logs that the
+ * server has locked.
+ */
 export function restartCheck(ctx: Ctx): Promise<PreflightResult> {
   return checkInstallation(ctx, (settings) => checkAccess(ctx, "read", keyFiles(settings)));
 }

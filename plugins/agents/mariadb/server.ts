@@ -16,8 +16,8 @@ import type { Ctx } from "./manifest.ts";
 import { configuredLayout, type Layout, readSettings, type Settings } from "./settings.ts";
 
 /**
- * The server drops its privileges itself, after it has raised its limits. `--pid-file` would also rename the binary
- * logs.
+ * The server's command line. It has `--user`, because the server drops its privileges itself, after it has raised its
+ * limits. It has no `--pid-file`, which would also rename the binary logs.
  */
 export function serverArguments(
   { params: { user } }: Ctx,
@@ -68,7 +68,7 @@ export async function ping({ params: { user }, run }: Ctx, socket: string, timeo
   }
 }
 
-/** The end of the file `log_error`, if there is one. Such a server prints nothing. */
+/** The end of the file that `log_error` names, if that is set. The server then prints nothing to its output. */
 async function errorLog(ctx: Ctx, { options, layout }: Settings): Promise<string | undefined> {
   const file = options.get("log-error");
   if (!file) return undefined;

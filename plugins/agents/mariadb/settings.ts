@@ -8,20 +8,22 @@ import { type Ctx, FIXED_DEFAULTS, OPTION_FILES, RHEL_PROGRAM } from "./manifest
 
 /** Stands in for the data directory, to which `--help` would write. */
 export const NO_DATA = "/nonexistent";
-/** State key for the layout of the running server. Its option file may change or vanish. */
+/** State key: the layout of the running server. It is stored because the option file may change or vanish. */
 export const LAYOUT = "layout";
 
 const DIRECTORY_OPTIONS =
   /^(aria-log-dir-path|innodb-((data|log-group)-home-dir|undo-directory)|rocksdb-(data|wal-)dir)$/;
 const FILE_OPTIONS = /^((log-bin|relay-log)(-index)?|log-tc|log-ddl-recovery|(master|relay-log)-info-file)$/;
 
+/** Where a server keeps its files. */
 const Layout = Type.Object({
   dataDirectory: Type.String(),
   socket: Type.String(),
-  /** All that hold state, with the data directory. */
+  /** All directories that hold state, including the data directory. */
   directories: Type.Array(Type.String()),
-  /** Of tables outside the data directory, as of the last monitor. */
+  /** The directories of tables outside the data directory, as of the last monitor. */
   tableDirectories: Type.Optional(Type.Array(Type.String())),
+  /** Whether the binary log is named after the host, so that another node would not find it. */
   isLogNamedByHost: Type.Boolean(),
 });
 export type Layout = Static<typeof Layout>;
@@ -31,7 +33,7 @@ export interface Installation {
   readonly configuration: string;
 }
 
-/** By name, with hyphens. The last value counts. */
+/** The server's options by name, with hyphens for underscores. The last value of an option counts. */
 type Options = ReadonlyMap<string, string>;
 
 export interface Settings extends Installation {
@@ -106,7 +108,10 @@ export async function readSettings(ctx: Ctx): Promise<Settings> {
   return { ...installation, options, layout: layoutOf(ctx, options, /^socket +(\/.*)$/m.exec(help)?.[1]) };
 }
 
-/** Undefined if only the option file could tell the data directory, and is unreadable. */
+/**
+ * The layout that a start would use. Undefined if only the option file could tell the data directory, and is
+ * unreadable.
+ */
 export async function configuredLayout(ctx: Ctx): Promise<Layout | undefined> {
   const { siteDefaults, dataDirectory } = ctx.params;
   try {
@@ -118,7 +123,10 @@ export async function configuredLayout(ctx: Ctx): Promise<Layout | undefined> {
   }
 }
 
-/** Valid only while the instance has a daemon. An earlier release has stored none. */
+/**
+ * The layout with which the running server was started; meaningless while none runs. Undefined if an earlier release
+ * has started it.
+ */
 export async function storedLayout({ params, state }: Ctx): Promise<Layout | undefined> {
   const layout = parseJson(await state.get(LAYOUT));
   return matchesSchema(Layout, layout) ? { ...layout, socket: resolvePath(params.socket ?? layout.socket) } : undefined;

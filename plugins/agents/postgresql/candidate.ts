@@ -1,4 +1,5 @@
-// A PostgreSQL instance while there is no primary: it stands for election.
+// Monitors a PostgreSQL instance while there is no primary. The instance stands for election: it publishes its position
+// and a promotion score (shared/replication/election.ts).
 
 import type { ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../shared/replication/advice.ts";
@@ -22,7 +23,10 @@ import { withAncestors } from "./timelines.ts";
 const MIB = 1024 * 1024;
 /** A promotion writes a WAL segment, and the next one follows soon. */
 const ROOM_TO_PROMOTE_BYTES = 32 * MIB;
-/** A working replay is done with less at once, and a score that followed it would change at each monitor. */
+/**
+ * A smaller replay lag costs no points while the replay works. It is replayed at once, and the score would otherwise
+ * change at each monitor.
+ */
 const NEGLIGIBLE_LAG_BYTES = 16 * MIB;
 
 /** What a standby's promotion score loses because it has to replay WAL first: one point for each doubling. */
@@ -50,7 +54,8 @@ export async function monitorCandidate(
   reading: Reading | undefined,
   isImminent: boolean,
 ): Promise<ResourceReport> {
-  // The last primary may return with other data. A standby must not connect to that before it has compared its WAL.
+  // A rival is a copy that may have writes which the record does not know. The last primary may then return with other
+  // data, so disconnect from it until the WAL has been compared.
   const record = await readRecord(ctx.record);
   if (record?.rival !== undefined) await reconfigure(ctx, await upstreamSettings(ctx, undefined));
 
@@ -67,7 +72,8 @@ export async function monitorCandidate(
 
   const condition = await conditionOf(ctx, reading);
   const { newer, ...verdict } = await stand(ctx, own, { isImminent, penalty: replayPenalty(reading), condition });
-  // The newest copy may be damaged, or barred from promotion. The others fetch its WAL, and qualify by that.
+  // Fetch the WAL of the newest copy, without a slot. That copy may be damaged or barred from promotion, and this one
+  // then qualifies with its WAL.
   if (newer !== undefined) await reconfigure(ctx, await upstreamSettings(ctx, newer, false));
   return { state: "running", detail: "no primary", figures: { replayLagBytes: replayLagBytes(reading) }, ...verdict };
 }

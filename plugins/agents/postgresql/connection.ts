@@ -1,5 +1,6 @@
-// Decides when a standby connects to its primary. A connection makes it a follower, which a failover has to wait for, and
-// it overwrites the standby's last WAL. So a standby first replays its own WAL, which is then compared with the primary's.
+// Decides when a standby connects to its primary. A connection makes it a follower, which a failover has to wait for,
+// and it overwrites the standby's last WAL. So a standby first replays its own WAL, which is then compared with the
+// primary's.
 
 import { AgentError } from "systole/sdk";
 import { addressOf } from "../shared/replication/parameters.ts";
@@ -14,11 +15,17 @@ import { findChildren } from "./shutdown.ts";
 import { createSlotsSql, slotOf } from "./slots.ts";
 import { diagnose, follow } from "./upstream.ts";
 
-/** A process that replays sleeps only briefly, on a lock. While it reads its disk, its state is D. */
+/**
+ * A replay counts as asleep if this many samples find it so. While it works, it sleeps only briefly, on a lock, and
+ * waits for its disk in state D.
+ */
 const SLEEP_SAMPLES = 5;
 const SAMPLE_INTERVAL_MS = 20;
 
-/** Asks the kernel, because a server that is not consistent yet answers no query. */
+/**
+ * Whether the startup process, which replays WAL, is asleep. This asks the kernel, because a server that is not
+ * consistent yet answers no query.
+ */
 export async function isReplayAsleep(ctx: Ctx): Promise<boolean> {
   const [pid] = (await findChildren(ctx, "startup")) ?? [];
   if (pid === undefined) return false;
@@ -38,7 +45,10 @@ async function awaitsWal(ctx: Ctx, reading: Reading | undefined): Promise<boolea
   );
 }
 
-/** Data that only the cluster has had may connect also if the primary answers no query, as with too many clients. */
+/**
+ * Whether the standby's WAL continues in the primary's. If the primary answers no query, as with too many clients, the
+ * standby may still connect unless its data was changed outside the cluster.
+ */
 async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<boolean> {
   try {
     const diagnosis = await diagnose(ctx, primary.node, replayedPosition(reading));
@@ -49,14 +59,20 @@ async function isCompatible(ctx: Ctx, primary: Peer, reading: Reading): Promise<
   }
 }
 
-/** A promotion by the cluster creates the slots of its followers. If this fails, the repair tries again. */
+/**
+ * Creates this node's slot on the primary, unless the promotion has done so for the recorded followers. If this fails,
+ * repair.ts tries again.
+ */
 async function ensureSlot(ctx: Ctx, { node }: Peer): Promise<void> {
   const record = await readRecord(ctx.record);
   if (record?.primary === node && record.followers.includes(ctx.node)) return;
   await sql(ctx, createSlotsSql([slotOf(ctx.node)]), node).catch(() => undefined);
 }
 
-/** For a standby that does not follow this primary yet. `reading`: undefined until it accepts connections. */
+/**
+ * Connects a standby to this primary, if it has replayed its own WAL and that is compatible. `reading`: undefined until
+ * the standby accepts connections.
+ */
 export async function connect(ctx: Ctx, primary: Peer, reading: Reading | undefined) {
   const isReplaying = !(await awaitsWal(ctx, reading));
   if (!isReplaying && (reading === undefined || (await isCompatible(ctx, primary, reading)))) {
@@ -70,7 +86,10 @@ export async function connect(ctx: Ctx, primary: Peer, reading: Reading | undefi
   return isReplaying ? "replaying" : "incompatible";
 }
 
-/** Asks the record, because the address in the standby's settings may be a former one. */
+/**
+ * Whether the standby streams from this primary. This asks the record, because the address in the standby's settings
+ * may be a former one.
+ */
 export async function isStreamingFrom(ctx: Ctx, primary: Peer, reading: Reading): Promise<boolean> {
   if (!reading.isStreaming || !reading.isSettled) return false;
 
@@ -90,8 +109,8 @@ async function whyUnusable(ctx: Ctx, primary: Peer, reading: Reading): Promise<s
 }
 
 /**
- * For a standby that streams from this primary with outdated settings, as after a change of `addresses`. Commits may
- * wait for its stream, so it keeps that until the new connection works. Resolves with the problem in that case.
+ * Reconnects a standby that streams from this primary with outdated settings, as after a change of `addresses`. Commits
+ * may wait for its stream, so it keeps the old connection if the new one would not work, and resolves with the problem.
  */
 export async function reconnect(ctx: Ctx, primary: Peer, reading: Reading): Promise<string | undefined> {
   const reason = await whyUnusable(ctx, primary, reading);

@@ -29,13 +29,14 @@ import { userFiles } from "./user-files.ts";
 
 /** State key for data that is to be replaced by a copy. */
 export const REPLACE = "replace";
-/** State key for a copy that has not streamed yet. If it cannot start, another copy would not help. */
+/** State key, set for a new copy until it has streamed. If such a copy cannot start, copying again would not help. */
 export const UNPROVEN = "unproven-copy";
 const PLAN = "copy-plan";
 const RETRY_MS = 15_000;
 
 type Transfer = "rewinding" | "copying";
 
+/** Waits for the operator, because the data directory holds another database than the record names. */
 export async function waitAsForeign(ctx: Ctx): Promise<ResourceReport> {
   const problem = `${ctx.params.dataDirectory} holds another database.`;
   const record = await readRecord(ctx.record);
@@ -67,7 +68,7 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
   const obstacle = await rewindObstacle(ctx, entries);
   if (obstacle !== undefined) return await replaceData(ctx, obstacle);
 
-  // It retains the WAL that the rewound server needs.
+  // The slot retains the WAL that the rewound server needs.
   await sql(ctx, createSlotsSql([slotOf(ctx.node)]), primary);
   await ensureCheckpoint(ctx, primary);
   await saveLocalFiles(ctx);
@@ -91,11 +92,12 @@ export async function beginRewind(ctx: Ctx, primary: string): Promise<ResourceRe
 async function beginCopy(ctx: Ctx, primary: Peer): Promise<ResourceReport> {
   const plan = await planCopy(ctx, primary.node);
   await saveLocalFiles(ctx);
-  // The copy advances the slot, which a long one would otherwise lose.
+  // Copy through the slot, so that it advances. During a long copy, an unused slot would be lost.
   const slot = slotOf(ctx.node);
   await sql(ctx, createSlotsSql([slot]), primary.node);
   await ctx.state.set(PLAN, JSON.stringify(plan));
-  // The old data may have a link to that directory.
+  // The copy writes directly into a directory to which the old data may have a link, so the old data is no longer
+  // valid.
   if (plan.linked.some(({ path, target }) => path === target)) await ctx.state.set(HALF_COPIED, "yes");
 
   ctx.log.info(`Copying all data from ${primary.node}.`);
@@ -130,7 +132,9 @@ async function endTransfer(ctx: Ctx): Promise<ResourceReport> {
   return report;
 }
 
-/** pg_basebackup renames the manifest last, after its fsync. */
+/**
+ * Installs the copy if it is complete. `backup_manifest` shows that: pg_basebackup renames it last, after its fsync.
+ */
 async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<ResourceReport> {
   const plan = await currentPlan(ctx);
   if (plan === undefined || !(await exists(userFiles(ctx), `${plan.data.target}/backup_manifest`)))
@@ -138,7 +142,7 @@ async function finishCopy(ctx: Ctx, ended: string | undefined): Promise<Resource
 
   // A server that is started on the kept data must not pass for this node's standby. That data may be unwritable.
   if (await hasFile(ctx, "PG_VERSION")) await configure(ctx, await upstreamSettings(ctx, undefined)).catch(() => false);
-  // They may have changed during a long copy.
+  // Save the node's own files again, because they may have changed during a long copy.
   await saveLocalFiles(ctx);
   await restoreLocalFiles(ctx, plan.data.target);
   await installCopy(ctx, plan);
@@ -166,6 +170,7 @@ export async function reportTransfer(ctx: Ctx, job: Transfer): Promise<ResourceR
   return { state: "running", detail: `copying, ${percent}%`, degraded, figures: { copiedBytes } };
 }
 
+/** Monitors a rewind or a copy, and completes it once its program has exited. */
 export async function advanceTransfer(ctx: Ctx, job: Transfer): Promise<ResourceReport> {
   const { identity, ended } = await ctx.daemon.adopt();
   if (identity !== undefined) return await reportTransfer(ctx, job);

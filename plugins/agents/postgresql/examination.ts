@@ -1,5 +1,6 @@
 // Reads from a data directory what has happened to it outside the cluster's control: whether it was restored from a
-// backup, and whether it has run as a primary that the cluster did not make.
+// backup, and whether it has run as a primary that the cluster did not make. The result is noted as the data's
+// provenance (shared/replication/provenance.ts).
 
 import { AgentError } from "systole/sdk";
 import { closeRecord } from "../shared/replication/primary.ts";
@@ -23,7 +24,10 @@ const CONTROL_FILE = "control-file";
 /** State key: the start of the cluster's last server, if that has become the primary. */
 const PRIMARY_START = "primary-start";
 
-/** Every start of a server rewrites this file, whoever causes it. */
+/**
+ * Identifies the last start of a server by the time of postmaster.opts. Every start rewrites that file, whoever causes
+ * it.
+ */
 async function lastStart({ fs, params }: Ctx): Promise<string> {
   return `${(await fs.stat(`${params.dataDirectory}/postmaster.opts`))?.modifiedAtMs}`;
 }
@@ -54,14 +58,20 @@ async function checkControlFile(ctx: Ctx): Promise<number> {
   return 1_000 * bornSeconds;
 }
 
-/** Called when the data is a new copy, or has a catch-up target. */
+/**
+ * Clears the notes about changes outside the cluster. Called when the data is a new copy, or streams and has a position
+ * that it must reach.
+ */
 export async function trustData(ctx: Ctx): Promise<void> {
   await checkControlFile(ctx);
   await forgetPrimaryStart(ctx);
   await setProvenance(ctx, undefined);
 }
 
-/** A backup of a primary has a primary's control file too, but no server has written that since the restore. */
+/**
+ * Whether the data has run as a primary that the cluster did not promote. A restored backup has a primary's control
+ * file too, but no server has written that file since the restore.
+ */
 async function hasRunAsOtherPrimary(ctx: Ctx, control: Control, restoredAtMs: number): Promise<boolean> {
   if (!control.isPrimary || control.writtenAtMs <= restoredAtMs || (await hasFile(ctx, "backup_label"))) return false;
   return (await ctx.state.get(PRIMARY_START)) !== (await lastStart(ctx));
@@ -85,7 +95,10 @@ async function continuesRecord(ctx: Ctx, record: ReplicationRecord, control: Con
   return checkpoint.history === record.history && !(await hasRegressed(ctx, { database, ...checkpoint }));
 }
 
-/** Must precede each start of a server, which erases the evidence. `isRunning`: a server runs on the data now. */
+/**
+ * Notes what has happened to the data. Must precede each start of a server, which erases the evidence. `isRunning`: a
+ * server runs on the data now.
+ */
 export async function examineData(ctx: Ctx, control: Control, isRunning = false): Promise<void> {
   const restoredAtMs = await checkControlFile(ctx);
   const record = await readRecord(ctx.record);
@@ -101,7 +114,10 @@ export async function examineData(ctx: Ctx, control: Control, isRunning = false)
     await closeRecord(ctx, history, offset + 1, await finalBacklog(ctx, control));
 }
 
-/** For a server that the cluster has not started. A stop must not fail because of this. */
+/**
+ * Examines the data of a server that the cluster has not started. Errors are only logged, because a stop must not fail
+ * on them.
+ */
 export async function examineStrayServer(ctx: Ctx, isRunning: boolean): Promise<void> {
   try {
     if (await hasData(ctx)) await examineData(ctx, await readControl(ctx), isRunning);

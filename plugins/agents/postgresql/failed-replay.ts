@@ -25,7 +25,7 @@ export const RESTARTED = "restarted";
 
 /** Whether the data is the reason for the exit, rather than the configuration, a signal or a full disk. */
 async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefined): Promise<boolean> {
-  // A postmaster that exits by itself removes it.
+  // A postmaster that exits by itself removes this file. If it is left, the server was killed.
   if (await hasFile(ctx, "postmaster.pid")) return false;
   for (const path of [ctx.params.dataDirectory, ...(await linkedPaths(ctx)).values()])
     if ((await freeBytes(ctx, [path])) < FULL_BELOW_BYTES) return false;
@@ -42,8 +42,8 @@ async function isDataAtFault(ctx: Ctx, control: Control, primary: Peer | undefin
 }
 
 /**
- * Restarts such a standby, or else copies it. Undefined for any other exit. `ended`: how it exited; undefined after a
- * stop.
+ * If a standby has exited because of its data, restarts it, and copies it again if that has not helped. Undefined for
+ * any other exit. `ended`: how the server exited; undefined after a stop.
  */
 export async function repairFailedReplay(ctx: Ctx, ended: string | undefined): Promise<ResourceReport | undefined> {
   if (ended === undefined || !(await hasData(ctx)) || !(await isStandby(ctx))) return undefined;

@@ -6,12 +6,14 @@ import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
 import { contentAt, endOfRecord, type Geometry, historyOf, offsetOf, type Point, segmentOf } from "./wal.ts";
 
-/** State key for data in the middle of a rewind, which is not a valid database. */
+/** State key, set while a rewind or a copy has left the data directory without a valid database. */
 export const HALF_COPIED = "half-copied";
-/** Labels in the output of programs are parsed. */
+/** The environment for programs whose output is parsed. */
 export const ENGLISH = { LC_ALL: "C" } as const;
 
+/** The content of the control file, as pg_controldata prints it. */
 export interface Control extends Geometry {
+  /** The system identifier, which all copies of a database share. */
   readonly database: string;
   /** It is a primary, or last ran as one. */
   readonly isPrimary: boolean;
@@ -28,7 +30,7 @@ export interface Control extends Geometry {
   readonly limits: ReadonlyMap<string, number>;
 }
 
-/** Those settings, with their labels in the control file. */
+/** The settings of `Control.limits`, with their labels in the control file. */
 const LIMITS = {
   max_connections: "max_connections",
   max_worker_processes: "max_worker_processes",

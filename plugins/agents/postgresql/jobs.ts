@@ -1,5 +1,5 @@
-// What a PostgreSQL instance does while its server is down. Each job runs as the instance's daemon, so no operation
-// blocks on it.
+// The jobs that a PostgreSQL instance runs while its server is down: waiting, rewinding or copying. Each runs as
+// `ctx.daemon` in place of the server, so no operation blocks on it.
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
@@ -9,7 +9,10 @@ import { staleLockEnvironment } from "./lock-files.ts";
 import type { Ctx } from "./parameters.ts";
 import { stopServer } from "./shutdown.ts";
 
-/** `resting`: see resting.ts. */
+/**
+ * `waiting` and `resting` only run `sleep`. `resting` is a cleanly stopped primary that awaits its promotion
+ * (resting.ts).
+ */
 const JOBS = ["waiting", "resting", "rewinding", "copying"] as const;
 export type Job = (typeof JOBS)[number];
 
@@ -61,6 +64,7 @@ export async function idle(ctx: Ctx, job: "waiting" | "resting"): Promise<void> 
   if (!hasBegun) await begin(ctx, job, "sleep", ["infinity"]);
 }
 
+/** Keeps the server down, and reports `problem` as the reason. */
 export async function wait(ctx: Ctx, problem: string): Promise<ResourceReport> {
   await idle(ctx, "waiting");
   await publish(ctx, { role: "empty" });

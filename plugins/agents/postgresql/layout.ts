@@ -91,7 +91,10 @@ export async function renameProblem(ctx: Ctx, path: string): Promise<string | un
   return `${ctx.params.user} cannot write to ${parentOf(path)}. Create that directory, owned by this user.`;
 }
 
-/** `ownPaths`: the directories that the data on this node uses. No other is set aside. */
+/**
+ * Chooses where the copy of one directory is written. `ownPaths`: the directories that the data on this node uses. Only
+ * these may be replaced; any other must be empty.
+ */
 async function place(ctx: Ctx, source: Source, ownPaths: readonly string[]): Promise<Directory> {
   const path = await realPath(ctx, source.location);
   const problem = await renameProblem(ctx, path);
@@ -130,21 +133,26 @@ export async function planCopy(ctx: Ctx, primary: string): Promise<CopyPlan> {
   const tablespaces = parseJson(await sql(ctx, TABLESPACES, primary));
   if (!matchesSchema(Tablespaces, tablespaces))
     throw new AgentError("generic", `${primary} sent an unexpected response.`);
+
   const outside = tablespaces.filter(({ location }) => location.startsWith("/"));
   const bytes = tablespaces.reduce((sum, one) => sum + (outside.includes(one) ? 0 : one.bytes), 0);
+
   const own = await linkedPaths(ctx);
   if (!own.has(WAL) && (await succeeds(ctx, "mountpoint", "-q", `${dataDirectory}/${WAL}`)))
     throw new AgentError("generic", `${dataDirectory}/${WAL} is a mount point. Make it a symbolic link.`);
   const wal = walDirectory ?? own.get(WAL);
+
   const data = await place(ctx, { link: "", location: dataDirectory, bytes }, []);
   const linked: Directory[] = [];
   for (const source of [...outside, ...(wal === undefined ? [] : [{ link: WAL, location: wal, bytes: 0 }])])
     linked.push(await place(ctx, source, [...own.values()]));
+
   const all = [data, ...linked];
   for (const { path } of all) {
     const outer = all.find((other) => path.startsWith(`${other.path}/`));
     if (outer !== undefined) throw new AgentError("generic", `${path} lies inside ${outer.path}. Move it out.`);
   }
+
   for (const { path, target } of all) if (target !== path) await userFiles(ctx).removeTree(target);
   await checkFreeSpace(ctx, all);
   return { data, linked };
@@ -185,11 +193,13 @@ export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise
   const suffix = keptSuffix();
   const oldLinks = await linkedPaths(ctx);
   await setAside(ctx, data.path, suffix);
+
   // A server that is started on the kept data must not write to the live tablespaces.
   for (const [link, path] of oldLinks)
     if (linked.some((one) => one.path === path))
       await userFiles(ctx).symbolicLink(`${path}${suffix}`, `${data.path}${suffix}/${link}`);
   await userFiles(ctx).flush(parentOf(data.path));
+
   for (const { link, location, path, target } of linked) {
     if (target !== path) {
       await setAside(ctx, path, suffix);
@@ -199,6 +209,7 @@ export async function installCopy(ctx: Ctx, { data, linked }: CopyPlan): Promise
     await userFiles(ctx).symbolicLink(location, `${data.target}/${link}`);
     await userFiles(ctx).flush(parentOf(`${data.target}/${link}`));
   }
+
   await userFiles(ctx).move(data.target, data.path);
   await userFiles(ctx).flush(parentOf(data.path));
 }

@@ -1,5 +1,5 @@
-// Reports and undoes the limits that a server has taken over from its primary, although its own configuration has lower
-// ones.
+// Handles the limits, such as `max_connections`, that the agent has raised above a server's configuration because a
+// standby cannot run with lower ones than its primary.
 
 import { resourceId } from "../shared/replication/peers.ts";
 import { readControl } from "./files.ts";
@@ -13,7 +13,7 @@ export function raisedLimitsProblem(ctx: Ctx, { raised, isPrimary }: Reading): s
   return `It runs with ${values} instead of the lower configured value, because ${why}. To apply a lower value, stop and start ${resourceId(ctx)}.`;
 }
 
-/** Whether the primary has since lowered such a limit too. */
+/** Whether the primary has since lowered a raised limit, so that a restart would lower it here too. */
 export async function canLowerLimits(ctx: Ctx, { raised }: Reading): Promise<boolean> {
   if (raised.length === 0) return false;
   const { limits } = await readControl(ctx);

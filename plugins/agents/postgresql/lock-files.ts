@@ -1,13 +1,13 @@
-// Tells whether the pid in a lock file is still a server's. PostgreSQL only asks whether it can signal that pid, so after
-// a crash any process or thread of its user can keep it from starting.
+// Tells whether the pid in a lock file is still a server's. PostgreSQL only asks whether it can signal that pid, so
+// after a crash any process or thread of its user can keep it from starting.
 
 import { identityOf, textOf } from "../shared/file-queries.ts";
 import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
 
 /**
- * `server`: it works on this data. `other-server`: on other data. `unknown`: it may be a server, and hides its directory.
- * `unrelated`: another program, or a zombie.
+ * What the process in a lock file is. `server`: a server on this data. `other-server`: a server on other data.
+ * `unknown`: perhaps a server, but its working directory is unreadable. `unrelated`: another program, or a zombie.
  */
 export type Holder = "server" | "other-server" | "unknown" | "unrelated" | "exited";
 
@@ -45,7 +45,7 @@ export async function staleLockEnvironment(ctx: Ctx): Promise<Readonly<Record<st
   const ofSocket = await lockOf(ctx, `${socket}/.s.PGSQL.${port}.lock`);
   if (ofSocket?.holder === "unrelated") return { PG_GRANDPARENT_PID: ofSocket.pid };
 
-  // A free pid can be taken before the server looks.
+  // Name a pid that is free, too: another process can take it before the server looks.
   const free = [ofData, ofSocket].find((lock) => lock?.holder === "exited");
   return free === undefined ? {} : { PG_GRANDPARENT_PID: free.pid };
 }

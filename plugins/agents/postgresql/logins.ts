@@ -1,5 +1,5 @@
-// Checks that a standby could log in to every other node. A stream outlives a change of the password or of pg_hba.conf,
-// so only the next failover would show it.
+// Checks that a standby could log in to every other node. A running stream survives a change of the password or of
+// pg_hba.conf, so otherwise only the next failover would reveal a refused login.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { readPeers } from "../shared/replication/peers.ts";
@@ -8,12 +8,12 @@ import { connectionTo, PING, ping, replicationLoginError } from "./session.ts";
 
 const LOGINS = "logins";
 const CHECK_INTERVAL_MS = 60_000;
-/** After a refusal, so that a repair shows soon. */
+/** The interval after a refusal. It is shorter, so that a repair shows soon. */
 const RETRY_INTERVAL_MS = 5_000;
 
 const Logins = Type.Object({
   checkedMs: Type.Number(),
-  /** The nodes that accept connections, but not this one's. */
+  /** The nodes that accept connections, but refuse this node's login. */
   refusedBy: Type.Array(Type.String()),
   reason: Type.String(),
 });

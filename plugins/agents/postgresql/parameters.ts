@@ -25,7 +25,10 @@ export const FIXED_DEFAULTS: Installation = {
   socket: "/var/run/postgresql",
 };
 
-/** Those of Debian and Ubuntu, and of the PostgreSQL project's RPMs. RHEL's own package uses /usr/bin. */
+/**
+ * The program directories of a version, in the packages of Debian and Ubuntu and in the PostgreSQL project's RPMs.
+ * RHEL's own package uses /usr/bin.
+ */
 export function versionDirectories(version: number | "*"): string[] {
   return [`/usr/lib/postgresql/${version}/bin`, `/usr/pgsql-${version}/bin`];
 }
@@ -216,6 +219,6 @@ export const permissions = {
 } as const;
 
 export type Parameters = Static<typeof parameters>;
-/** As the node passes it, before site/defaults.ts has completed the parameters. */
+/** The context as the node passes it, before site/defaults.ts has completed the parameters. */
 export type GivenCtx = Context<Parameters, typeof permissions>;
 export type Ctx = Context<Parameters & Installation, typeof permissions>;

@@ -9,7 +9,10 @@ import type { Ctx } from "./parameters.ts";
 import { querySetting } from "./server.ts";
 import { briefQuery } from "./session.ts";
 
-/** The view reads the file. A rule that has an error but also a type only never matches. */
+/**
+ * Finds the first invalid line of pg_hba.conf; the view reads the file, not the loaded rules. A rule with an error that
+ * still has a type is accepted by the server, and merely never matches.
+ */
 const INVALID_RULE = `SELECT concat_ws(': ', 'line ' || line_number, error) FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1`;
 
 async function checkWritable(ctx: Ctx, path: string): Promise<PreflightResult> {

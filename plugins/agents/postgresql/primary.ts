@@ -28,7 +28,10 @@ import { recordForks, withAncestors } from "./timelines.ts";
 const MAX_HELD_BYTES = 4 * 1024 ** 3;
 const CONFIRMATION_MS = 100;
 
-/** An outside consumer of WAL may confirm only every few seconds, so it counts only if commits wait for it. */
+/**
+ * Measures how far the standbys have caught up. A consumer of WAL outside the cluster may confirm only every few
+ * seconds, so it counts only if commits wait for it.
+ */
 export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measurement> {
   const nodes = (await ctx.cluster.nodes()).map(({ name }) => name);
   const sample = (now: Reading) =>
@@ -36,7 +39,10 @@ export async function measurePrimary(ctx: Ctx, reading: Reading): Promise<Measur
   return await measure(ctx, sample(reading), async () => sample(await read(ctx)));
 }
 
-/** An absent standby must not fill the primary's disk. It gets a full copy instead. */
+/**
+ * Drops the slots of absent standbys before their WAL fills the primary's disk. Such a standby gets a full copy
+ * instead.
+ */
 async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promise<void> {
   if (heldBytes === 0) return;
   const roomBytes = await freeBytes(ctx, [`${ctx.params.dataDirectory}/pg_wal`]);
@@ -49,12 +55,13 @@ async function releaseWal(ctx: Ctx, { heldBytes, hasSlotLimit }: Reading): Promi
   await sql(ctx, dropSlotsBeyondSql(limitBytes)).catch((error: unknown) => ctx.log.warn(`It stays: ${String(error)}`));
 }
 
-/** A promotion by hand has left the last primary's unarchived WAL behind. */
+/** After a promotion by hand, takes over the WAL that the last primary has not archived. */
 async function takeOverBacklog(ctx: Ctx, reading: Reading, last: ReplicationRecord): Promise<void> {
   const fork = (await withAncestors(ctx, replayedPosition(reading))).ancestors?.at(-1);
   if (fork !== undefined) await inheritBacklog(ctx, { ...reading, applied: fork.offset }, last);
 }
 
+/** Sets whether commits wait for a standby. The failure to write that setting to a full disk is ignored. */
 async function applySynchronous(ctx: Ctx, waits: boolean): Promise<void> {
   const settings = await synchronousSettings(ctx, waits);
   if (await isConfigured(ctx, settings)) return;
@@ -92,7 +99,10 @@ export async function monitorPrimary(ctx: Ctx, reading: Reading): Promise<Resour
   return degraded === "" ? report : { ...report, degraded };
 }
 
-/** Stops the server. After a clean shutdown of the primary, its successor must have its last checkpoint. */
+/**
+ * Stops the server. After a clean shutdown of the primary, it records the last checkpoint, which the successor must
+ * have. `isUrgent`: clients wait for the next primary.
+ */
 export async function shutDown(ctx: Ctx, isUrgent: boolean): Promise<void> {
   // Without a running server the data may be from a backup, and says nothing about the end of the primary's WAL.
   const wasServing = await isServing(ctx).catch(() => false);

@@ -1,5 +1,7 @@
-// Makes a PostgreSQL instance the primary: a standby by a promotion that is verified before and afterwards, a resting
-// primary by a plain start.
+// Makes a PostgreSQL instance the primary. A standby is promoted, with checks before and afterwards. A former primary
+// whose server has stayed down since a clean stop (resting.ts) is simply started.
+//
+// Either way, the node first claims the role in the cluster's record. A `history` is a timeline.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { claimPrimary, isAccepted, SCORES } from "../shared/replication/election.ts";
@@ -34,7 +36,10 @@ function firstAcks(ctx: Ctx, standbyNames: string): number {
   return ctx.params.synchronous === undefined ? acksOf(standbyNames) : Number(waitsFor(ctx, false));
 }
 
-/** Without its slot, the old primary would need a full copy after a few checkpoints. */
+/**
+ * Creates slots for the followers and for the old primary. Without its slot, the old primary would need a full copy
+ * after a few checkpoints.
+ */
 async function createSlots(ctx: Ctx, claimed: ReplicationRecord, last: ReplicationRecord | undefined): Promise<void> {
   const expected = nodeSet([...claimed.followers, ...(last === undefined ? [] : [last.primary, ...last.followers])]);
   const slots = expected.filter((node) => node !== ctx.node).map(slotOf);
@@ -117,6 +122,8 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
   const last = await readRecord(ctx.record);
   const known = laterHistory(await newestHistory(ctx), received.history);
 
+  // If a newer timeline has a history file here, or the replay is paused, restart the server pinned to its own
+  // timeline.
   const unpinned = known === received.history ? await untilReplayed(ctx, received) : undefined;
   const replayed = unpinned ?? (await replayPinned(ctx, received.history));
   if (!(await isAccepted(ctx, last))) await verifyReplay(ctx, replayed, received.offset);
@@ -132,6 +139,7 @@ export async function promote(ctx: Ctx, received: Reading): Promise<void> {
     details: { floor: replayed.applied, forks, isUnverified: true },
   });
 
+  // The claim has skipped timelines that other nodes have used. Their history files make PostgreSQL skip them too.
   if (claimed.history > nextHistory(known)) {
     if (unpinned !== undefined) await replayPinned(ctx, received.history);
     await inheritHistories(ctx, replayed, await restoreHistories(ctx, known, claimed.history, forks));

@@ -1,4 +1,4 @@
-// The state of the local server, read with one query.
+// The state of the local PostgreSQL server, read with one query. Offsets are WAL positions (LSNs) in bytes.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Sample } from "../shared/replication/measurement.ts";
@@ -40,6 +40,7 @@ const Reading = Type.Object({
     Type.Literal("delayed"),
     Type.Literal("paused"),
   ]),
+  /** The end of the WAL: flushed by a primary, or received by a standby. */
   offset: Type.Number(),
   /** The crash-safe offset: whole records that were replayed, here or on a standby, or checkpointed. */
   applied: Type.Number(),
@@ -59,6 +60,7 @@ const Reading = Type.Object({
   standbyNames: Type.String(),
   /** `max_slot_wal_keep_size` is set, if only to -1. */
   hasSlotLimit: Type.Boolean(),
+  /** Whether it has slots that the agent has created for standbys. */
   hasSlots: Type.Boolean(),
   /** The most WAL that a primary's slot retains for a disconnected standby. */
   heldBytes: Type.Number(),
@@ -66,7 +68,7 @@ const Reading = Type.Object({
   failoverSlots: Type.Array(Type.Object({ name: Type.String(), isSynced: Type.Boolean() })),
   /** On a standby: the users' slots without a consumer, and the WAL that each retains, largest first. */
   unusedSlots: Type.Array(Type.Object({ name: Type.String(), bytes: Type.Number() })),
-  /** Their links in the data directory. */
+  /** The links of the tablespaces, relative to the data directory. */
   tablespaces: Names,
   listenAddresses: Type.String(),
   /** The sessions besides the agent's, and the number at which ordinary roles are refused. */
@@ -76,6 +78,7 @@ const Reading = Type.Object({
   raised: Type.Array(Type.Object({ name: Type.String(), value: Type.Number() })),
   /** Present with `archive_mode = on`. With `always`, each standby archives for itself. */
   archiver: Type.Optional(Archiver),
+  /** The connected consumers of WAL, each with the offset that it has flushed, and whether commits may wait for it. */
   links: Type.Array(Type.Object({ node: Type.String(), offset: Type.Number(), isAcknowledging: Type.Boolean() })),
 });
 export type Reading = Static<typeof Reading>;
@@ -85,7 +88,10 @@ const REPLAY = `CASE WHEN NOT r THEN 'idle' WHEN pg_is_wal_replay_paused() THEN 
   WHEN wait_event_type IN ('Lock', 'BufferPin') OR starts_with(wait_event, 'RecoveryConflict') THEN 'blocked' END
   FROM pg_stat_activity WHERE backend_type = 'startup'), 'working') END`;
 
-/** The agent's own session may have the value of its role, so the server's is then taken from the files. */
+/**
+ * The values of `synchronous_commit` for the server and for all roles. If the agent's own role overrides the setting,
+ * the server's value is taken from the files.
+ */
 const COMMIT_LEVELS = `SELECT CASE WHEN source IN ('database', 'user', 'database user', 'global')
     THEN coalesce((SELECT f.setting FROM pg_file_settings f WHERE lower(f.name) = 'synchronous_commit' ORDER BY seqno DESC LIMIT 1), 'on')
     ELSE setting END FROM settings WHERE name = 'synchronous_commit'
@@ -99,10 +105,14 @@ const ARCHIVER = `CASE WHEN current_setting('archive_mode') = 'on' THEN json_bui
   'retainedFrom', (SELECT restart_lsn - '0/0' FROM pg_replication_slots WHERE slot_name = '${ARCHIVE_SLOT}')) END`;
 
 /**
- * A receiver reports streaming before the primary has agreed, so it must also have received something.
- * A diverged standby confirms the end of its own WAL, so only what was sent to it counts.
- * The order matters: `applied` is final if the replay was idle before, and the archiver knows each segment before
- * `offset`.
+ * The query for a `Reading`.
+ *
+ * `isStreaming`: a receiver reports streaming before the primary has agreed, so it must also have received something.
+ *
+ * `links`: a diverged standby confirms the end of its own WAL, so only what was sent to it counts.
+ *
+ * The order of the fields matters: `applied` is final if the replay was idle before, and the archiver knows each
+ * segment before `offset`.
  */
 const READING = `WITH settings AS (SELECT name, setting, source FROM pg_settings)
 SELECT json_strip_nulls(json_build_object('isPrimary', NOT r, 'database', (pg_control_system()).system_identifier::text,

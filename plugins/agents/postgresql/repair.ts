@@ -1,5 +1,6 @@
-// Brings a PostgreSQL standby that does not stream back to its primary. Its data is kept before it is replaced, and it is
-// rewound only if an automatic failover has given up its last writes.
+// Repairs a PostgreSQL standby that does not stream from its primary. Data that cannot follow is copied again, and the
+// old directory is kept. pg_rewind, which discards the diverged writes, is used only for a former primary whose last
+// writes an automatic failover has given up.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { isAdmitted } from "../shared/replication/follower.ts";
@@ -25,7 +26,10 @@ async function mayRewind(ctx: Ctx, record: ReplicationRecord | undefined, primar
   return isFailedPrimary(record, ctx.node, history) && (await provenanceOf(ctx)) === undefined;
 }
 
-/** A server that is not consistent lacks the WAL before its position, so that cannot be compared. */
+/**
+ * Whether a server that is not consistent yet may follow despite the diagnosis. It lacks the WAL before its position,
+ * so that WAL cannot be compared, and `restore_command` may fetch what the primary has removed.
+ */
 async function mayStillGetWal(ctx: Ctx, diagnosis: Diagnosis): Promise<boolean> {
   if (diagnosis !== "wal-removed") return diagnosis === "namesake";
   return (await configuredValue(ctx, "restore_command")) !== "";
@@ -71,8 +75,8 @@ export async function repair(
 }
 
 /**
- * Repairs a server that waits in vain for the WAL that would make it consistent: an old backup, or a rewind whose source
- * has failed since. Undefined while it makes progress.
+ * Repairs a server that waits in vain for the WAL that would make it consistent: an old backup, or a rewind whose
+ * source has failed since. Undefined while it makes progress.
  */
 export async function repairUnready(ctx: Ctx, primary: Peer): Promise<ResourceReport | undefined> {
   if (!(await isReplayAsleep(ctx)) || (await findChildren(ctx, "walreceiver"))?.length !== 0) return undefined;

@@ -11,7 +11,7 @@ import { stopServer } from "./shutdown.ts";
 import { lsnOf, timelineOf } from "./wal.ts";
 
 const POLL_MS = 50;
-/** PostgreSQL does not tell which transaction a replay waits for. */
+/** Ends all transactions, because PostgreSQL does not tell which one a replay waits for. */
 const END_TRANSACTIONS = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 WHERE backend_type = 'client backend' AND state <> 'idle' AND pid <> pg_backend_pid()`;
 
@@ -32,14 +32,15 @@ export async function untilReplayed(ctx: Ctx, first: Reading): Promise<Reading |
 }
 
 /**
- * Restarts the standby so that nothing pauses or delays its replay, and no history file leads it into another timeline.
+ * Restarts the standby pinned to the timeline `history`, and waits until it has replayed all that it has. After the
+ * restart, nothing pauses or delays its replay, and no history file leads it into another timeline.
  */
 export async function replayPinned(ctx: Ctx, history: string): Promise<Reading> {
   await stopServer(ctx);
   const pinned = [`--recovery_target_timeline=${timelineOf(history)}`, "--recovery_min_apply_delay=0"];
   await startStandby(ctx, [...pinned, ...(await raisedLimits(ctx))]);
   await untilReady(ctx);
-  // It pauses at each limit that the primary has raised, which the next start takes over.
+  // The replay pauses at each limit that the primary has raised. The next start takes the new limit over.
   return (await untilReplayed(ctx, await read(ctx))) ?? (await replayPinned(ctx, history));
 }
 

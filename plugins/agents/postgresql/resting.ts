@@ -1,6 +1,6 @@
-// A primary that has stopped cleanly, and has no successor, rests: it stands for election with its server down. A start
-// as a standby would be a recovery, which empties unlogged tables and leaves data that pg_upgrade refuses. Its
-// promotion starts the server as a primary, in the same timeline.
+// The state "resting": a primary that has stopped cleanly, and has no successor, stands for election with its server
+// down. Starting it as a standby would be a recovery, which empties unlogged tables and leaves data that pg_upgrade
+// refuses. Its promotion "resumes" it: the server starts as a primary, in the same timeline.
 
 import type { ResourceReport } from "systole/sdk";
 import { readPeers } from "../shared/replication/peers.ts";
@@ -14,10 +14,11 @@ import type { Ctx } from "./parameters.ts";
 import { withAncestors } from "./timelines.ts";
 
 /**
- * State key for the checkpoint from which a primary was last started. If the data is there again, it was rolled back.
+ * State key: the checkpoint from which a primary was last resumed. If the data is at that checkpoint again, it was
+ * rolled back.
  */
 const RESUMED = "resumed";
-/** State key: since when it rests. */
+/** State key: since when the instance rests. */
 const SINCE = "resting-since";
 /** A promotion normally follows within this time. */
 const PATIENCE_MS = 30_000;

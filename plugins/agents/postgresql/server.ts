@@ -12,8 +12,8 @@ import { userFiles } from "./user-files.ts";
 
 const TARGETS = ["", "_lsn", "_name", "_time", "_xid"].map((suffix) => `recovery_target${suffix}`);
 /**
- * A recovery target would end a promotion early, and discard the commits after it. As options, these do not stay with
- * the data.
+ * The options of each standby. They clear any recovery target, which would end a promotion early and discard the
+ * commits after it. Unlike settings in a file, options do not stay with the data.
  */
 const STANDBY_OPTIONS = [
   ...TARGETS.map((name) => `--${name}=`),
@@ -30,7 +30,7 @@ export function configurationFile({ params }: Ctx, prefix: readonly string[], op
   return params.configuration === undefined ? [] : [...prefix, `${option}=${params.configuration}`];
 }
 
-/** Has the server read its configuration files, and print one setting. */
+/** Runs `postgres -C`, which reads the configuration files and prints one setting. */
 export async function querySetting(ctx: Ctx, name: string): Promise<RunResult> {
   const { binaries, dataDirectory, user } = ctx.params;
   const args = ["-C", name, "-D", dataDirectory, ...configurationFile(ctx, ["-c"], "config_file")];
@@ -65,6 +65,7 @@ export async function hasWrittenControl(ctx: Ctx): Promise<boolean> {
   return (await controlTime(ctx)) !== (await ctx.state.get(CONTROL_TIME));
 }
 
+/** What a primary publishes for the other nodes: its version, its port, and any damage. */
 export async function serverNotice(ctx: Ctx): Promise<Pick<Notice, "server" | "condition">> {
   const version = await dataVersion(ctx);
   return {
@@ -88,7 +89,7 @@ async function launch(ctx: Ctx, options: readonly string[]): Promise<void> {
 export async function startStandby(ctx: Ctx, options: readonly string[]): Promise<void> {
   const { dataDirectory } = ctx.params;
   await userFiles(ctx).createFile(`${dataDirectory}/standby.signal`);
-  // A promotion would leave it behind.
+  // Remove recovery.signal, which a promotion would leave behind.
   if (await hasFile(ctx, "recovery.signal")) await userFiles(ctx).unlink(`${dataDirectory}/recovery.signal`);
   await launch(ctx, [...STANDBY_OPTIONS, ...options]);
 }
@@ -99,7 +100,10 @@ export async function startPrimary(ctx: Ctx): Promise<void> {
   await launch(ctx, []);
 }
 
-/** `ended` quotes only the server's last lines, which follow the cause. */
+/**
+ * The error for a server that has exited. It names a full disk itself, because `ended` quotes only the server's last
+ * lines, which follow the cause.
+ */
 export function exitError(ended: string, output = ""): AgentError {
   const cause = output.includes("No space left on device") ? "Its disk is full. Free disk space. " : "";
   return new AgentError("generic", `${cause}${ended}.`);

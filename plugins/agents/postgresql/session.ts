@@ -9,7 +9,7 @@ import type { Ctx } from "./parameters.ts";
 import { userFiles } from "./user-files.ts";
 
 const MAX_TIMEOUT_S = 10;
-/** For another node, and for a postmaster that has hung before. libpq supports no less. */
+/** The timeout for another node, and for a postmaster that has hung before. libpq supports no shorter one. */
 const MIN_TIMEOUT_S = 2;
 /** A connection that fails sooner has not timed out. */
 const PROMPT_MS = 1_000;
@@ -22,7 +22,10 @@ export const HUNG = "hung";
 /** State key: since when a live postmaster has completed no login. */
 export const SILENT_SINCE = "silent-since";
 
-/** Options of a connection outrank the settings of the server, the database and the role. */
+/**
+ * The settings of each session. As options of the connection, they outrank those of the server, the database and the
+ * role.
+ */
 const PINNED = [
   "default_transaction_isolation=read\\ committed",
   "default_transaction_read_only=off",
@@ -32,7 +35,7 @@ const PINNED = [
   "jit=off",
 ];
 
-/** It must not outlast a monitor. */
+/** A checkpoint with a timeout, so that it does not outlast a monitor. */
 export const CHECKPOINT = "SET statement_timeout = '15s'; CHECKPOINT";
 
 /**
@@ -62,7 +65,8 @@ export function connectionTo({ params }: Ctx, node: string): string {
 }
 
 /**
- * For a program that mostly reads. With the system's keepalive defaults, it would wait two hours for a dead primary.
+ * The connection string for a program that mostly reads, such as pg_basebackup. With the system's keepalive defaults,
+ * it would wait two hours for a dead primary.
  */
 export function keepaliveConnectionTo(ctx: Ctx, node: string): string {
   return `${connectionTo(ctx, node)} keepalives_idle=10 keepalives_interval=5 keepalives_count=4 tcp_user_timeout=30000`;
@@ -77,7 +81,7 @@ function timeoutS(ctx: Ctx, share: number, maxS: number): number {
   return Math.max(MIN_TIMEOUT_S, Math.min(maxS, Math.floor((share * ctx.remainingMs()) / 1_000)));
 }
 
-/** For a query that the call can do without. */
+/** A context with the shortest timeouts, for a query that the call can do without. */
 export function withShortestTimeouts(ctx: Ctx): Ctx {
   const reservedMs = ctx.remainingMs() - MIN_TIMEOUT_S * 1_000;
   return Number.isFinite(reservedMs) ? { ...ctx, remainingMs: () => ctx.remainingMs() - reservedMs } : ctx;
@@ -100,7 +104,7 @@ async function psql(ctx: Ctx, connection: string, text: string, overrides: reado
   return { code, output: stdout.trim(), message: message.trim() };
 }
 
-/** In any local database. It gives up early, because replay may have to wait for its snapshot. */
+/** Runs a query in any local database. It gives up early, because replay may have to wait for the query's snapshot. */
 export function briefQuery(ctx: Ctx, database: string, text: string) {
   const options = `dbname='${database.replace(/['\\]/g, "\\$&")}' connect_timeout=${MIN_TIMEOUT_S}`;
   return psql(ctx, `${localConnection(ctx)} ${options}`, text, ["statement_timeout=1s", "lock_timeout=50ms"]);
@@ -130,7 +134,8 @@ async function whyNoConnection(ctx: Ctx): Promise<Unavailability> {
   if (remainingMs - ctx.remainingMs() < PROMPT_MS) {
     if (!(await isReady(ctx))) return "recovering";
     if (!(await exists(userFiles(ctx), `${socket}/.s.PGSQL.${port}`))) return "refusing";
-    // Its queue of connections is full.
+    // The socket exists but refuses at once, so its queue of connections is full. See whether the postmaster still
+    // runs.
     await ctx.sleep(PROMPT_MS);
   }
   return switches === (await contextSwitches(ctx)) ? "frozen" : "silent";

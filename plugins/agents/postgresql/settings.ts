@@ -70,8 +70,9 @@ export function waitsFor({ params }: Ctx, hasReceiver: boolean): boolean {
 }
 
 /**
- * With `waits`, commits wait for any one node. The list does not track node health, so no commit can slip through while
- * it changes.
+ * The settings for the parameter `synchronous`. With `waits`, commits wait for any one node. The list has all nodes,
+ * whatever their health, so no commit can slip through while it changes. Without the parameter, only a value that the
+ * agent has written is removed.
  */
 export async function synchronousSettings(ctx: Ctx, waits: boolean): Promise<Settings> {
   if (ctx.params.synchronous === undefined)

@@ -10,17 +10,22 @@ import { stopStrayServer } from "./stray.ts";
 
 const FAST = { signal: "SIGINT", to: "leader" } as const;
 const IMMEDIATE = { signal: "SIGQUIT", to: "leader" } as const;
-/** Replaces `killAfter`: waiting for a hung server would only delay the failover. */
+/** Replaces `killAfter` for a hung server, because waiting for it would only delay the failover. */
 const HUNG_GRACE_MS = 3_000;
 /** Share of the remaining time after which the server is killed, because a stop that times out gets the node fenced. */
 const GRACE_SHARE = 0.8;
 /** The default grace period of `daemon.stop`, which the node renews while the server saves data. */
 const RENEWED_GRACE_MS = 5_000;
-/** For the file that the archiver is working on. An interrupted command may leave a part of it in the archive. */
+/**
+ * The time for the archiver to finish its current file. An interrupted command may leave a part of that file in the
+ * archive.
+ */
 const ARCHIVER_GRACE_MS = 3_000;
-/** For outside consumers to get the last WAL, unless clients wait for the next primary. */
+/** The time for consumers outside the cluster to get the last WAL, unless clients wait for the next primary. */
 const CONSUMER_GRACE_MS = 5_000;
-/** A process with a full socket blocks while it reports the first signal to its client. */
+/**
+ * The delay of a second SIGTERM. A process with a full socket blocks while it reports the first signal to its client.
+ */
 const RESIGNAL_MS = 100;
 /** The title of a process with a connection names its peer: `HOST(PORT)` or `[local]`. */
 const CONNECTED = "\\([0-9]+\\)|\\[local\\]";
@@ -38,7 +43,7 @@ async function truncateQueue(ctx: Ctx): Promise<readonly string[]> {
     const [current, ...rest] = await readQueue(ctx);
     await dequeue(ctx, rest);
     if (rest.length === 0 || (await readQueue(ctx)).includes(current ?? "")) return rest;
-    // It may have begun the next one.
+    // The archiver has finished its file, and may have begun the next one. Restore the queue and try again.
     await enqueue(ctx, rest);
   }
 }
@@ -50,7 +55,10 @@ export async function findChildren(ctx: Ctx, title: string): Promise<readonly st
   return result?.code === 1 ? [] : (result?.stdout.match(/\d+/g) ?? undefined);
 }
 
-/** The pids that send WAL to the cluster's own standbys. Undefined for a server that would keep the stop waiting. */
+/**
+ * The pids that send WAL to the cluster's own standbys. Undefined for a hung or silent server, where the query would
+ * delay the stop.
+ */
 export async function standbySenders(ctx: Ctx): Promise<readonly string[] | undefined> {
   for (const key of [HUNG, SILENT_SINCE]) if ((await ctx.state.get(key)) !== undefined) return undefined;
 
@@ -60,8 +68,8 @@ export async function standbySenders(ctx: Ctx): Promise<readonly string[] | unde
 }
 
 /**
- * A shutdown waits for every consumer of WAL, even one that is stalled or unreachable. By now the server accepts no
- * connection, so none can come back.
+ * Terminates all connections but the `spared` pids. A shutdown waits for every consumer of WAL, even one that is
+ * stalled or unreachable. By now the server accepts no connection, so none can come back.
  */
 async function closeConnections(ctx: Ctx, exitsWithin: ExitWait, spared: readonly string[]): Promise<void> {
   const pids = (await findChildren(ctx, CONNECTED))?.filter((pid) => !spared.includes(pid)) ?? [];
@@ -129,14 +137,14 @@ async function shutDownFast(ctx: Ctx, isUrgent: boolean, spared: readonly string
   await Promise.all([stopping, escalate()]);
 }
 
-/** For a primary that will be rewound. A shutdown checkpoint would remove the WAL that pg_rewind needs. */
+/** Stops a primary that will be rewound. A shutdown checkpoint would remove the WAL that pg_rewind needs. */
 export async function stopWithoutCheckpoint(ctx: Ctx): Promise<void> {
   await ctx.daemon.stop(IMMEDIATE);
 }
 
 /**
- * `isUrgent`: clients wait for the next primary, so the archiver's backlog must not delay it. `spared`: the only
- * connections that may delay it, by pid. Default: all.
+ * Stops the server, or the job that runs in its place. `isUrgent`: clients wait for the next primary, so the archiver's
+ * backlog must not delay the stop. `spared`: the pids of the only connections that may delay it. Default: all.
  */
 export async function stopServer(ctx: Ctx, isUrgent = true, spared?: readonly string[]): Promise<void> {
   const { daemon, params, state } = ctx;

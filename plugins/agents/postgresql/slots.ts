@@ -13,7 +13,7 @@ export const STANDBY_SLOTS = `pg_replication_slots WHERE ${IS_MANAGED} AND slot_
 export const USER_SLOTS = `pg_replication_slots s WHERE NOT (${IS_MANAGED}) AND NOT temporary
   AND (to_jsonb(s) ->> 'synced' = 'true' AND current_setting('sync_replication_slots', true) = 'on') IS NOT TRUE`;
 
-/** A standby's slots from its time as the primary would only retain WAL. */
+/** Drops the unused slots for standbys. On a former primary, they would only retain WAL. */
 export const DROP_SLOTS = `SELECT pg_drop_replication_slot(slot_name) FROM ${STANDBY_SLOTS} AND NOT active`;
 
 /** The replication slot of a node. Slot names allow fewer characters than node names. */

@@ -1,4 +1,5 @@
-// Monitors a running PostgreSQL standby that has a primary: connects it, and reports on its replication.
+// Monitors a running PostgreSQL standby that has a primary: connects it, and reports on its replication. With
+// `mayRepair`, which only recurring monitors have, it may also restart, rewind or copy the standby.
 
 import type { ResourceReport } from "systole/sdk";
 import { recordContact } from "../shared/replication/contact.ts";
@@ -40,7 +41,10 @@ const REPLAY_DETAILS: Readonly<Record<Reading["replay"], string>> = {
   paused: "replay is paused",
 };
 
-/** Restored data is trusted again once it has the primary's current offset. */
+/**
+ * Makes restored data trusted again once it reaches the primary's current offset, by recording that offset as its
+ * high-water mark.
+ */
 async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> {
   const offset = await sql(ctx, "SELECT pg_current_wal_flush_lsn() - '0/0'", primary.node).catch(() => undefined);
   if (offset === undefined) return;
@@ -49,8 +53,8 @@ async function setTarget(ctx: Ctx, primary: Peer, own: Position): Promise<void> 
 }
 
 /**
- * A failover slot that has moved to the primary comes back as a synchronized copy, which the stale original would block.
- * A slot that merely has the same name there was never `synced`.
+ * Drops the stale originals of logical failover slots that have moved to the primary. Each comes back as a synchronized
+ * copy, which the original would block. A slot that merely has the same name on the primary was never `synced`.
  */
 async function dropSupersededSlots(ctx: Ctx, { failoverSlots }: Reading, primary: Peer): Promise<void> {
   const own = failoverSlots.filter(({ isSynced }) => !isSynced).map(({ name }) => name);
@@ -69,7 +73,8 @@ async function monitorStreaming(ctx: Ctx, reading: Reading, primary: Peer, mayRe
   if (!(await hasRegressed(ctx, replayed))) await recordHighWater(ctx, replayed);
 
   if (mayRepair) {
-    // This completes the restart by which the operator has lowered them.
+    // The operator has lowered limits such as max_connections by a restart. This standby follows with a restart of its
+    // own.
     if (await canLowerLimits(ctx, reading)) {
       await ctx.schedule.recheck(RECHECK_MS);
       return (await bringUp(ctx)) ?? RECOVERING;
@@ -105,7 +110,10 @@ async function monitorIncompatible(ctx: Ctx, reading: Reading, primary: Peer, ma
     : outcome;
 }
 
-/** Reports the state after the reconnect, so that a planned change shows no fault. */
+/**
+ * Reconnects a standby that streams with outdated settings. It reports the state after the reconnect, so that a planned
+ * change shows no problem.
+ */
 async function monitorOutdated(ctx: Ctx, reading: Reading, primary: Peer, mayRepair: boolean): Promise<ResourceReport> {
   const problem = await reconnect(ctx, primary, reading);
   if (problem === undefined) {
@@ -114,7 +122,7 @@ async function monitorOutdated(ctx: Ctx, reading: Reading, primary: Peer, mayRep
   }
 
   await recordContact(ctx, primary, reading.silenceMs);
-  // Nothing may be changed on the word of whichever server has that address.
+  // No repair: the server at the new address may not be the primary.
   return { ...(await monitorStreaming(ctx, reading, primary, false)), degraded: problem };
 }
 
@@ -145,6 +153,7 @@ export async function monitorFollower(
     await ctx.schedule.recheck(RECHECK_MS);
     return (mayRepair && !isNew && reading === undefined ? await repairUnready(ctx, primary) : undefined) ?? RECOVERING;
   }
+
   if (reading.hasSlots) await sql(ctx, DROP_SLOTS);
   const replayed = replayedPosition(reading);
   const isStreaming = reading.isStreaming && !isNew;
@@ -152,14 +161,15 @@ export async function monitorFollower(
   if (isStreaming) return await monitorStreaming(ctx, reading, primary, mayRepair);
 
   const record = await readRecord(ctx.record);
-  // A pinned standby reaches the primary's timeline only by a restart.
+  // A standby that was started in a fixed timeline (pinned) reaches the primary's timeline only by a restart.
   const isLeftOut = reading.isPinned && record?.primary === primary.node && record.history !== reading.history;
   if (mayRepair && isLeftOut && !(await isLeftBehind(ctx, await readControl(ctx))))
     return (await bringUp(ctx)) ?? RECOVERING;
 
   // A standby that is still in sync has probably just lost the primary. Querying that would delay the failover.
   const isInSync = record?.inSync.includes(ctx.node) === true;
-  // Only its replay can make it connect again, and commits may be waiting for that.
+
+  // Commits may be waiting for this standby, and it connects again only when its replay gets on.
   const isAwaited = record !== undefined && record.acks > 0 && (!isInSync || record.history !== reading.history);
   if (mayRepair && isAwaited) await unblockReplay(ctx, reading);
 

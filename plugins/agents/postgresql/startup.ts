@@ -1,4 +1,5 @@
-// Decides what a PostgreSQL instance without a server does next: start as a standby, rest, copy or wait.
+// Decides what a PostgreSQL instance without a server does next: start as a standby, stay down as a cleanly stopped
+// primary (resting.ts), copy the primary's data, or wait.
 
 import type { ResourceReport } from "systole/sdk";
 import { isSameFile } from "../shared/file-queries.ts";
@@ -74,7 +75,8 @@ export async function bringUp(ctx: Ctx, mayRest = true): Promise<ResourceReport 
   await finishLocalFiles(ctx);
 
   try {
-    // With an invalid configuration it would win the election against running standbys, and then fail to start.
+    // With an invalid configuration, a resting primary would win the election against running standbys, and then fail
+    // to start.
     const isCandidate = mayRest && primary === undefined && (await querySetting(ctx, "port")).code === 0;
     const report = isCandidate && !(await isDiskStillHung(ctx)) ? await rest(ctx, control, false) : undefined;
     if (report !== undefined) return report;

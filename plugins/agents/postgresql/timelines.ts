@@ -1,9 +1,9 @@
-// Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, and a lost
-// primary may have used one that never arrived here. So the record keeps where each timeline forked, which is all that
-// its history file says.
+// Gives each promotion a timeline of its own. PostgreSQL takes the first number without a history file, but a lost
+// primary may have used a number whose file never arrived here. So the cluster's record keeps where each timeline
+// forked, and the missing files are written from that. In the code, a `history` is a timeline, named as in WAL files.
 //
 // A restore from the archive stops at the first missing history file. Before such files are written, the server is
-// restarted with a fixed timeline: one that followed them could name the wrong parent.
+// restarted with a fixed timeline ("pinned"): a server that followed them could name the wrong parent.
 
 import { AgentError } from "systole/sdk";
 import { textOf } from "../shared/file-queries.ts";
@@ -42,8 +42,9 @@ export async function newestHistory(ctx: Ctx): Promise<string> {
 }
 
 /**
- * Whether the newest history file here has left the data behind, as when `restore_command` has fetched that of a
- * point-in-time recovery. PostgreSQL then refuses to start, unless it is pinned to its own timeline.
+ * Whether the newest history file here belongs to a timeline that does not contain the data, as when `restore_command`
+ * has fetched that of a point-in-time recovery. PostgreSQL then refuses to start, unless it is pinned to its own
+ * timeline.
  */
 export async function isLeftBehind(ctx: Ctx, { database, checkpoint, needed }: Control): Promise<boolean> {
   const history = await newestHistory(ctx);
@@ -115,7 +116,9 @@ function isSameFork({ history, parent }: Fork, other: Fork): boolean {
   return history === other.history && parent.history === other.parent.history && parent.offset === other.parent.offset;
 }
 
-/** From the record, from another node, or from the operator. */
+/**
+ * The content of a missing history file: from the record, from another node, or from a file that the operator supplies.
+ */
 async function historyText(ctx: Ctx, history: string, forks: readonly Fork[]): Promise<string> {
   const fork = forks.findLast((one) => one.history === history);
   if (fork !== undefined) return formatHistory(await readHistory(ctx, fork.parent.history), fork.parent);
@@ -153,8 +156,8 @@ export async function restoreHistories(ctx: Ctx, after: string, before: string, 
 }
 
 /**
- * Called before a start. A standby would try to follow the newest history file, even one that a failed promotion has
- * left.
+ * Removes the newest history files if they are empty, or were written for a promotion that failed. Called before a
+ * start, because a standby would try to follow them.
  */
 export async function removeUnusedHistories(ctx: Ctx): Promise<void> {
   const { dataDirectory } = ctx.params;

@@ -11,6 +11,7 @@ import { CHECKPOINT, SEGMENTS, sql, walFileSql } from "./session.ts";
 import { isConfigured, reconfigure, upstreamSettings } from "./settings.ts";
 import { parseHistory, startOf } from "./wal.ts";
 
+/** The primary's side of the comparison. */
 const Upstream = Type.Object({
   database: Type.String(),
   history: Type.String(),
@@ -24,7 +25,9 @@ const Upstream = Type.Object({
   tails: Type.Array(Type.String()),
 });
 
-/** Holds the checksums of the last records, so two histories do not agree in it by chance. */
+/**
+ * How much WAL is compared. It holds the checksums of the last records, so two histories do not agree in it by chance.
+ */
 const TAIL_BYTES = 4_096;
 
 function upstreamSql(offset: number): string {
@@ -42,8 +45,15 @@ FROM left(pg_walfile_name(pg_current_wal_lsn()), 8) t, (SELECT (pg_control_init(
 const IS_CHECKPOINTED = `SELECT left(redo_wal_file, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8) FROM pg_control_checkpoint()`;
 
 /**
- * `diverged-long-ago`: the primary has removed the WAL after the fork. pg_rewind would succeed, but its result could
- * never become consistent. `namesake`: it has other WAL in a timeline of the same number, which pg_rewind cannot see.
+ * How a standby's data relates to the primary's.
+ *
+ * `foreign`: another database. `diverged`: the standby has WAL past the point where the primary's timeline forked.
+ * `wal-removed`: the primary no longer has the WAL that the standby needs next.
+ *
+ * `diverged-long-ago`: the primary has also removed the WAL after the fork. pg_rewind would succeed, but its result
+ * could never become consistent.
+ *
+ * `namesake`: the primary has other WAL in a timeline of the same number, which pg_rewind cannot see.
  */
 export type Diagnosis = "foreign" | "diverged" | "diverged-long-ago" | "namesake" | "wal-removed" | "compatible";
 
@@ -89,8 +99,8 @@ export async function diagnose(ctx: Ctx, primary: string, own: Position): Promis
 }
 
 /**
- * pg_rewind does not see a promotion until the new primary's first checkpoint. Rejects if that takes long; the
- * checkpoint then continues.
+ * Makes the primary write its first checkpoint, because pg_rewind does not see a promotion before that. Rejects if it
+ * takes long; the checkpoint then continues.
  */
 export async function ensureCheckpoint(ctx: Ctx, primary: string): Promise<void> {
   if ((await sql(ctx, IS_CHECKPOINTED, primary)) !== "t") await sql(ctx, CHECKPOINT, primary);

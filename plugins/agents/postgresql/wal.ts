@@ -1,4 +1,5 @@
-// Names and formats of the WAL: positions, segments and timeline history files.
+// Names and formats of the WAL: positions, segments and timeline history files. A `history` is a timeline in eight
+// hexadecimal digits, and an `offset` is an LSN in bytes.
 
 /** A position in a timeline. */
 export interface Point {

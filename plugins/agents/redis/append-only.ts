@@ -1,7 +1,7 @@
-// Finds out how far the append-only file of a crashed primary reaches. Its marker is as old as the last monitor after a
-// write, but the file grows by the same commands as the replication stream. So the bytes after the marker are a lower
-// bound of what the primary wrote since: only pings and acknowledgements are not in the file. Its timestamps are not
-// in the stream, and are subtracted.
+// Finds the replication offset that the append-only file of a crashed primary reaches. The marker in the data
+// (position.ts) holds the offset only as of a monitor. But the file grows by the same commands as the replication
+// stream, so its growth since then is a lower bound of what the primary wrote: only pings and acknowledgements are not
+// in the file. The file's timestamps are not in the stream, and are subtracted.
 
 import { systemCalls } from "systole/sdk";
 import { bytesAt, statusOf, textOf } from "../shared/file-queries.ts";
@@ -11,19 +11,19 @@ import { dataFiles, readConfiguration } from "./configuration.ts";
 import type { Ctx } from "./parameters.ts";
 
 /**
- * State key: the last marker that this node wrote, and of the last reading since: the file's size, the time in seconds
- * and the offset.
+ * State key: five words. The history and the offset of the last marker that this node wrote; then the file's size, the
+ * time in seconds and the offset at the last reading since.
  */
 const MARKED_SIZE = "marked-size";
-/** With `aof-timestamp-enabled`, it precedes the first write of each second. */
+/** The annotation that `aof-timestamp-enabled` puts before the first write of each second. */
 const TIMESTAMP = { pattern: /#TS:\d{10}\r\n/g, bytes: 16 };
 /** Bounds the work of a monitor. */
 const SEARCHED_BYTES = 1024 * 1024;
 
 export interface AppendOnlyFile {
-  /** Of all its parts, with what the server has yet to write. */
+  /** The size of all its parts, including what the server has yet to write. */
   readonly bytes: number;
-  /** Taken before the size. */
+  /** The time just before the size was read. */
   readonly readAtMs: number;
 }
 
@@ -44,15 +44,17 @@ export async function recordFileSize(ctx: Ctx, server: Server, marker: Position,
   await ctx.state.set(MARKED_SIZE, words.join(" "), { lazy: idleOffset !== undefined });
 }
 
-/** A rewrite changes the size, and the manifest. True if that is not known. */
+/**
+ * Whether the file was rewritten since that time, which changes its size and its manifest. True if that is not known.
+ */
 async function isRewrittenSince(ctx: Ctx, manifest: string, epochSeconds: number): Promise<boolean> {
   const status = await statusOf(systemCalls(ctx, ctx.params.user), manifest, { followLinks: false });
   return status === undefined || Math.floor(status.modifiedAtMs / 1_000) >= epochSeconds;
 }
 
 /**
- * An upper bound of the timestamps in the last bytes of the file, which were written since that time. The file is asked,
- * because the crashed server may have had another setting than this one.
+ * An upper bound of the timestamps in the last bytes of the file, which were written since that time. The file is
+ * asked, because the crashed server may have had another setting than this one.
  */
 async function countTimestamps(ctx: Ctx, manifest: string, tailBytes: number, epochSeconds: number): Promise<number> {
   const files = systemCalls(ctx, ctx.params.user);

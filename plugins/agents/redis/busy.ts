@@ -57,11 +57,12 @@ async function isBlockedTooLong({ state }: Ctx): Promise<boolean> {
   return since !== undefined && Math.abs(Date.now() - Number(since)) > MAX_BLOCKED_MINUTES * 60_000;
 }
 
+/** Keeps the role and the score of a server that the agent cannot query. `isBlocked`: it serves no client either. */
 async function keepRole(ctx: Ctx, isBlocked: boolean): Promise<ResourceReport["state"]> {
   if (await isHung(ctx)) await ctx.state.remove(HUNG);
   const isPrimary = await isInPhase(ctx, "primary");
   if (!isPrimary) {
-    // The agent could not promote it.
+    // The agent could not promote a replica that it cannot query.
     await ctx.promotionScore(SCORES.never);
     await publishPosition(ctx, undefined);
   } else if ((await ctx.schedule.intervalMs()) > 0) {
@@ -74,7 +75,10 @@ async function keepRole(ctx: Ctx, isBlocked: boolean): Promise<ResourceReport["s
   return isPrimary ? "promoted" : "running";
 }
 
-/** Only a replica that follows publishes no term. One that is busy, or whose own disk hangs, does. */
+/**
+ * Whether a replica is in sync and follows this primary. A following replica publishes no term; one that is busy, or
+ * whose own disk hangs, does.
+ */
 async function hasSuccessor(ctx: Ctx): Promise<boolean> {
   const record = await readRecord(ctx.record);
   if (record?.primary !== ctx.node) return false;
@@ -83,7 +87,10 @@ async function hasSuccessor(ctx: Ctx): Promise<boolean> {
   );
 }
 
-/** A stop would hang too, and get the node fenced. Only a failover is worth that. */
+/**
+ * Monitors a server whose disk hangs. It fails only if a replica can take over, because its stop would hang too and get
+ * the node fenced.
+ */
 export async function monitorHungDisk(
   ctx: Ctx,
   { detail, problem, isOverdue }: HungDisk,

@@ -19,7 +19,9 @@ export interface Reply {
 }
 
 /**
- * `script`: one is running. `slow`: it has answered, but not everything in time. `silent`: it has not answered at all.
+ * Why the server does not serve the agent. `login`: it rejects the login or its permissions. `refused`: any other
+ * refusal. `script`: a script is running. `slow`: it has answered, but not everything in time. `silent`: it has not
+ * answered at all.
  */
 export type Unavailability = "login" | "refused" | "script" | "slow" | "silent";
 

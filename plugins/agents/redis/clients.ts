@@ -62,8 +62,8 @@ export async function detachFromClients(ctx: Ctx, redis: Connection): Promise<vo
 }
 
 /**
- * Before a former primary follows its successor. The cluster's replicas have left by now. The rest are foreign replicas,
- * and clients that have reconnected while there was no primary.
+ * Closes the connections of a demoted primary before it follows its successor. The cluster's replicas have left by now.
+ * The rest are foreign replicas, and clients that have reconnected while there was no primary.
  */
 export async function closeRemainingClients({ state }: Ctx, redis: Connection): Promise<void> {
   if ((await state.get(DEMOTED)) !== "yes") return;

@@ -1,5 +1,6 @@
-// Finds out what has happened to a Redis copy outside the cluster's control. Its data does not show foreign writes, so the
-// evidence is a running server's statistics, or the times of its files.
+// Finds out what has happened to a Redis copy outside the cluster's control. Its data does not show foreign writes, so
+// the evidence is a running server's statistics, or the times of its files. The result is noted as the copy's
+// provenance (shared/replication/provenance.ts).
 
 import { noteNoServer } from "../shared/replication/primary.ts";
 import {
@@ -66,6 +67,7 @@ export async function examineStrayServer(ctx: Ctx, redis: Connection): Promise<b
   }
 
   if (wasUnmanaged(ctx)) await noteRunningPrimary(ctx, true);
+  // The record's own primary has unknown writes only if it was started from older data.
   const isWritten = record.primary === ctx.node ? await hasRegressed(ctx, position) : await hasServedClients(redis);
   if (isWritten) await noteUnknownWrites(ctx);
   return isWritten;

@@ -1,4 +1,5 @@
-// The files of a Redis server that is down: its log, its runtime directory, kept data, and a damaged append-only file.
+// Handles the files of a Redis server that is down: its log, its runtime directory, a damaged append-only file, and old
+// data that is kept under another name.
 
 import { AgentError, systemCalls } from "systole/sdk";
 import { ifFailed, lastLines, statusOf, textOf } from "../shared/file-queries.ts";
@@ -12,7 +13,10 @@ import { primaryToCopy } from "./upstream.ts";
 
 /** The exit code of `redis-check-aof` and `redis-check-rdb` for an invalid file. */
 const INVALID = 1;
-/** State key: the last write to an append-only file that is damaged. A check of a large file takes long. */
+/**
+ * State key: the modification time of an append-only file that was found damaged. It is stored because the check of a
+ * large file takes long.
+ */
 const DAMAGED = "damaged-file";
 
 /** A symbolic link counts, wherever it leads. */
@@ -78,8 +82,8 @@ function checkerOf({ params: { program } }: Ctx, format: string): string {
 }
 
 /**
- * Asks the checkers that come with the server, file by file: given the manifest, that of Valkey 9.1 rejects every
- * snapshot. They run at a low priority.
+ * Whether a part of the append-only file is invalid, according to the checkers that come with the server. They run at a
+ * low priority, and file by file: given the manifest, the checker of Valkey 9.1 rejects every snapshot.
  */
 async function isDamaged(ctx: Ctx, directory: string, manifest: string): Promise<boolean> {
   const options = { user: ctx.params.user, allowFailure: true };

@@ -19,12 +19,15 @@ const SAVING = "saving-since";
 const SAVE_POLLING = { interval: 50, timeoutMs: 2_000 };
 const RETRY_MS = 15_000;
 
-/** `position`: that of a copy of the record's database. */
+/**
+ * Whether the copy may have writes that the primary lacks. `position` is its position, which must be in the record's
+ * database.
+ */
 export async function mayHaveOwnWrites(ctx: Ctx, record: ReplicationRecord, reading: Reading, position: Position) {
   const provenance = await provenanceOf(ctx);
   if (provenance !== undefined) return provenance !== "kept";
 
-  // A restarted server without a marker has no position.
+  // A restarted server without a marker has no position, so use its high-water mark.
   const { history, offset } = (position.history === "" && (await highWaterOf(ctx))) || position;
   if (history === record.history || isFailedPrimary(record, ctx.node, history)) return false;
   const end = endOf(record, history);
@@ -52,7 +55,7 @@ async function linkSnapshot(ctx: Ctx, redis: Connection, begunMs: number): Promi
   return kept;
 }
 
-/** For an operator's action. It blocks the server. */
+/** Saves and keeps a snapshot, for the operator's action `reinit`. It blocks the server. */
 export async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string> {
   const begunMs = Date.now();
   const { isError, text } = await redis.attempt("SAVE");
@@ -61,7 +64,10 @@ export async function keepSnapshot(ctx: Ctx, redis: Connection): Promise<string>
   return await linkSnapshot(ctx, redis, begunMs);
 }
 
-/** For a monitor of a detached server. Resolves with false while Redis saves, and rejects if it cannot. */
+/**
+ * Saves and keeps a snapshot of a detached server, in the course of several monitors. Resolves with false while Redis
+ * saves, and rejects if it cannot.
+ */
 export async function keepSnapshotInBackground(ctx: Ctx, redis: Connection, reading: Reading): Promise<boolean> {
   const [replicationId, since] = (await ctx.state.get(SAVING))?.split(" ") ?? [];
   let begunMs = Number(since);

@@ -3,7 +3,7 @@
 import type { Connection } from "./client.ts";
 import type { Ctx } from "./parameters.ts";
 
-/** Empty if it is not set, or cannot be read. */
+/** A setting of the running server. Empty if it is not set, or cannot be read. */
 export async function liveSetting(redis: Connection, name: string): Promise<string> {
   const { isError, text } = await redis.attempt("CONFIG", "GET", name);
   const bytes = isError ? "" : (text.split("\n")[1] ?? "");

@@ -22,7 +22,10 @@ export async function liveConfiguration(ctx: Ctx, redis: Connection): Promise<Co
   return { ...found, directory: (await liveSetting(redis, "dir")) || found.directory };
 }
 
-/** That of the append-only files may be a link or a mount point. */
+/**
+ * The data directories. The directory of the append-only files is listed too, because it may be a link or a mount
+ * point.
+ */
 function directoriesOf(found: Configuration): string[] {
   const { isAppendOnly, appendDirectory } = dataFiles(found);
   return isAppendOnly ? [found.directory, appendDirectory] : [found.directory];

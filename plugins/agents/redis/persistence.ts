@@ -41,7 +41,7 @@ export async function recordPersistence(
   redis: Connection,
   reading: Reading,
 ): Promise<Persistence | undefined> {
-  // Redis suspends its append-only file meanwhile.
+  // Redis suspends its append-only file while it loads or receives a copy.
   if (reading.loadedPercent !== undefined || reading.copiedBytes !== undefined) return undefined;
 
   const last = await lastPersistence(ctx);
@@ -82,21 +82,26 @@ async function begunSeconds(ctx: Ctx, snapshot: string): Promise<number | undefi
   return bytes && Number.parseInt(bytes.reverse().join(""), 16);
 }
 
-/** After `CONFIG SET dir`, the data may be spread over both places, so the administrator has to choose. */
+/**
+ * Refuses a start if the server last ran with other data files than its configuration names, and these are newer. After
+ * `CONFIG SET dir`, the data may be spread over both places, so the administrator has to choose.
+ */
 async function requireSamePlace(ctx: Ctx, found: Configuration, { dir, dbfilename }: Persistence): Promise<void> {
   const next = dataFiles(found);
   const used = dataFiles({ ...found, directory: dir, settings: new Map(found.settings).set("dbfilename", dbfilename) });
   if (dir === "" || used.snapshot === next.snapshot || (await primaryToCopy(ctx)) !== undefined) return;
 
   const newest = (files: DataFiles) => modifiedSeconds(ctx, files.snapshot, files.appendDirectory, files.singleFile);
-  // A copy may lose the fraction.
+  // Round down, because a copied file may lose the fraction of its time.
   if (Math.floor(await newest(used)) <= (await newest(next))) return;
   throw new Obstacle(
     `Redis last ran with "dir ${dir}" and "dbfilename ${dbfilename}", and would now start from older data. Set these in ${ctx.params.configuration}, or move the files.`,
   );
 }
 
-/** A snapshot is a valid append-only file, so a copy of it becomes the first one. */
+/**
+ * Creates the append-only file from a copy of the snapshot, which is valid as such a file. Renames the `stalePaths`.
+ */
 async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readonly string[]): Promise<void> {
   const options = { user: ctx.params.user };
   const calls = systemCalls(ctx, ctx.params.user);
@@ -115,7 +120,9 @@ async function seedAppendOnlyFile(ctx: Ctx, files: DataFiles, stalePaths: readon
   ctx.log.info(`Starting from the snapshot ${files.snapshot}, because there is no current append-only file.`);
 }
 
-/** A hard link suffices, because Redis replaces its snapshot by renaming. */
+/**
+ * Keeps a snapshot that the start will not load. A hard link suffices, because Redis replaces its snapshot by renaming.
+ */
 async function keepUnusedSnapshot(ctx: Ctx, snapshot: string, savedSeconds: number): Promise<void> {
   const kept = await keptName(ctx, snapshot, new Date(savedSeconds * 1_000));
   const outcome = await systemCalls(ctx, ctx.params.user)
@@ -142,7 +149,8 @@ async function chooseFile(ctx: Ctx, files: DataFiles, last: Persistence | undefi
   const leadSeconds = ((await begunSeconds(ctx, snapshot)) ?? savedSeconds) - Math.floor(appendedSeconds);
   if (!isAppendOnly && leadSeconds >= 0) return false;
 
-  // Of a server that the agent has never seen, only a snapshot from a later second surely has every write.
+  // The append-only file is stale if the last server ran without it. If the agent has never seen the server, only a
+  // snapshot from a later second surely has every write.
   const isStale = last ? !last.isAppendOnly && leadSeconds >= 0 : leadSeconds > 0 && !(await hasBeenMember(ctx));
   if (isStale) await seedAppendOnlyFile(ctx, files, [appendDirectory, singleFile]);
   else if (!last?.isAppendOnly || Math.floor(savedSeconds) > last.savedSeconds)
@@ -159,7 +167,8 @@ export async function prepareData(ctx: Ctx): Promise<readonly string[]> {
   const last = await lastPersistence(ctx);
   if (last !== undefined) await requireSamePlace(ctx, found, last);
 
-  // Whoever turns it off in the file means it, as for the restore of a snapshot.
+  // If `appendonly` was turned off in the configuration since the last start, obey that, as for the restore of a
+  // snapshot.
   const files = dataFiles(found);
   const isTurnedOff = !files.isAppendOnly && (await ctx.state.get(CONFIGURED)) === "true";
   if (isTurnedOff && last) await ctx.state.set(PERSISTENCE, JSON.stringify({ ...last, isAppendOnly: false }));

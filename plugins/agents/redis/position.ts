@@ -1,10 +1,11 @@
 // Determines the replication position of a Redis server. Its replication id and offset are lost in a restart from an
 // append-only file, so the primary also keeps a marker in the data: a function library, which is replicated and
-// persisted but is not a key.
+// persisted but is not a key. A history is named by a sequence number and the replication id.
 
 import type { Position, ReplicationRecord } from "../shared/replication/record.ts";
 import type { Command } from "./client.ts";
 
+/** What a server reports about its data. */
 export interface Data {
   readonly replicationId: string;
   /** 0 if the server has no replication state. */
@@ -13,7 +14,10 @@ export interface Data {
   readonly marker: Position | undefined;
 }
 
-/** The database id of copies made by release 5ee2072, until the first promotion assigns one. */
+/**
+ * The database id of a copy that has no marker and no record, until the first promotion assigns one. Release 5ee2072
+ * made such copies.
+ */
 export const UNNAMED = "unnamed";
 
 export const READ_MARKER: Command = ["FUNCTION", "LIST", "LIBRARYNAME", "systole", "WITHCODE"];
@@ -61,8 +65,8 @@ export function currentPosition(data: Data, record: ReplicationRecord | undefine
 }
 
 /**
- * For a detached server; undefined if it is empty. The result is a lower bound.
- * `generation`: defined if this node is known to hold a copy without a marker.
+ * The position of a server that follows no primary, as a lower bound; undefined if it is empty. `generation`: defined
+ * if this node is known to hold a copy without a marker.
  */
 export function detachedPosition(
   data: Data,
@@ -77,7 +81,7 @@ export function detachedPosition(
   return { database: UNNAMED, history: historyName(generation, ""), offset: data.offset };
 }
 
-/** For data that the cluster has never served. */
+/** The position of data that the cluster has never served. */
 export function unknownPosition({ replicationId, offset }: Data): Position {
   return { database: replicationId, history: historyName(0, replicationId), offset };
 }

@@ -1,4 +1,5 @@
-// Promotes, monitors and demotes a Redis primary.
+// Promotes, monitors and demotes a Redis primary. The primary keeps its position in the data, as a "marker"
+// (position.ts), and in the cluster's record (shared/replication/record.ts).
 
 import { AgentError, type ResourceReport, type ResourceState } from "systole/sdk";
 import { claimPrimary, SCORES } from "../shared/replication/election.ts";
@@ -65,9 +66,12 @@ const WRITE_LIMITS = new Map([
 ]);
 
 /**
- * Resolves with whether the marker was written: Redis 6 has no functions, and a full disk refuses every write. A limit
- * is lifted only within the marker's pipeline, so no client can exploit that. `before` and `after` join that pipeline.
- * `onLimit` learns of each limit that clients run into.
+ * Writes the marker, and resolves with whether that worked: Redis 6 has no functions, and a full disk refuses every
+ * write.
+ *
+ * If a limit such as `maxmemory` refuses the write, it is lifted for one retry, within a single pipeline, so that no
+ * client can exploit that. `before` and `after` are further commands for the pipeline. `onLimit` is told of each such
+ * limit.
  */
 async function storeMarker(
   redis: Connection,
@@ -78,8 +82,10 @@ async function storeMarker(
 ): Promise<boolean> {
   const reply = (await redis.pipeline(...before, writeMarker(marker), ...after))[before.length];
   if (reply?.isError === false) return true;
+
   const limit = reply && WRITE_LIMITS.get(errorCode(reply));
   if (limit === undefined || before.some((command) => command.includes(limit))) return false;
+
   onLimit?.(limit);
   const { isError, text } = await redis.attempt("CONFIG", "GET", limit);
   const set = (value: string): Command => ["CONFIG", "SET", limit, value];
@@ -87,14 +93,17 @@ async function storeMarker(
   return value !== undefined && (await storeMarker(redis, marker, [...before, set("0")], [set(value), ...after]));
 }
 
-/** Only a write shows for certain whether the server accepts one. */
+/** Whether the server may be refusing writes. Only a write shows it for certain. */
 async function mayRefuseWrites(redis: Connection, reading: Reading): Promise<boolean> {
   const { canPersist, isAboveMaxMemory, goodReplicas } = reading;
   if (!canPersist || isAboveMaxMemory) return true;
   return goodReplicas !== undefined && goodReplicas < (await neededReplicas(redis));
 }
 
-/** Resolves with the reason for which the server refuses the writes of clients, if it does. */
+/**
+ * Updates the marker, unless nothing was written since the last one. Resolves with the reason why the server refuses
+ * the writes of clients, if it does.
+ */
 async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Position): Promise<string | undefined> {
   const { marker, hasKeys, appendOnlyFile } = reading;
   const isCurrent = marker?.history === position.history && (await isUnwrittenSince(ctx, marker, reading));
@@ -125,7 +134,7 @@ async function mark(ctx: Ctx, redis: Connection, reading: Reading, position: Pos
   return limits.length === 0 ? undefined : `Redis refuses writes, because of its setting ${limits[0]}.`;
 }
 
-/** With fewer replicas, the server refuses writes. Either setting turns that limit off with 0. */
+/** The number of replicas without which the server refuses writes. Either setting turns that limit off with 0. */
 export async function neededReplicas(redis: Connection): Promise<number> {
   const needed = Number(await liveSetting(redis, "min-replicas-to-write"));
   return needed > 0 && Number(await liveSetting(redis, "min-replicas-max-lag")) > 0 ? needed : 0;
@@ -141,7 +150,10 @@ async function withWriteQuorum(
   return { ...report, failover: { ...report.failover, writeQuorum: { count, nodes: caughtUp } } };
 }
 
-/** For a server that is a primary. Resolves with whether someone else has promoted it. */
+/**
+ * Resolves with whether a server that runs as a primary was promoted outside the cluster. If it has written since, that
+ * is noted.
+ */
 export async function checkPromotion(ctx: Ctx, { isUnwritten }: Reading): Promise<boolean> {
   const record = await readRecord(ctx.record);
   if (record === undefined || record.primary === ctx.node) return false;
@@ -150,7 +162,10 @@ export async function checkPromotion(ctx: Ctx, { isUnwritten }: Reading): Promis
   return true;
 }
 
-/** The record's own primary has a new replication id, and the same data, when its first replica connects. */
+/**
+ * Where the server's history continues that of the record, if it does. The record's own primary gets a new replication
+ * id, with the same data, when its first replica connects.
+ */
 function parentIn(
   ctx: Ctx,
   { former }: Reading,
@@ -211,9 +226,11 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
     database: own.database === UNNAMED ? now.replicationId : own.database,
     history: historyAfter([last, own.history], now.replicationId),
   };
+
   // Offsets restart after a server restart, so those of the other copies say nothing about the new history.
   const isContinuous = before.hasBacklog && isHistoryOf(before, own.history) && before.offset === own.offset;
   const offset = isContinuous ? own.offset : now.offset;
+
   await updateRecord(ctx.record, (record) => {
     if (record?.term !== claimed.term) throw new AgentError("generic", "Another node was promoted meanwhile.");
     const { isUnverified: _, ...verified } = record;
@@ -222,6 +239,7 @@ export async function promote(ctx: Ctx, redis: Connection, before: Reading, own:
     if (isContinuous) return { ...verified, ...named };
     return { ...named, forks: forksOf({ ...verified, ...named }, database), inSync: [] };
   });
+
   await setProvenance(ctx, undefined);
   await mark(ctx, redis, now, { ...position, offset });
   await resetCaughtUp(ctx, isContinuous ? claimed.inSync : []);
@@ -263,8 +281,8 @@ async function pauseAtMarker(ctx: Ctx, redis: Connection, isManual: boolean): Pr
 }
 
 /**
- * A paused server does not ask its replicas for acknowledgements, so this lifts the pause for one request. Resolves with
- * whether all have confirmed the last write. Otherwise a client may have written after the marker.
+ * A paused server does not ask its replicas for acknowledgements, so this lifts the pause for one request. Resolves
+ * with whether all have confirmed the last write. Otherwise a client may have written after the marker.
  */
 async function confirmLastWrite(ctx: Ctx, redis: Connection): Promise<boolean> {
   const marked = await read(redis);

@@ -1,5 +1,5 @@
-// Monitors a Redis replica: follows the primary, or stands for election. Following can replace all data, so a copy
-// with writes of its own is kept first, and a foreign database never follows.
+// Monitors a Redis replica. With a primary, the replica follows it; without one, it stands for election. Following can
+// replace all data, so a copy with writes of its own is saved first, and another database never follows.
 
 import { AgentError, type ResourceReport } from "systole/sdk";
 import { refusalAdvice } from "../shared/replication/advice.ts";
@@ -29,7 +29,10 @@ import { isFollowing, ownPosition, type Reading, read, recordMembership, replica
 import { isUnverified } from "./upstream.ts";
 
 const RECHECK_MS = 500;
-/** While a replica lags, the primary's monitor writes a marker more often than this. */
+/**
+ * A lagging replica that receives nothing for this long has lost its link: the primary's monitor writes a marker
+ * (position.ts) more often.
+ */
 const MAX_SILENCE_MS = 5_000;
 
 /** `first`: commands to pipeline before REPLICAOF. */
@@ -40,10 +43,10 @@ async function follow(ctx: Ctx, redis: Connection, primary: Peer, ...first: read
   expectSuccess("REPLICAOF", await redis.pipeline(...first, replicaOf(ctx, primary)));
 }
 
-/** Replaces the data, which must have been kept. */
+/** Replaces the data with a full copy. The caller must have kept a snapshot of it. */
 export async function copyFrom(ctx: Ctx, redis: Connection, primary: Peer): Promise<void> {
   await ctx.promotionScore(SCORES.never);
-  // This gives it a new replication id, which rules out a partial resynchronization.
+  // REPLICAOF NO ONE gives the server a new replication id, which rules out a partial resynchronization.
   await follow(ctx, redis, primary, ["REPLICAOF", "NO", "ONE"]);
   await recordHighWater(ctx, undefined);
   await setProvenance(ctx, "kept");
@@ -57,7 +60,7 @@ export async function reportLoading(ctx: Ctx, loadedPercent: number): Promise<Re
   return { state: "running", detail: "loading", degraded, figures: { loadedPercent } };
 }
 
-/** Resolves with why the server does not follow yet, if so. */
+/** Keeps a snapshot, and then follows the primary. Resolves with the reason if the server does not follow yet. */
 async function keepAndFollow(ctx: Ctx, redis: Connection, reading: Reading, primary: Peer) {
   const problem = `Its data may have writes that ${primary.node} lacks`;
   try {
@@ -73,7 +76,7 @@ async function keepAndFollow(ctx: Ctx, redis: Connection, reading: Reading, prim
   return undefined;
 }
 
-/** Resolves with why the server must not follow this primary yet, if so. */
+/** Makes the server follow this primary. Resolves with the reason if it must not yet. */
 async function connect(ctx: Ctx, redis: Connection, reading: Reading, primary: Peer): Promise<string | undefined> {
   const record = await readRecord(ctx.record);
   if (!isAdmitted(record, primary)) return `The cluster has not admitted ${primary.node} as the primary.`;
@@ -92,7 +95,7 @@ async function connect(ctx: Ctx, redis: Connection, reading: Reading, primary: P
   return undefined;
 }
 
-/** Redis calls a cut link up until `repl-timeout`, a minute by default. */
+/** Detects a cut link, which Redis reports as up until `repl-timeout`, a minute by default. */
 function silenceProblem(ctx: Ctx, { silenceMs }: Reading, primary: Peer): string | undefined {
   const isLagging = primary.notice?.lags?.some(({ node }) => node === ctx.node) === true;
   if (!isLagging || silenceMs <= MAX_SILENCE_MS) return undefined;
@@ -161,8 +164,8 @@ async function refusalOfEmpty(ctx: Ctx): Promise<Refusal | undefined> {
 }
 
 /**
- * `own`: undefined for an empty server. `refusal`: a reason that the record cannot know, since it describes the data
- * before a restart.
+ * The position with which the server stands for election. `own` is undefined for an empty server. `refusal` is a reason
+ * against it that the record cannot know, since the record describes the data before a restart.
  */
 async function candidacy(ctx: Ctx, reading: Reading): Promise<{ own?: Position; refusal?: Refusal | undefined }> {
   const own = await ownPosition(ctx, reading);
@@ -179,7 +182,7 @@ export async function detach(ctx: Ctx, redis: Connection, reading: Reading): Pro
   if (isFollowing(ctx, reading, undefined)) return reading;
   await redis.attempt(...replicaOf(ctx, undefined));
   const now = await read(redis);
-  // It refuses while it loads a copy that has just arrived.
+  // Redis refuses REPLICAOF while it loads a copy that has just arrived.
   if (isFollowing(ctx, now, undefined) || now.loadedPercent !== undefined) return now;
   await redis.call(...replicaOf(ctx, undefined));
   return await read(redis);

@@ -17,13 +17,14 @@ import { type Data, detachedPosition, parseMarker, READ_MARKER } from "./positio
  * The upstream while there is no primary. Nothing listens there, so the server accepts no writes and serves no replica.
  */
 const NO_UPSTREAM = ["127.0.0.1", "1"] as const;
-/** State key: whether the local copy had a marker when it last replicated. */
+/** State key: whether the local copy had a marker (position.ts) when it last replicated. */
 const MARKED = "marked";
 /** An idle server answers within milliseconds. */
 const BRIEF_MS = 2_000;
-/** For a call without a deadline. */
+/** Replaces the remaining time of a call without a deadline. */
 export const DAY_MS = 86_400_000;
 
+/** The state of the local server, from INFO and the marker. */
 export interface Reading extends Data {
   readonly majorVersion: number;
   readonly isPrimary: boolean;
@@ -53,7 +54,7 @@ export interface Reading extends Data {
   /** The number of writes since the snapshot that ended at this time. */
   readonly unsaved: { readonly writes: number; readonly sinceSeconds: number };
   readonly isAboveMaxMemory: boolean;
-  /** Those that count for `min-replicas-to-write`; undefined without that limit. */
+  /** The number of replicas that count for `min-replicas-to-write`; undefined without that limit. */
   readonly goodReplicas: number | undefined;
   readonly replicas: readonly { readonly address: string; readonly offset: number }[];
 }
@@ -93,7 +94,7 @@ export async function withServer<Result>(
   return await withConnection(ctx, { peer, aclUser, password, timeLeftMs }, work);
 }
 
-/** For a caller that can do without an answer. */
+/** Like `withServer`, with a short timeout, for a caller that can do without an answer. */
 export function withServerBriefly<Result>(ctx: Ctx, work: (redis: Connection) => Promise<Result>): Promise<Result> {
   const allMs = Math.min(ctx.remainingMs(), DAY_MS);
   return withServer(ctx, work, () => ctx.remainingMs() - allMs + Math.min(BRIEF_MS, allMs / 2));
@@ -101,9 +102,10 @@ export function withServerBriefly<Result>(ctx: Ctx, work: (redis: Connection) =>
 
 async function readMarker(redis: Connection): Promise<Position | undefined> {
   const reply = await redis.attempt(...READ_MARKER);
-  // Such a refusal says nothing about the marker.
+  // BUSY says nothing about the marker, so throw.
   if (errorCode(reply) === "BUSY") expectSuccess("FUNCTION", [reply]);
   if (errorCode(reply) !== "MASTERDOWN") return parseMarker(reply.text);
+  // With `replica-serve-stale-data no`, a detached replica refuses the command. Lift that within one pipeline.
   const serveStale = (value: string): Command => ["CONFIG", "SET", "replica-serve-stale-data", value];
   const [, library] = await redis.pipeline(serveStale("yes"), READ_MARKER, serveStale("no"));
   return parseMarker(library?.text ?? "");

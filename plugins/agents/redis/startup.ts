@@ -1,4 +1,5 @@
-// Starts a Redis server. One whose data is unusable waits for a primary to copy from, behind a placeholder process.
+// Starts a Redis server. If its data is unusable, a placeholder process runs instead, until there is a primary to copy
+// from.
 
 import { AgentError, pollUntil, type ResourceReport } from "systole/sdk";
 import { SCORES } from "../shared/replication/election.ts";
@@ -11,7 +12,7 @@ import { prepareData } from "./persistence.ts";
 import { isInPhase, recordPhase } from "./phase.ts";
 import { isAlive, launch, read, withServer } from "./server.ts";
 
-/** State key: why it waits. */
+/** State key: why the placeholder runs. */
 const PROBLEM = "problem";
 const POLL_MS = 20;
 const RETRY_MS = 1_000;

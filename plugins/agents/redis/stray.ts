@@ -29,7 +29,7 @@ async function portHolder(ctx: Ctx): Promise<{ readonly copy: DaemonCopy; readon
   const copies = await findCopies(ctx, program, serverArguments(ctx), [{ protocol: "tcp", host: "127.0.0.1", port }]);
   const copy = copies.find(({ addresses }) => addresses.length > 0);
   if (copy === undefined) return undefined;
-  // With other mounts, the path of its configuration proves nothing.
+  // In another mount namespace, the path of the configuration proves nothing.
   if (copy.doubt !== undefined) return { copy, isStray: false };
 
   const isMember = await hasBeenMember(ctx);
@@ -56,7 +56,7 @@ export async function strayCheck(ctx: Ctx): Promise<string | undefined> {
   return pid === undefined ? undefined : `A server (pid ${pid}) listens on port ${ctx.params.port}.`;
 }
 
-/** The agent would mistake another server's replies for those of its own. */
+/** Checks that the port is free. The agent would mistake another server's replies for those of its own. */
 export async function checkPort(ctx: Ctx): Promise<PreflightResult> {
   const holder = await portHolder(ctx);
   if (holder === undefined) return "ready";
@@ -65,7 +65,7 @@ export async function checkPort(ctx: Ctx): Promise<PreflightResult> {
   return { notReady: `Another server (pid ${pid}) holds port ${ctx.params.port}. ${REMEDY}`, cause: "local" };
 }
 
-/** Rejects unless all its threads exit. */
+/** Stops a stray server, after saving any writes that only it may have. Rejects unless all its threads exit. */
 export async function stopStrayServer(ctx: Ctx): Promise<void> {
   const copy = await strayServer(ctx);
   if (copy?.identity === undefined) return;
@@ -91,7 +91,7 @@ export async function stopStrayServer(ctx: Ctx): Promise<void> {
 
   if (isStoppableCopy(copy)) await stopCopy(ctx, identity, killAfter === undefined ? {} : { graceMs: killAfter });
   else {
-    // Such as another build: only its answer shows that it is this server.
+    // The process is not recognisable as a copy, such as another build. Only its reply to INFO has identified it.
     const live = await inspectProcess(ctx, identity.pid);
     if (live?.identity.startTicks === identity.startTicks)
       await terminateProcess(ctx, live, gracePeriodMs(ctx, killAfter));

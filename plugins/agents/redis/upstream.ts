@@ -6,7 +6,10 @@ import { type Peer, primaryOf, readPeers } from "../shared/replication/peers.ts"
 import { type ReplicationRecord, readRecord } from "../shared/replication/record.ts";
 import type { Ctx } from "./parameters.ts";
 
-/** The cluster also lists an instance as promoted whose promotion has failed, until it is demoted. */
+/**
+ * Whether the promotion of this primary is not confirmed yet. The cluster also lists an instance as promoted whose
+ * promotion has failed, until it is demoted.
+ */
 export function isUnverified(record: ReplicationRecord | undefined, { node }: Peer): boolean {
   return record?.primary === node && record.isUnverified === true;
 }

@@ -1,5 +1,6 @@
-// Finds out whether a primary has taken a write since its marker. If not, the marker is still true, and a new one would
-// make every node write to its disks. The offset cannot tell: the primary's pings advance it too.
+// Finds out whether a primary has taken a write since it stored its position in the data (the marker of position.ts).
+// If not, the marker is still true, and a new one would needlessly make every node write to its disks. The replication
+// offset cannot tell, because the primary's pings advance it too.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Position } from "../shared/replication/record.ts";
@@ -25,14 +26,17 @@ function nameOf({ history, offset }: Position): string {
   return `${history} ${offset}`;
 }
 
-/** Between two monitors, each of which asks for acknowledgements at most once. */
+/**
+ * Whether this growth of the stream between two monitors can be only pings, and at most one request for
+ * acknowledgements.
+ */
 function isKeepAlive(bytes: number): boolean {
   return [bytes, bytes - GETACK_BYTES].some(
     (rest) => rest >= 0 && rest % PING_BYTES === 0 && rest <= MAX_PINGS * PING_BYTES,
   );
 }
 
-/** For two readings around one request for acknowledgements. */
+/** Whether no client has written between two readings that enclose at most one request for acknowledgements. */
 export function isUnwrittenBetween(before: Reading, after: Reading): boolean {
   return after.unsaved.writes === before.unsaved.writes && [0, GETACK_BYTES].includes(after.offset - before.offset);
 }

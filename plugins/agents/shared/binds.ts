@@ -73,6 +73,7 @@ export function nginxBinds(dump: string): readonly Bind[] {
   return binds;
 }
 
+/** `isSure`: the line is known to be in effect, and not in a condition or a disabled section. */
 function haproxyBind([addresses = "", ...options]: readonly string[], isSure: boolean): readonly Bind[] {
   const isApart = options.includes("interface") || options.includes("namespace");
   return addresses.split(",").flatMap((address) => {
@@ -125,7 +126,7 @@ function dropsListener(binds: readonly Bind[], sockets: Sockets, url: string): b
 
 /** Why the server must not be reloaded with these addresses; undefined if no problem is known. */
 export function bindProblem(binds: readonly Bind[], sockets: Sockets, url: string | undefined): string | undefined {
-  // Its own listeners cannot be distinguished from others then.
+  // Without a listening worker, the server's own listeners cannot be told from others.
   if (listening(sockets).length === 0) return undefined;
   const taken = sockets.listeners.find((other) => !isOwn(sockets, other) && isTakenBy(binds, other));
   if (taken !== undefined)

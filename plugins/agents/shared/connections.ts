@@ -6,7 +6,7 @@ import { isOwn, type PollingDeps, socketsOf } from "./workers.ts";
 export const CLIENTS_COMMAND = "ss -Htn state established sport = :*";
 export const WORKER_FILES = ["/proc/*/stat", "/proc/*/wchan"] as const;
 
-/** A worker that serves clients is between two events only now and then. */
+/** Workers are sampled repeatedly, because one that serves clients waits for events only now and then. */
 const SAMPLING = { interval: 10, timeoutMs: 200 };
 /** The kernel function in which an event loop sleeps. It is `0` on a kernel without symbol names. */
 const EVENT_WAIT = /ep_poll|epoll|^0$/;
@@ -27,8 +27,9 @@ async function waitsForEvents({ fs }: PollingDeps, pid: string): Promise<boolean
 }
 
 /**
- * For a server with event-driven workers. At its limit, nginx drops new connections while it holds others. HAProxy
- * leaves them in the kernel's queue, as a frozen server does, but its workers still reach their event loop.
+ * Whether a server with event-driven workers is out of connections. At its limit, nginx drops new connections while it
+ * holds others. HAProxy leaves them in the kernel's queue, as a frozen server does, but its workers still reach their
+ * event loop.
  */
 export async function areWorkersFull(deps: PollingDeps, symptom: Symptom): Promise<boolean> {
   const sockets = await socketsOf(deps);

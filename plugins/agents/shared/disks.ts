@@ -1,5 +1,5 @@
-// Detects a hung, failed or full disk below a database, which still answers from its memory. The probe sets the access time
-// of each directory and flushes that, so it creates no file and works on a full disk.
+// Detects a hung, failed or full disk below a database, which still answers from its memory. The probe sets the access
+// time of each directory and flushes that, so it creates no file and works on a full disk.
 
 import {
   type BaseContext,
@@ -22,11 +22,14 @@ export const FULL_BELOW_BYTES = 1024 * 1024;
 const DISK_PROBE = "disk-probe";
 /** Monitors that follow each other closely share one successful probe. */
 const PROBE_INTERVAL_MS = 5_000;
-/** For a probe, and its largest share of the call's remaining time. */
+/** The timeout of a probe: `ms`, but at most this `share` of the call's remaining time. */
 const PROBE_TIMEOUT = { ms: 5_000, share: 1 / 6 };
-/** Longer than the freeze for a snapshot, and than the failover of a storage path or an NFS server. */
+/**
+ * A hang may cause a failover after this time. It is longer than the freeze for a snapshot, and than the failover of a
+ * storage path or an NFS server.
+ */
 const MAX_HANG_MS = 120_000;
-/** A full disk, a missing path, a denial and a read-only mount are no faults. */
+/** The errors that show a failed disk. A full disk, a missing path, a denial and a read-only mount do not. */
 const DISK_ERRORS: Readonly<Record<string, string>> = {
   EIO: "Input/output error",
   ENOTCONN: "Transport endpoint is not connected",
@@ -64,7 +67,10 @@ export async function wasDiskHung(ctx: Ctx): Promise<boolean> {
   return (await lastProbe(ctx)).hungMs !== undefined;
 }
 
-/** By the last probe. A full disk fails no monitor: a restart frees nothing, and the other nodes hold the same data. */
+/**
+ * The warning if the last probe found a full disk. That fails no monitor: a restart frees nothing, and the other nodes
+ * hold the same data.
+ */
 export async function fullDiskProblem(ctx: Ctx): Promise<string | undefined> {
   const { fullPath } = await lastProbe(ctx);
   return fullPath && `The disk of ${fullPath} is full. Free disk space.`;
@@ -104,8 +110,8 @@ async function probe(ctx: Ctx, paths: readonly string[]): Promise<Fault | undefi
 }
 
 /**
- * A monitor calls this before anything that would hang with the disk. `isSuspect`: the server has just failed to answer,
- * so a recent success does not count.
+ * Probes the disks of `paths`, and returns undefined if they work. A monitor calls this before anything that would hang
+ * with the disk. `isSuspect`: the server has just failed to answer, so a recent success does not count.
  */
 export async function findHungDisk(
   ctx: Ctx,

@@ -25,7 +25,7 @@ export async function isDone(change: Promise<void>): Promise<boolean> {
   return (await change.then(() => true, ifFailed)) === true;
 }
 
-/** Rejects at the timeout of the options. */
+/** Undefined for a file that is missing or cannot be examined. Rejects if `options.timeoutMs` expires. */
 export function statusOf(files: SystemReads, path: string, options?: StatusOptions): Promise<InodeStatus | undefined> {
   return files.status(path, options).catch((error: unknown) => {
     if (systemCodeOf(error) === "ETIMEDOUT" && options?.timeoutMs !== undefined) throw error;

@@ -12,7 +12,10 @@ import {
 } from "systole/sdk";
 import type { Health } from "./http.ts";
 
-/** For a process that is frozen now. It may be so only briefly, as for a core dump. */
+/**
+ * The health of a process that a signal has stopped. It fails only if it stays so for `timeoutMs`, because a core dump
+ * stops a process briefly too.
+ */
 export async function frozenHealth(
   ctx: ProcessContext,
   what: string,
@@ -29,7 +32,10 @@ export async function frozenHealth(
   return { state: "running", degraded: `${problem} for a while.` };
 }
 
-/** For the process of a pid file whose command line is unreadable. It may be another, so it gets no signal. */
+/**
+ * Waits for a process from a pid file whose command line is unreadable. The pid may have been reused, so the process
+ * gets no signal.
+ */
 export async function awaitExit(ctx: ProcessContext, target: LiveProcess): Promise<void> {
   if (await exitsWithin(ctx, target, gracePeriodMs(ctx))) return;
   throw new AgentError("generic", `Process ${target.identity.pid} does not exit. Check whether its storage hangs.`);

@@ -16,7 +16,10 @@ export function portOf(url: string): string {
   return port || (protocol === "https:" ? "443" : "80");
 }
 
-/** Another instance may have the same command, but only a copy serves the health URL. */
+/**
+ * The criterion that identifies a copy of a service, started outside the cluster: it listens at the health URL. The
+ * command alone does not, because another instance may have the same.
+ */
 export function servingUrl(url: string | undefined): CopyCriteria | undefined {
   if (url === undefined || !URL.canParse(url)) return undefined;
   return {

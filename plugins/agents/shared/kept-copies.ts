@@ -1,10 +1,14 @@
-// Names the data that an agent keeps when it replaces a copy, and finds it again for the status.
+// When an agent replaces a node's data, it keeps the old data under a name with `.kept-TIME`. This file names such
+// copies, and adds a warning about them to the monitor's report.
 
 import { type BaseContext, matchesSchema, parseJson, type ResourceReport, Type } from "systole/sdk";
 
 /** State key: the last `Search`. */
 const SEARCH = "kept-copies";
-/** While none is known. Otherwise each monitor searches, so that a deletion shows at once. */
+/**
+ * The interval of searches while no kept copy is known. Otherwise each monitor searches, so that a deletion shows at
+ * once.
+ */
 const SEARCH_INTERVAL_MS = 60_000;
 /** Limited by the length of a report. */
 const MAX_LIST_LENGTH = 400;
@@ -17,7 +21,7 @@ export function keptSuffix(time = new Date()): string {
   return `.kept-${time.toISOString().replace(/[-:]|\.\d+/g, "")}`;
 }
 
-/** Called after a copy was kept. */
+/** Makes the next monitor search again. Called when a copy is kept. */
 export async function expectKeptCopy({ state }: Ctx): Promise<void> {
   await state.remove(SEARCH);
 }

@@ -1,4 +1,5 @@
-// Checks whether a database listens where its clients connect. It answers its agent even if it does not.
+// Checks whether a database listens where its clients connect. The agent's own queries do not show that, because they
+// connect locally.
 
 import type { BaseContext, Daemon, Run } from "systole/sdk";
 import { identityText } from "./stored-process.ts";
@@ -11,11 +12,11 @@ export const LOOPBACK = /^(127\.|\[?::1\]?$|localhost$)/;
 type Ctx = BaseContext<unknown> & { readonly daemon: Daemon; readonly run: Run };
 
 interface Server {
-  /** Without it, the sockets of the daemon's process count. */
+  /** Without a port, the sockets of the server's process are used. */
   readonly port?: number;
   /** Its configured addresses. The sockets are read again when this changes, or the process. */
   readonly setting?: string;
-  /** The virtual IPs lead to the primary. */
+  /** A replica need not listen on the virtual IPs, which lead to the primary. */
   readonly isReplica?: boolean;
   /** Instances on other machines replicate with it. */
   readonly hasPeers?: boolean;
@@ -49,7 +50,10 @@ function hostOf(address: string): string {
   return URL.canParse(url) ? new URL(url).hostname : address;
 }
 
-/** A sentence, without the remedy. One virtual IP is enough, because the others may be for replicas or for management. */
+/**
+ * Why clients or other nodes cannot connect, as a sentence without the remedy. Listening on one virtual IP is enough,
+ * because the others may be for replicas or for management.
+ */
 export async function whyUnreachable(ctx: Ctx, server: Server = {}): Promise<string | undefined> {
   const virtualIps = server.isReplica ? [] : (ctx.placement?.virtualIps ?? []);
   const hosts = virtualIps.length > 0 || server.hasPeers ? await boundHosts(ctx, server) : undefined;

@@ -5,7 +5,7 @@ import { checkTimeMs } from "./http.ts";
 
 export type Observation = ResourceState | ResourceReport;
 
-/** A starting service may never answer an early request. */
+/** The timeout of one check. A starting service may never answer an early request. */
 const CHECK_TIMEOUT_MS = 20_000;
 /** The last problem is reported this long before the deadline. */
 const REPORTING_MS = 2_000;

@@ -10,7 +10,7 @@ export function identityText({ pid, startTicks, bootId }: ProcessIdentity): stri
   return `${pid} ${startTicks} ${bootId}`;
 }
 
-/** A full disk must fail no monitor and no stop. */
+/** Only warns if that fails, because a full disk must fail no monitor and no stop. */
 export async function storeProcess({ log, state }: Ctx, { identity }: LiveProcess): Promise<void> {
   await state.set(KEY, identityText(identity)).catch(({ message }: Error) => log.warn(message));
 }

@@ -8,26 +8,32 @@ import { parentOf, resolvePath } from "./path-names.ts";
 /** A configuration can name a file anywhere. */
 export const ANY_FILE = "/**";
 
-/** More than the node accepts. It also ends a loop of includes. */
+/** The most files that are read. It is more than the node accepts in a result, and also ends a loop of includes. */
 const MAX_READS = 2_000;
+/** The directives of nginx that name a file. */
 const NGINX_FILE =
   /^((\w+_)?ssl_(certificate(_key)?|(client|trusted)_certificate|crl|dhparam|password_file|session_ticket_key|stapling_file)|js_import|modsecurity_rules_file|geoip(2|_country|_city|_org))$/;
 /** The workers read these, at each request. */
 const NGINX_WORKER_FILE = /^(auth_basic_user_file|auth_jwt_key_file)$/;
-/** The base of a module's path in Debian's and RHEL's builds. In those of nginx.org, it is that of the configuration. */
+/**
+ * The directory of relative module paths in Debian's and RHEL's builds. The builds of nginx.org use that of the
+ * configuration.
+ */
 const NGINX_PREFIX = "/usr/share/nginx";
+/** Blocks that hold entries, not directives. */
 const NGINX_TABLE = /^(map|geo|types|split_clients)$/;
 const HAPROXY_AUTHORITY = /^(ca-file|ca-verify-file|ca-sign-file|crl-file)$/;
 const HAPROXY_FILE = /^(file|lf-file|errorfile|config|lua-load(-per-thread)?|ssl-dh-param-file|tls-ticket-keys)$/;
 /** The options of `load` in a crt-store that name a file, and the base of each. */
 const STORE_FILES: Readonly<Record<string, keyof Bases>> = { key: "key-base", issuer: "crt-base", sctl: "crt-base" };
-/** Directives whose second word is an option. */
+/** Directives of HAProxy whose second word is an option, not a name. */
 const HAS_NO_NAME = /^(default-server|load|ssl-f-use)$/;
 const HAPROXY_SECTION =
   /^(global|defaults|frontend|backend|listen|userlist|peers|mailers|program|http-errors|ring|log-forward|log-profile|resolvers|cache|fcgi-app|crt-store|traces|acme)$/;
 /** HAProxy loads these beside a certificate. An OCSP response is left out, because each node renews its own. */
 const CERTIFICATE_EXTRAS = [".key", ".issuer", ".sctl", ".rsa", ".ecdsa", ".dsa"];
 
+/** Collects the files that a configuration names, and the first reason why the list may be incomplete. */
 class Listing {
   readonly #fs: FileReader;
   readonly #files = new Set<string>();
@@ -98,7 +104,7 @@ interface Directive {
   readonly block: Directive[];
 }
 
-/** With the included files in their places. `base`: the directory of the main file. */
+/** Parses an nginx file, with the included files in their places. `base`: the directory of the main file. */
 async function readNginx(listing: Listing, path: string, base: string): Promise<Directive[]> {
   const top: Directive[] = [];
   const open = [top];
@@ -166,6 +172,7 @@ function documentRoots(block: readonly Directive[], location: readonly string[] 
   const [first = "", uri = first] = location;
   if (uri.includes("acme-challenge")) return [];
 
+  // A prefix location serves only its own part of the root, unless `try_files` leads elsewhere.
   const isConfined = !first.startsWith("~") && uri.startsWith("/") && argumentOf(block, "try_files") === undefined;
   return block.flatMap(({ name, args, block: inner }) => {
     if (name === "alias") return args;
@@ -251,7 +258,9 @@ async function haproxyFiles(listing: Listing, configuration: readonly string[]):
   return (await Promise.all(configuration.map((path) => listing.filesAt(path, "*.cfg")))).flat();
 }
 
-/** The text of these files and directories, in the order in which HAProxy loads it. Undefined if a part is unreadable. */
+/**
+ * The text of these files and directories, in the order in which HAProxy loads it. Undefined if a part is unreadable.
+ */
 export async function haproxyText(fs: FileReader, configuration: readonly string[]): Promise<string | undefined> {
   const listing = new Listing(fs);
   const texts: string[] = [];

@@ -1,4 +1,4 @@
-// Shared parts of the web server agents: parameters, start, reload and monitor.
+// The parts that the agents for nginx and HAProxy share: parameters, start, stop, reload and monitor.
 
 import {
   AgentError,
@@ -35,7 +35,7 @@ export function Url(description: string) {
   });
 }
 
-/** `name`: the default program. `file`: the default configuration. */
+/** `name`: the default program. `file`: the default configuration. `finish`: the description of `finishWithin`. */
 export function serverParameters(name: string, file: string, finish: string) {
   return {
     configuration: Type.String({
@@ -62,6 +62,7 @@ export function serverParameters(name: string, file: string, finish: string) {
   };
 }
 
+/** State key: `runsWith` of the running server. */
 const STATE_KEY = "runs-with";
 /** State key, set when another server shares one of the ports after a reload. */
 const SHARES_KEY = "shares-port";
@@ -77,7 +78,7 @@ export interface Service extends PollingDeps {
   readonly state: State;
 }
 
-/** What a running server cannot change. */
+/** The program and the configuration paths, which a reload cannot change. */
 function runsWith({ program, configuration, extraConfiguration = [] }: Service["params"]): string {
   return [program, configuration, ...extraConfiguration].join(" ");
 }
@@ -95,7 +96,10 @@ async function stopServer({ daemon, params }: Service, signal: string): Promise<
   await daemon.stop({ signal, to: "leader", graceMs: identity === undefined ? 0 : params.finishWithin });
 }
 
-/** The declarations of a stop, which also ends a copy. `signal`: for a graceful one. */
+/**
+ * The members of `defineDaemon` for a stop, which also ends a server that the cluster has not started. `signal`: the
+ * one for a graceful stop.
+ */
 export function stopsWith(signal: string) {
   return {
     shutdown: ({ params }: Service) => ({ signal, graceMs: params.finishWithin }),
@@ -151,6 +155,7 @@ export async function reloadServer(
   const before = await socketsOf(service);
   const problem = before && binds && bindProblem(binds, before, params.url);
   if (problem !== undefined) throw new AgentError("generic", problem);
+
   if ((await state.get(STATE_KEY)) === runsWith(params)) {
     await daemon.signal(signals.reload);
     await untilReplaced(before === undefined ? [] : listening(before), service);
@@ -158,6 +163,7 @@ export async function reloadServer(
     await stopServer(service, signals.stop);
     await startServer(service, args);
   }
+
   // The reload has already happened, so a shared port is only a monitor warning.
   if (sharedPort(await untilStarted(service)) !== undefined) await state.set(SHARES_KEY, "yes");
   await standard.untilReady().catch((error: unknown) => {
@@ -182,6 +188,7 @@ async function monitorServer(service: Service, standard: StandardVerbs): Promise
 async function untilStarted(deps: PollingDeps): Promise<Sockets | undefined> {
   const sockets = await untilListening(deps);
   if (sockets !== undefined && listening(sockets).length > 0) return sockets;
+
   await deps.sleep(MIN_UPTIME_MS);
   const { identity, ended } = await deps.daemon.adopt();
   if (identity === undefined) throw new AgentError("generic", `${ended ?? "It exited"}.`);

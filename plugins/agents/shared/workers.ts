@@ -6,7 +6,7 @@ import { AgentError, backoff, type Daemon, type FileReader, pollUntil, type Run 
 
 export const WORKER_PERMISSIONS = { run: "ss -Hltnp", read: "/proc/*/task/*/children" } as const;
 
-/** Each poll reads the open files of all processes. */
+/** Polling slows down, because each poll reads the open files of all processes. */
 const BACKOFF = backoff(5, 160);
 /** Time reserved for reporting an error before the deadline. */
 const REPORT_RESERVE_MS = 500;
@@ -48,7 +48,7 @@ function listenerOf(line: string): Listener {
   return { host, port, pids, program: /\(\("([^"]*)"/.exec(line)?.[1], hasQueue: /^LISTEN\s+[1-9]/.test(line) };
 }
 
-/** All of the machine. Undefined without `ss`. */
+/** All TCP listeners of the machine. Undefined without `ss`. */
 export async function readListeners(run: Run): Promise<readonly Listener[] | undefined> {
   return (await run("ss", ["-Hltnp"]).catch(() => undefined))?.stdout.split("\n").map(listenerOf);
 }
@@ -69,6 +69,7 @@ export function listening({ workers, listeners }: Sockets): readonly string[] {
   return workers.filter((pid) => listeners.some(({ pids }) => pids.includes(pid)));
 }
 
+/** Whether a listener on the address `wide` also accepts connections to `narrow`. */
 export function covers(wide: string, narrow: string): boolean {
   return wide === narrow || wide === "*" || wide === (narrow.startsWith("[") ? "[::]" : "0.0.0.0");
 }
@@ -118,16 +119,20 @@ export async function untilListening(deps: PollingDeps): Promise<Sockets | undef
  * cannot bind pauses them for some seconds, and then resumes them.
  */
 export async function untilReplaced(old: readonly string[], deps: PollingDeps): Promise<void> {
+  // For how long no worker has listened.
   let silentMs = 0;
   if (old.length === 0) return;
   await pollUntil(deps, { interval: BACKOFF }, async (waitedMs) => {
     const sockets = await socketsOf(deps);
     // The caller reports the exit.
     if (sockets === undefined && (await deps.daemon.adopt()).identity === undefined) return true;
+
     const current = sockets === undefined ? [] : listening(sockets);
     const isOld = current.some((pid) => old.includes(pid));
     const haveEnded = sockets !== undefined && !sockets.workers.some((pid) => old.includes(pid));
     if (!isOld && (current.length > 0 || haveEnded || silentMs >= BIND_WAIT_MS)) return true;
+
+    // Old workers that listen again after a silence have been resumed.
     if ((isOld && silentMs > 0) || deps.remainingMs() < BACKOFF(waitedMs) + REPORT_RESERVE_MS)
       throw new AgentError(
         "generic",

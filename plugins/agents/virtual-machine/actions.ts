@@ -1,4 +1,5 @@
-// The operator's two ways to settle a difference between the definition and the record of the disks.
+// The operator's actions for a definition file that names other disks than the guest has last used (disks.ts).
+// `update-definition` rewrites the file; `accept-definition` declares it right.
 
 import { AgentError } from "systole/sdk";
 import { actionCommand, changed, compare, disksOf, modifiedAtMs, staleness, targetOf, writeRecord } from "./disks.ts";

@@ -1,17 +1,21 @@
-// Records which disks have the guest's latest data, and decides whether a definition is stale. The record is shared, so
-// it outlasts the guest's node.
+// Records which disks have the guest's latest data, and decides whether the definition file is stale. An external
+// snapshot, for example, moves the guest to a new image, and booting the old one would lose its writes. All nodes share
+// the record, so it outlasts the guest's node.
 
 import { AgentError, matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import { virsh } from "./libvirt.ts";
 import type { Ctx } from "./manifest.ts";
 import { attribute, elements, hasElement } from "./xml.ts";
 
-/** Each backup may add a former disk. This many of the first are kept, and of the last. */
+/** The record keeps this many of the oldest former images, and as many of the newest. Each backup may add one. */
 const KEPT_FORMER = 16;
 const MAX_RECORD_BYTES = 16 * 1024;
 const BACKING_STORE = /<backingStore\b.*<\/backingStore>/s;
 
-/** `chain` has the backing images that the element lists. A record that is too large has empty elements. */
+/**
+ * `element` is the disk's XML, and is empty in a record that would be too large. `chain` has the backing images that it
+ * lists.
+ */
 const Disk = Type.Object({
   source: Type.String(),
   target: Type.String(),
@@ -23,7 +27,7 @@ export type Disk = Static<typeof Disk>;
 const DiskRecord = Type.Object({
   name: Type.String(),
   uuid: Type.Optional(Type.String()),
-  /** Those that libvirt has shown last, or that the operator has accepted. Never a guess. */
+  /** The disks that libvirt has shown last, or that the operator has accepted. Never a guess. */
   disks: Type.Array(Disk),
   /** The images that the guest has left, in any way. */
   former: Type.Array(Type.String()),
@@ -31,10 +35,14 @@ const DiskRecord = Type.Object({
   savedAtMs: Type.Optional(Type.Number()),
   /** The guest has stopped, and `disks` are known to be its last. */
   isFinal: Type.Boolean(),
-  /** Until then, the node whose persistent domain has these disks, and so gets later changes. Empty if none. */
+  /**
+   * Until `isFinal`, the node whose persistent domain has these disks, so that libvirt writes later changes there.
+   * Empty if none.
+   */
   witness: Type.String(),
   /** The latest state of the TPM was written at this time or later. */
   tpmAtMs: Type.Optional(Type.Number()),
+  /** The guest was started with an older state of its TPM than `tpmAtMs`. */
   hasOlderTpm: Type.Optional(Type.Boolean()),
 });
 export type DiskRecord = Static<typeof DiskRecord>;
@@ -47,7 +55,7 @@ export function without(sources: readonly string[], others: readonly string[]): 
   return sources.filter((source) => !others.includes(source));
 }
 
-/** Without removable media, and disks that keep no writes. */
+/** The disk elements, without removable media and disks that keep no writes. */
 export function dataDisks(xml: string): string[] {
   const isRemovable = (disk: string) => /cdrom|floppy/.test(attribute(disk, "disk", "device") ?? "");
   return elements(xml, "disk").filter((disk) => !isRemovable(disk) && !hasElement(disk, "(?:readonly|transient)"));
@@ -103,7 +111,10 @@ export async function modifiedAtMs({ fs, params }: Ctx): Promise<number> {
   return (await fs.stat(params.definition))?.modifiedAtMs ?? 0;
 }
 
-/** The defined disks with an image that the guest has left, and the guest's disks that are not defined as they are. */
+/**
+ * Compares a definition with the record. `outdated`: the defined disks with an image that the guest has left.
+ * `missing`: the guest's disks that are not defined as they are.
+ */
 export function compare({ disks, former }: DiskRecord, defined: readonly Disk[]) {
   const missing = disks.filter(
     (disk) => !defined.some(({ source, chain }) => source === disk.source && without(chain, disk.chain).length === 0),

@@ -1,4 +1,5 @@
-// Keeps the definition, libvirt's domain and the record of the disks in step.
+// Keeps three things in step: the definition file, libvirt's domain, and the shared record of the guest's disks
+// (disks.ts).
 //
 // The domain is persistent, because libvirt deletes the TPM and the snapshot metadata of a transient one when it stops.
 // libvirt also writes each snapshot into a persistent domain, where it can be read after QEMU has crashed.
@@ -38,7 +39,7 @@ async function recordOrDefault(ctx: Ctx): Promise<DiskRecord> {
   return (await readRecord(ctx)) ?? { ...blank, disks: await disksOf(ctx, await readDefinition(ctx)) };
 }
 
-/** For a guest that has migrated here, or that something else has started. */
+/** Makes a transient domain persistent: that of a guest that has migrated here, or that something else has started. */
 async function makePersistent(ctx: Ctx): Promise<void> {
   const { name } = ctx.params;
   if (!/^Persistent:\s*no/m.test(await virsh(ctx, ["dominfo", name]))) return;
@@ -50,7 +51,10 @@ async function makePersistent(ctx: Ctx): Promise<void> {
   await virshWithXml(ctx, ["define"], withLastingTpm(xml));
 }
 
-/** libvirt writes a snapshot only into a domain that has its disk. One from an earlier stay on this node may not. */
+/**
+ * Resolves with whether the persistent domain has these disks, after redefining it if that is allowed. libvirt writes a
+ * snapshot only into a domain that has its disk, and a domain from an earlier stay on this node may not.
+ */
 async function ensureWitness(ctx: Ctx, sources: readonly string[], mayRedefine: boolean): Promise<boolean> {
   if (without(sources, sourcesOf(await disksOf(ctx, await persistentXml(ctx)))).length === 0) return true;
   if (!mayRedefine || ctx.placement?.isUnmanaged) return false;
@@ -62,7 +66,7 @@ async function ensureWitness(ctx: Ctx, sources: readonly string[], mayRedefine: 
 
 export async function recordRunningGuest(ctx: Ctx, qemu: LiveProcess): Promise<DiskRecord> {
   const xml = await virsh(ctx, ["dumpxml", ctx.params.name]);
-  // That of a domain that has just stopped lacks the disks that were attached.
+  // Only an active domain has an id. The XML of one that has just stopped lacks the disks that were attached.
   if (!/^<domain[^>]* id=/.test(xml)) throw new AgentError("generic", "The domain is not active.");
 
   const live = await disksOf(ctx, xml);
@@ -114,7 +118,10 @@ export async function followGuest(ctx: Ctx, qemu: LiveProcess): Promise<string |
   }
 }
 
-/** The record of a stopped guest. Its witness adds the disks that libvirt has replaced since the last monitor. */
+/**
+ * The record of a stopped guest. On the node that is its `witness`, this adds the disks that libvirt has replaced since
+ * the last monitor.
+ */
 export async function finalRecord(ctx: Ctx): Promise<DiskRecord> {
   const record = await recordOrDefault(ctx);
   const xml = record.witness === ctx.node ? await persistentXml(ctx) : "";
@@ -155,12 +162,15 @@ async function suspicion(ctx: Ctx, xml: string): Promise<string | undefined> {
   return undefined;
 }
 
-/** The path of the TPM's state contains the UUID, so a definition without one keeps the first. */
+/**
+ * The domain's UUID. A definition without one keeps the first that libvirt has assigned, because the path of the TPM's
+ * state contains it.
+ */
 export async function uuidOf(ctx: Ctx, xml: string): Promise<string | undefined> {
   return textOf(xml, "uuid") ?? textOf(await persistentXml(ctx), "uuid") ?? (await readRecord(ctx))?.uuid;
 }
 
-/** Rejects if the definition is stale, or may be. */
+/** Defines and starts the domain. Rejects if the definition is stale, or may be. */
 export async function bootDomain(ctx: Ctx): Promise<void> {
   const xml = await readDefinition(ctx);
   const record = await finalRecord(ctx);
@@ -169,14 +179,15 @@ export async function bootDomain(ctx: Ctx): Promise<void> {
 
   const uuid = await uuidOf(ctx, xml);
   const hasOlderTpm = ((await tpmWrittenAtMs(ctx, xml, uuid)) ?? Infinity) < (record.tpmAtMs ?? 0);
-  // A first definition that fails to start must leave no record. A cluster may be set to run without quorum.
+  // Write only an existing record: a first definition that fails to start must leave none. A failure only warns,
+  // because a cluster may be set to run without quorum.
   if (await readRecord(ctx))
     await writeRecord(ctx, { ...record, hasOlderTpm }).catch((error: Error) => ctx.log.warn(error.message));
 
   const addition = uuid && textOf(xml, "uuid") === undefined ? `<uuid>${uuid}</uuid>` : "";
   const complete = replaceElements(xml, "domain", (domain) => domain.replace(">", `>${addition}`));
   await virshWithXml(ctx, ["define"], withLastingTpm(complete));
-  // A request that libvirtd completes after a stop leaves only a guest that has never run.
+  // Start it paused. If libvirtd completes this request after a stop, it leaves only a guest that has never run.
   await virsh(ctx, ["start", "--paused", ctx.params.name]);
 
   // The disks are recorded before the guest can write. The first monitor adds what the boot does to the TPM.

@@ -13,7 +13,7 @@ function backingFiles(info: string): string[] {
   return images.flatMap((image) => (matchesSchema(Overlay, image) ? image["full-backing-filename"] : []));
 }
 
-/** Never probed, because a guest can write any header to a raw disk. */
+/** The declared format of a disk. It is never probed, because a guest can write any header to a raw disk. */
 const formatOf = ({ element }: Disk): string => attribute(element, "driver", "type") ?? "raw";
 
 export async function backingChain({ run }: Ctx, disk: Disk): Promise<string[]> {

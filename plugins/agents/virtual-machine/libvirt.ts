@@ -51,7 +51,9 @@ export async function virshWithXml(ctx: Ctx, args: readonly string[], xml: strin
   }
 }
 
-/** Unlike `readText`, a system call can be given up when its storage hangs. */
+/**
+ * Reads the definition file. It uses a system call, which, unlike `readText`, can be given up when the storage hangs.
+ */
 export async function readDefinition(ctx: Ctx): Promise<string> {
   const { definition } = ctx.params;
   const bytes = await systemCalls(ctx).readRange(definition, { position: 0, length: MAX_DEFINITION_BYTES });
@@ -68,8 +70,8 @@ export function withShare(ctx: Ctx, share: number): Ctx {
 }
 
 /**
- * QEMU keeps running while libvirtd is down, and its pid file stays when it dies meanwhile. libvirt may also remove that
- * file while a thread is left, so the identity is stored.
+ * Finds the guest's process by its stored identity, or else by libvirt's pid file. QEMU keeps running while libvirtd is
+ * down, and its pid file stays when it dies meanwhile. libvirt may also remove that file while a thread is left.
  */
 export async function findQemu(ctx: Ctx): Promise<LiveProcess | undefined> {
   const { name } = ctx.params;

@@ -1,4 +1,4 @@
-// Parameters and permissions of the agent.
+// Parameters and permissions of the agent for virtual machines.
 
 import { type Context, Duration, type Static, Type } from "systole/sdk";
 import { ReadyUrl } from "../shared/http.ts";

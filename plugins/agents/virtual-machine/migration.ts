@@ -11,12 +11,18 @@ const MIGRATION_SHARE = 0.9;
 /** A key of `ctx.state`: libvirt may still run the job of a call that has ended. */
 const MIGRATING = "migrating";
 
-/** A target is still "starting up" if the migration fails before QEMU is ready for the memory. */
+/**
+ * Whether the domain is paused by a migration or a start. A target is still "starting up" if the migration fails before
+ * QEMU is ready for the memory.
+ */
 export function isInTransit(domain: Domain | undefined): boolean {
   return domain?.state === "paused" && ["migrating", "starting up"].includes(domain.reason);
 }
 
-/** After a failure, libvirt needs a moment to resume the source, and to discard the target. */
+/**
+ * The domain's state, once it is no longer in transit. After a failed migration, libvirt needs a moment to resume the
+ * source, and to discard the target.
+ */
 export async function settledDomain(ctx: Ctx, timeoutMs: number): Promise<Domain | undefined> {
   let domain: Domain | undefined;
   await pollUntil(ctx, { interval: backoff(50, 1_000), timeoutMs }, async () => {
@@ -26,7 +32,10 @@ export async function settledDomain(ctx: Ctx, timeoutMs: number): Promise<Domain
   return domain;
 }
 
-/** The job would block a shutdown, and pause the guest for good when it ends. */
+/**
+ * Aborts a migration that an earlier call has left running. It would block a shutdown, and pause the guest for good
+ * when it ends.
+ */
 export async function abortMigration(ctx: Ctx): Promise<void> {
   if ((await ctx.state.get(MIGRATING)) === undefined) return;
 
@@ -36,8 +45,8 @@ export async function abortMigration(ctx: Ctx): Promise<void> {
 }
 
 /**
- * Without `--p2p`, virsh itself lets the guest continue on the target. Once it has ended, libvirt discards an
- * incomplete copy there.
+ * Migrates the guest. Without `--p2p`, it is virsh that lets the guest continue on the target. So once virsh has ended,
+ * libvirt discards an incomplete copy there.
  */
 export async function migrateTo(ctx: Ctx, target: string): Promise<void> {
   const { name, migrationUri, memoryUri } = ctx.params;

@@ -1,4 +1,4 @@
-// Checks whether the domain could start on this node, and only at the cluster's request.
+// Checks whether the domain could start on this node, and that libvirt would not start it by itself.
 
 import { checkAll, checkFile, type PreflightResult } from "systole/sdk";
 import { readRecord, staleness } from "./disks.ts";
@@ -88,7 +88,7 @@ async function checkDisks(ctx: Ctx): Promise<PreflightResult> {
   return problem === undefined ? "ready" : { notReady: problem, cause: "local" };
 }
 
-/** What libvirt would not refuse by itself. */
+/** The checks before each start: for what libvirt would not refuse by itself. */
 export function checkStart(ctx: Ctx): Promise<PreflightResult> {
   return checkAll(
     () => checkPersistentDomain(ctx),

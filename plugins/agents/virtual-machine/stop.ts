@@ -15,10 +15,16 @@ import { activeDomain, type Domain, findQemu, virsh, withShare } from "./libvirt
 import type { Ctx } from "./manifest.ts";
 import { abortMigration } from "./migration.ts";
 
-/** A guest that is still booting ignores the request, and libvirtd may be restarting. */
+/**
+ * The shutdown request is repeated at this interval: a guest that is still booting ignores it, and libvirtd may be
+ * restarting.
+ */
 const REPEAT_MS = 5_000;
 
-/** A paused guest is never resumed: after a failed migration, it may run on the other node. */
+/**
+ * Whether to ask the guest to shut down. A paused guest is never resumed for that: after a failed migration, it may run
+ * on the other node.
+ */
 function canShutDown(domain: Domain | Error | undefined): boolean {
   return domain instanceof Error || ["running", "idle", "in shutdown"].includes(domain?.state ?? "");
 }

@@ -8,7 +8,7 @@ export function tpmPath(xml: string, uuid: string | undefined): string | undefin
   return tpm && (attribute(tpm, "source", "path") ?? `/var/lib/libvirt/swtpm${uuid ? `/${uuid.toLowerCase()}` : ""}`);
 }
 
-/** 0 if it has no state here, and undefined for a guest without a TPM. */
+/** When the TPM's state was last written. 0 if it has no state here, and undefined for a guest without a TPM. */
 export async function tpmWrittenAtMs({ run }: Ctx, xml: string, uuid: string | undefined): Promise<number | undefined> {
   const path = tpmPath(xml, uuid);
   if (path === undefined) return undefined;

@@ -4,7 +4,7 @@
 const OPAQUE = "<!--.*?-->|<metadata>.*?</metadata>";
 const ENTITIES = Object.entries({ "&": "&amp;", "<": "&lt;", ">": "&gt;", "'": "&apos;", '"': "&quot;" });
 
-/** Its group is an element of that name, which must not nest. */
+/** Matches an opaque part, or an element of that name as group 1. The element must not nest. */
 function pattern(tag: string): RegExp {
   return new RegExp(`${OPAQUE}|(<${tag}(?=[\\s/>])[^>]*?(?:/>|>.*?</${tag}\\s*>))`, "gs");
 }
@@ -25,7 +25,7 @@ function decode(text: string | undefined): string | undefined {
   return ENTITIES.reduceRight((result, [character, entity]) => result?.replaceAll(entity, character), text);
 }
 
-/** Of the first such element. `name` may have alternatives: `file|dev`. */
+/** An attribute of the first element with this tag. `name` may have alternatives: `file|dev`. */
 export function attribute(xml: string, tag: string, name: string): string | undefined {
   return decode(new RegExp(`^[^>]*?\\s(?:${name})\\s*=\\s*(["'])(.*?)\\1`).exec(elements(xml, tag)[0] ?? "")?.[2]);
 }
@@ -34,7 +34,10 @@ export function textOf(xml: string, tag: string): string | undefined {
   return decode(/>([^<]*)/.exec(elements(xml, tag)[0] ?? "")?.[1]?.trim() || undefined);
 }
 
-/** Without this attribute, libvirt deletes the TPM with a transient domain, such as the target of a failed migration. */
+/**
+ * Sets `persistent_state` on an emulated TPM. Without it, libvirt deletes the TPM with a transient domain, such as the
+ * target of a failed migration.
+ */
 export function withLastingTpm(xml: string): string {
   return replaceElements(xml, "backend", (backend) =>
     attribute(backend, "backend", "type") === "emulator"

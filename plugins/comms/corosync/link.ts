@@ -42,6 +42,7 @@ export class Link implements TransportConnection {
     await this.#readNodes();
     const ring = new Ring(self.id);
     this.#ring = ring;
+
     const group = await corosync.join(`systole/${params.group}`, (event) => this.#onEvent(event, ring));
     const id = this.#ids.get(self.id);
     if (!this.#open || group.self.node !== id) await group.close();
@@ -73,6 +74,7 @@ export class Link implements TransportConnection {
       this.#onDaemonLost(event.reason);
       return;
     }
+
     ring.apply(event);
     const known = new Set(this.#ids.values());
     // Nodes may have been added to corosync.conf since it was read.

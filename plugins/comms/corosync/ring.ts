@@ -8,6 +8,7 @@ export class Ring {
   #members: Extract<CorosyncEvent, { type: "members" }> | undefined;
   #quorum: Extract<CorosyncEvent, { type: "quorum" }> | undefined;
   #votes: CorosyncVotes | undefined;
+  /** The last view that was returned, as JSON. */
   #reported = "";
 
   constructor(self: string) {

@@ -1,5 +1,6 @@
-// Token bucket that limits the work caused by incoming messages. Heartbeat's key is not Systole's, and `crc` has none,
-// so a flood or a compression bomb must not delay this node's own heartbeats. Skipped messages count as lost.
+// Token bucket that limits the work caused by incoming messages, so that a flood or a compression bomb cannot delay
+// this node's own heartbeats. Authentication does not prevent those: Heartbeat's key is not Systole's, and the method
+// `crc` has none. Skipped messages count as lost.
 
 export interface Budget {
   /** Work may overdraw the budget; the debt is paid from the next refill. */

@@ -30,9 +30,9 @@ export function shouldLog(count: number): boolean {
 export function createDrops(): (drop: Drop, address: string) => string | undefined {
   const counts = new Map<string, number>();
   return (drop, address) => {
-    const one = `${drop} ${address}`;
-    const isKnown = counts.has(one) || counts.size < MAX_SENDERS;
-    const key = isKnown ? one : drop;
+    const ofSender = `${drop} ${address}`;
+    const isKnown = counts.has(ofSender) || counts.size < MAX_SENDERS;
+    const key = isKnown ? ofSender : drop;
     const count = (counts.get(key) ?? 0) + 1;
     counts.set(key, count);
     if (!shouldLog(count)) return undefined;

@@ -22,6 +22,7 @@ interface Route {
   send(bytes: Uint8Array): void;
 }
 
+/** Strips the port. */
 function bare(address: string): string {
   return address.slice(0, address.lastIndexOf(":"));
 }
@@ -66,10 +67,10 @@ export async function openMedia(
     toOne(peer, link, bytes) {
       const onLink = routes.filter((route) => route.link === link);
       const address = bare(peer.addresses[link] ?? "");
-      // A duplicate would look like a replay attack.
-      const one =
+      // Send over one route if possible, because a duplicate would look like a replay attack.
+      const single =
         onLink.find((route) => route.address === address) ?? onLink.find((route) => route.address === undefined);
-      for (const route of one === undefined ? onLink : [one]) route.send(bytes);
+      for (const route of single === undefined ? onLink : [single]) route.send(bytes);
     },
     close,
   };
@@ -84,9 +85,11 @@ async function listen(
   sockets: UdpSocket[],
 ): Promise<readonly UdpSocket[]> {
   const groups = media.filter((medium) => medium.type === "mcast");
-  for (const one of new Set([port, ...groups.map((group) => group.port)])) {
-    const joined = groups.filter((group) => group.port === one).map(({ address, device }) => ({ address, device }));
-    sockets.push(await udp.bind({ address: "0.0.0.0", port: one, groups: joined }, receive));
+  for (const boundPort of new Set([port, ...groups.map((group) => group.port)])) {
+    const joined = groups
+      .filter((group) => group.port === boundPort)
+      .map(({ address, device }) => ({ address, device }));
+    sockets.push(await udp.bind({ address: "0.0.0.0", port: boundPort, groups: joined }, receive));
   }
   return [...sockets];
 }

@@ -35,11 +35,14 @@ interface Peer {
   readonly isConfigured: boolean;
   readonly sequence: Sequence;
   status: Status;
+  /** Increases with each start of the peer. */
   generation: number;
+  /** The sequence number of its last status message. */
   statusSeq: number;
   deadAtMs: number;
   /** It has all messages of this node up to this sequence number. */
   acknowledged: number;
+  /** How many of its messages were dropped for an old generation. */
   refused: number;
 }
 
@@ -52,6 +55,7 @@ const SHARES = 10;
 
 export class Members {
   readonly #options: MembersOptions;
+  /** This node acknowledges the sequence numbers with this remainder. It follows from the node's name. */
   readonly #share: number;
   readonly #peers = new Map<string, Peer>();
   readonly #history = new History();
@@ -199,6 +203,7 @@ export class Members {
       this.#receiveOwnName(message);
       return;
     }
+
     const peer = this.#peers.get(message.from) ?? this.#admit(message);
     if (peer === undefined) return;
     const isForMe = to === undefined || to === origin.name;
@@ -206,12 +211,14 @@ export class Members {
       if (isForMe || type === "NS_nak_rexmit") this.#control(peer, message, nowMs);
       return;
     }
+
     if (!this.#isCurrentGeneration(peer, message)) return;
     const arrival = peer.sequence.take(seq, nowMs);
     if (arrival === "known") return;
     if (arrival === "late" && peer.sequence.missing === 0)
       this.#log("debug", `No message of Heartbeat node ${peer.name} is missing any more.`);
     this.#acknowledge(peer, nowMs);
+
     if (type === "status") this.#onStatus(peer, message, seq, nowMs);
     else if (type === "query-cstatus" && isForMe) this.#denyClient(peer, message, nowMs);
     else if (isForMe) this.#onNodeList(peer, message, nowMs);

@@ -37,12 +37,15 @@ export default defineTransport({
     const cf = await readSettings(fs, params.haCf, readHaCf);
     await refuseHaresources(cf, [self.id, ...names], state, log.warn);
     const keys = await readSettings(fs, params.authkeys, readKeys);
+
     for (const line of cf.unsupported)
       log.warn(`"${line}" in ha.cf is not used: Systole knows ucast, bcast and mcast.`);
+
     const nowMs = (): number => performance.now();
     const origin = await newGeneration(self.id, state, nowMs());
     const members = new Members({ ...cf, origin, nodes: otherNodes(cf, origin.name, names, log.warn) });
     const byName = new Map(peers.map((peer) => [peer.id.toLowerCase(), peer]));
+
     const countDrop = createDrops();
     const unpacking = createBudget(UNPACKED_BYTES, nowMs);
     const responseBudget = createBudget(RESPONSE_DATAGRAMS, nowMs);
@@ -52,6 +55,7 @@ export default defineTransport({
       const line = countDrop(why, address);
       if (line !== undefined) log.warn(line);
     };
+
     const deliver = ({ from, to, fields }: Message, address: string): void => {
       if (from === origin.name || to !== origin.name) return;
       const peer = byName.get(from);
@@ -61,6 +65,7 @@ export default defineTransport({
       else if (bytes === undefined || link === undefined || link >= media.links) drop("incomplete", address);
       else sink.datagram(peer.id, link, new Uint8Array(bytes));
     };
+
     const media = await openMedia(cf, self, udp, (bytes, address) => {
       if (!isOpen) return;
       const message = readDatagram(bytes, keys, unpacking);
@@ -68,6 +73,7 @@ export default defineTransport({
       else if (message.type === SYSTOLE_TYPE) deliver(message, address);
       else step({ type: "message", message });
     });
+
     const step = (input: MembersInput): void => {
       for (const effect of members.step(input, nowMs())) {
         if (effect.type === "log") log[effect.level](effect.text);
@@ -77,14 +83,17 @@ export default defineTransport({
       setAlarm(members.deadlineMs());
     };
     const setAlarm = createAlarm(sleep, nowMs, () => isOpen && step({ type: "tick" }));
+
     const close = async (): Promise<void> => {
       isOpen = false;
       await media.close();
     };
     signal.addEventListener("abort", () => void close(), { once: true });
+
     let unknown = 0;
     isOpen = true;
     step({ type: "tick" });
+
     return {
       links: media.links,
       send(to, link, bytes) {

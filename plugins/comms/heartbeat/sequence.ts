@@ -21,6 +21,7 @@ interface Range {
   readonly last: number;
 }
 
+/** `late`: a message that was missing. `known`: a duplicate, or one that was given up. */
 export type Arrival = "new" | "late" | "known";
 
 /** Pure: time is an argument. */
@@ -50,11 +51,12 @@ export class Sequence {
     const last = this.#last ?? seq - 1;
     if (this.#last === undefined) this.#acknowledged = last;
     if (seq <= last) return this.#missing.delete(seq) ? "late" : "known";
+
     this.#last = seq;
     const gap = seq - last - 1;
     if (gap > MAX_GAP || this.#missing.size + gap > MAX_MISSING) return "new";
     const requestAtMs = nowMs + firstDelayMs(seq, this.#share);
-    for (let one = last + 1; one < seq; one += 1) this.#missing.set(one, { requestAtMs, tries: 0 });
+    for (let skipped = last + 1; skipped < seq; skipped += 1) this.#missing.set(skipped, { requestAtMs, tries: 0 });
     return "new";
   }
 
@@ -92,8 +94,9 @@ export class Sequence {
   /** The next cumulative acknowledgement, if there is one. */
   acknowledge(): number | undefined {
     if (this.#last === undefined) return undefined;
-    const whole = this.#missing.size === 0 ? this.#last : Math.min(...this.#missing.keys()) - 1;
-    const number = whole - ((((whole - this.#share) % ACKNOWLEDGED) + ACKNOWLEDGED) % ACKNOWLEDGED);
+    const completeUpTo = this.#missing.size === 0 ? this.#last : Math.min(...this.#missing.keys()) - 1;
+    // Round down to this node's offset.
+    const number = completeUpTo - ((((completeUpTo - this.#share) % ACKNOWLEDGED) + ACKNOWLEDGED) % ACKNOWLEDGED);
     if (number <= this.#acknowledged) return undefined;
     this.#acknowledged = number;
     return number;

@@ -22,7 +22,10 @@ export async function readSettings<Content>(
   return content;
 }
 
-/** Peers refuse a generation that has not increased, so it is stored before it is used. */
+/**
+ * Creates this node's identity for one start. Peers refuse a generation that has not increased, so it is stored before
+ * it is used.
+ */
 export async function newGeneration(node: string, state: State, nowMs: number): Promise<Origin> {
   const name = node.toLowerCase();
   // A corrupt value counts as missing.
@@ -47,9 +50,9 @@ export function refuseNameCollisions(names: readonly string[]): void {
 }
 
 /**
- * A daemon without Pacemaker restarts itself, and stops its services, when any node returns from a partition. Nothing
- * that this node sends can prevent that. Throws AgentError, unless the node has run before: an upgrade must not keep it
- * from starting.
+ * Refuses to join Heartbeat daemons that run without Pacemaker. Such a daemon restarts itself, and stops its services,
+ * when any node returns from a partition, and nothing that this node sends can prevent that. Throws AgentError, or only
+ * warns if the node has run before: an upgrade must not keep it from starting.
  */
 export async function refuseHaresources(
   { hasPacemaker, nodes }: HaCf,

@@ -43,12 +43,14 @@ export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch:
 type RequestContext = Pick<Context, "fetch" | "params" | "sleep" | "remainingMs">;
 
 const VERSION = "2016-11-15";
-/** AWS refuses signatures that are more than five minutes off. */
+/**
+ * A larger difference from the clock of AWS is corrected. AWS refuses signatures that are more than five minutes off.
+ */
 const MAX_SKEW_MS = 60_000;
-/** For a request that a fence can do without. Three of them fit into the 10 s of a regular reading. */
+/** The timeout of a request that a fence can do without. Three of them fit into the 10 s of a regular reading. */
 const BRIEF_TIMEOUT_MS = 3_000;
 const QUOTED_CHARACTERS = 300;
-/** An instance that is starting cannot be stopped yet. */
+/** The error codes that are retried. The second is that of an instance that is starting, and cannot be stopped yet. */
 const TRANSIENT = ["RequestLimitExceeded", "IncorrectInstanceState"];
 
 const RoleCredentials = Type.Object({

@@ -22,7 +22,7 @@ function instanceOf(item: XmlElement) {
 
 export type Instance = ReturnType<typeof instanceOf>;
 
-/** Reads all pages. One can be empty although more follow. */
+/** Reads all pages of DescribeInstances. A page can be empty although more follow. */
 export async function describe(api: Api, fields: Readonly<Record<string, string>>): Promise<Instance[]> {
   const instances: Instance[] = [];
   let NextToken = "";
@@ -40,14 +40,17 @@ export async function describeId(api: Api, id: string): Promise<Instance> {
   throw new AgentError("not-configured", `EC2 has no instance "${id}". Check region and pcmk_host_map.`);
 }
 
-/** A terminated instance stays listed for an hour, while the node may run on a replacement that lacks the tag. */
+/**
+ * A terminated instance does not count: it stays listed for an hour, while the node may run on a replacement that lacks
+ * the tag.
+ */
 function hasName({ name, state }: Instance, wanted: string): boolean {
   return name === wanted && state !== "terminated";
 }
 
 async function search(api: Api, name: string): Promise<Instance[]> {
   const found = await describe(api, { ...PAGE, "Filter.1.Name": "tag:Name", "Filter.1.Value.1": name });
-  // In a filter, * and ? are wildcards.
+  // Compare again, because * and ? are wildcards in a filter.
   return found.filter((instance) => hasName(instance, name));
 }
 

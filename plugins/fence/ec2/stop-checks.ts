@@ -1,5 +1,5 @@
-// Checks whether a stop would work, and whether this node may send one. Only a clear answer counts: a check that fails
-// prevents nothing.
+// Checks whether EC2 would stop an instance, and whether this node may ask for it. Only a clear answer counts: a check
+// that cannot be made prevents nothing.
 
 import { AgentError } from "systole/sdk";
 import { type Api, briefContext, type Context, Ec2Error, openMetadata } from "./api.ts";
@@ -31,7 +31,10 @@ async function isProtected(api: Api, id: string): Promise<boolean> {
   return textAt(response, "disableApiStop/value") === "true";
 }
 
-/** Lets the regular readings reveal an obstacle before the node must be fenced. */
+/**
+ * Throws if the instance could not be stopped, so that the regular power readings reveal that before the node must be
+ * fenced.
+ */
 export async function requireStoppable({ brief }: Api, id: string): Promise<void> {
   const [isDenied, hasProtection] = await Promise.all([isStopDenied(brief, id), isProtected(brief, id)]);
   if (isDenied)
@@ -47,7 +50,10 @@ async function callerId(ctx: Context): Promise<string | undefined> {
   return await read("meta-data/instance-id");
 }
 
-/** An instance runs on for a while after its stop was accepted. It has lost the fence race, and must spare the winner. */
+/**
+ * Throws if this node's own instance is being stopped. An instance runs on for a while after its stop was accepted. It
+ * has then lost the fence race, and must not stop the winner.
+ */
 export async function requireRunningCaller({ brief }: Api, targetId: string, ctx: Context): Promise<void> {
   const id = await callerId(ctx).catch(() => undefined);
   if (id === undefined || id === targetId || !INSTANCE_ID.test(id)) return;

@@ -71,7 +71,9 @@ export function loginFault(account: Account, status: number): AgentError {
 
 /** Completion codes of a command; IPMI 2.0 specification, table 5-2 and those of the command. */
 export function commandFault(account: Account, { command }: Command, completion: number): AgentError {
+  // 0x3b is the command that sets the session's privilege.
   const isPrivilege = completion === 0xd4 || (command === 0x3b && [0x80, 0x81, 0x82].includes(completion));
+
   if (isPrivilege) return loginFault(account, 0x0a);
   const what = completion === 0xd5 ? "cannot do that in its present state" : "refuses the command";
   return new AgentError("generic", `${at(account)} ${what} (code ${hex(completion)}).`);

@@ -5,6 +5,7 @@ import { AgentError, Duration, defineFenceDevice, type Power, Secret, type Stati
 import type { Account } from "./account.ts";
 import { type Session, withSession } from "./session.ts";
 
+/** Network functions, and their commands, by their numbers in the IPMI specification. */
 const APPLICATION = 0x06;
 const SYSTEM_GUID = 0x37;
 const UUID_BYTES = 16;

@@ -85,6 +85,7 @@ export function encodeSessionDatagram(
   const length = [payload.length & 0xff, payload.length >> 8];
   const head = joined(HEADER, [typeWithin(keys)], number32(session), number32(sequence), length, payload);
   if (suite.integrity === 0) return head;
+
   // With the padding, its length and the next header, the covered length is a multiple of four.
   const padBytes = (4 - ((head.length - COVERED_FROM + 2) % 4)) % 4;
   const whole = joined(head, Array(padBytes).fill(0xff), [padBytes, NEXT_HEADER]);
@@ -103,6 +104,7 @@ export function decodeSessionDatagram(keys: SessionKeys, session: number, bytes:
   const view = viewOf(bytes);
   const isOurs = bytes.length >= HEADER_BYTES && !HEADER.some((byte, at) => bytes[at] !== byte);
   if (!isOurs || bytes[5] !== typeWithin(keys) || view.getUint32(6, true) !== session) return undefined;
+
   const end = HEADER_BYTES + view.getUint16(14, true);
   if (end > bytes.length || (keys.suite.integrity !== 0 && !isAuthentic(keys, bytes, end))) return undefined;
   const payload = bytes.subarray(HEADER_BYTES, end);

@@ -40,6 +40,7 @@ function bmcKeyOf(text: string): Uint8Array {
   return filled("BMC key", bytes === undefined ? new TextEncoder().encode(text) : Uint8Array.from(bytes));
 }
 
+/** Pads a key with zeros to its full length. */
 function filled(what: string, bytes: Uint8Array): Uint8Array {
   if (bytes.length > KEY_BYTES)
     throw new AgentError("arguments", `The ${what} has ${bytes.length} bytes, and IPMI allows ${KEY_BYTES}.`);
@@ -71,6 +72,7 @@ interface Login {
   readonly isConfirmed: boolean;
 }
 
+/** Logs in. If the last step of the login is not confirmed, a first command shows whether the session is open. */
 async function begin(ctx: DatagramContext, peer: UdpClient, account: Account): Promise<Session> {
   for (let attempt = 1; ; attempt += 1) {
     const login = await logIn(peer, account);
@@ -231,11 +233,12 @@ export class Session {
 
   /** Raises the session from its initial read-only level to the account's privilege. */
   async raisePrivilege(): Promise<void> {
+    // The command Set Session Privilege Level.
     const command = { function: 0x06, command: 0x3b, data: [PRIVILEGES[this.#account.privilege]] };
     await this.command(command, this.#login.isConfirmed ? undefined : FEW_TRIES);
   }
 
-  /** Does not wait: an abandoned session expires after a minute. */
+  /** Sends Close Session, and does not wait for the response: an abandoned session expires after a minute. */
   close(): void {
     const close = { function: 0x06, command: 0x3c, data: [...number32(this.#login.theirs)] };
     this.#peer.send(this.#encode(requestMessage(close, this.#nextNumber())));

@@ -8,6 +8,7 @@ export interface Access {
   readonly port: number;
   /** For the first attempt; each retry waits longer. */
   readonly timeoutMs: number;
+  /** The login: a user of SNMP version 3, or a community. */
   readonly as: User | { readonly version: "1" | "2c"; readonly community: string };
 }
 

@@ -20,6 +20,7 @@ export interface SnmpRequest {
 
 export interface SnmpResponse {
   readonly kind: number;
+  /** The request id. */
   readonly number: number;
   /** 0 for success. */
   readonly error: number;

@@ -40,8 +40,10 @@ export interface Engine {
 
 export interface Keys {
   readonly hash: User["hash"];
+  /** The key for the HMAC. */
   readonly code: Uint8Array;
   readonly cipher: User["cipher"];
+  /** The key for encryption. */
   readonly privacy: Uint8Array | undefined;
 }
 
@@ -74,6 +76,7 @@ export function hmacOf({ hash, code }: Keys, message: Uint8Array): Uint8Array {
   return createHmac(hash, code).update(message).digest().subarray(0, CODE_BYTES[hash]);
 }
 
+/** Verifies the HMAC `found`, which must be a view into `message`. */
 export function isAuthentic(keys: Keys, message: Uint8Array, found: Uint8Array): boolean {
   const cleared = message.slice();
   const at = found.byteOffset - message.byteOffset;

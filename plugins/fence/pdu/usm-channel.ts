@@ -123,6 +123,7 @@ export function usmChannel(peer: UdpClient, crypto: HostCrypto, access: Access, 
     return engine;
   };
 
+  // Decrypts a message, if it is encrypted.
   const clear = async ({ data, salt, engine }: Message, keys: Keys | undefined): Promise<SnmpResponse | undefined> => {
     if (data.tag === Tag.Sequence) return readScoped(data);
     const bytes = keys && (await decrypt(crypto, keys, engine, { salt, bytes: data.content }));

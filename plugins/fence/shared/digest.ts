@@ -4,7 +4,7 @@ import { createHash, randomBytes } from "node:crypto";
 
 const hash = (...parts: readonly string[]): string => createHash("sha256").update(parts.join(":")).digest("hex");
 
-/** A server's challenge. It serves for several requests, because a plug has room for only a few nonces. */
+/** A server's challenge. It is used for several requests, because a smart plug has room for only a few nonces. */
 export class DigestChallenge {
   readonly #fields: ReadonlyMap<string, string>;
   #count = 0;

@@ -1,5 +1,6 @@
-// Remembers which machines had a name at the last search. Every node reads its peers regularly, so each has its own
-// record, which survives its restarts.
+// Remembers the IDs of the virtual machines that had a name at the last search, so that a fence device notices when the
+// name passes to another machine. Every node reads the power of its peers regularly, so each has its own record, which
+// survives its restarts.
 
 import { AgentError, type BaseContext } from "systole/sdk";
 
@@ -21,7 +22,7 @@ export class KnownIds {
     return (await this.#ctx.state.get(this.#key))?.split(" ") ?? [];
   }
 
-  /** A full disk must not prevent a fence. */
+  /** Only warns if that fails, because a full disk must not prevent a fence. */
   async write(ids: readonly string[]): Promise<void> {
     const { state, log } = this.#ctx;
     await state
@@ -29,7 +30,10 @@ export class KnownIds {
       .catch((error) => log.warn(`The ID of "${this.#name}" was not saved: ${error}`));
   }
 
-  /** Records the only machine with the name. Rejects if that is an idle namesake, such as a copy, of one that runs. */
+  /**
+   * Records `id` as the only machine with the name. Rejects if it is off while a former holder of the name may run: it
+   * may be a copy, and its "off" would say nothing about the node.
+   */
   async adopt(id: string, mayRun: (id: string) => Promise<boolean>): Promise<void> {
     for (const formerId of await this.read()) {
       if (formerId === id || (await mayRun(id)) || !(await mayRun(formerId))) continue;

@@ -7,8 +7,8 @@ export const LegacyTls = Type.Optional(
 );
 
 /**
- * Replaces the node's advice to authors by advice to operators. Undefined for any other error. `better`: what to try
- * first.
+ * Turns the node's error about obsolete TLS, which advises plugin authors, into advice for operators. Undefined for any
+ * other error. `better`: what to try first.
  */
 export function obsoleteTls(error: unknown, better: string): AgentError | undefined {
   if (!(error instanceof Error) || !error.message.includes("legacyTls")) return undefined;

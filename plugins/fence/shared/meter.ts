@@ -1,5 +1,5 @@
-// Checks an outlet that reports "off" against its power meter. That report is only the commanded state, and the contacts
-// of a relay can weld. A meter can refute it, but not prove it: one may show 0 under load.
+// Checks an outlet that reports "off" against its power meter. The report is only the commanded state, and the contacts
+// of a relay can weld. A meter can refute "off", but not prove it, because a meter may show 0 under load.
 
 import { AgentError, type BaseContext, pollUntil, Type } from "systole/sdk";
 
@@ -19,7 +19,10 @@ export const meterParameters = {
 
 export type MeterContext = Pick<BaseContext<{ readonly maxOffWatts?: number }>, "params" | "sleep">;
 
-/** `readWatts` resolves with undefined if there is no meter. `outlet` begins the message. */
+/**
+ * Throws if the outlet still draws power. `readWatts` resolves with undefined if there is no meter. `outlet` begins the
+ * message.
+ */
 export async function requireNoLoad(
   ctx: MeterContext,
   outlet: string,

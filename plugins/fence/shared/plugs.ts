@@ -29,7 +29,9 @@ export interface Plug {
   watts(channel: number): Promise<number | undefined>;
 }
 
-/** The load of the relay at `index`. Meters that do not belong to one relay each count only while all relays are off. */
+/**
+ * The load of the relay at `index`. Meters that do not belong to one relay each count only while all relays are off.
+ */
 export function wattsOfRelay(meters: readonly number[], areOn: readonly boolean[], index: number): number | undefined {
   // A meter that is wired in reverse shows a negative load.
   const loads = meters.map(Math.abs);
@@ -94,7 +96,8 @@ export function plugFunctions<Context extends PlugContext>(connect: (address: st
 
     async setPower(target: string, want: "on" | "off", ctx: Context): Promise<void> {
       const relays = await relaysOf(target, ctx, (address) => connect(address, ctx));
-      // A relay that cannot confirm "off" is left alone: each retry of the fence would cycle the machine's power.
+      // Read all relays first, which rejects for one that cannot confirm "off". Switching it anyway would cycle the
+      // machine's power at each retry of the fence.
       if (want === "off") for (const { plug, channel } of relays) await plug.read(channel);
       for (const { plug, channel } of relays) await plug.set(channel, want);
     },

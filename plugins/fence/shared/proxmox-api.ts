@@ -36,7 +36,7 @@ export const parameters = Type.Object({
 
 export type Context = BaseContext<Static<typeof parameters>> & { readonly fetch: Fetch };
 
-/** Decides only the order in which hosts are tried. */
+/** The timeout of the probe that finds responsive hosts. It decides only the order in which they are tried. */
 const PROBE_TIMEOUT_MS = 2_000;
 const QUOTED_CHARACTERS = 300;
 

@@ -36,7 +36,7 @@ const DIALECTS = [
   { root: "/rest", session: "/rest/com/vmware/cis/session", filter: "filter.", action: "/", isWrapped: true },
 ] as const;
 
-/** The session expires anyway, and the result of the call must not wait for it. */
+/** Short, because the session expires anyway, and the result of the call must not wait for the logout. */
 const LOGOUT_TIMEOUT_MS = 2_000;
 const QUOTED_CHARACTERS = 300;
 

@@ -1,5 +1,6 @@
-// Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So it
-// publishes its backlog, every server retains that WAL in a slot, and its successor queues it.
+// Keeps the WAL archive complete across failovers. Only a primary archives, and only what it has written itself. So the
+// primary publishes its backlog, the WAL that it has yet to archive. Every server retains that WAL in a slot, and the
+// next primary inherits the backlog and queues it for its own archiver.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Peer } from "../../shared/replication/peers.ts";
@@ -24,7 +25,10 @@ const Inherited = Type.Object({
   backlog: ArchiveBacklog,
   /** Where this server's own WAL begins. */
   end: Type.Number(),
-  /** The last primary has stopped cleanly. After a crash, it may have archived the first files already. */
+  /**
+   * Whether the last primary has stopped cleanly. After a crash, it may have archived the backlog's first files
+   * already.
+   */
   isExact: Type.Boolean(),
   /** How often files have been queued. */
   rounds: Type.Integer(),
@@ -47,12 +51,15 @@ export async function isArchiving({ state }: Ctx): Promise<boolean> {
   return (await state.get(BACKLOG)) !== undefined;
 }
 
-/** For data that has nothing to do with the earlier WAL. */
+/** Called when the data has nothing to do with the earlier WAL, or is not archived. */
 export async function forgetBacklog(ctx: Ctx): Promise<void> {
   for (const key of [BACKLOG, INHERITED]) await store(ctx, key, undefined);
 }
 
-/** `offset`: the end of the WAL. Its segment is not complete, so it is not queued yet. */
+/**
+ * The backlog for an archiver's queue. It begins no later than the segment with `offset`, the end of the WAL: that
+ * segment is not complete, so it is not queued yet.
+ */
 function backlogOf(queue: readonly string[], offset: number, segmentBytes: number): ArchiveBacklog {
   const segments = queue.filter((file) => SEGMENT_NAME.test(file));
   const starts = segments.map((segment) => startOf(segment, segmentBytes));
@@ -105,14 +112,17 @@ async function retain(ctx: Ctx, reading: Reading, backlog: ArchiveBacklog | unde
   await sql(ctx, dropSlotsSql([ARCHIVE_SLOT]));
 }
 
-/** What a former primary has left in its queue is part of its successor's backlog. */
+/**
+ * Empties the archiver's queue that this server has left from its time as the primary. Those files are part of its
+ * successor's backlog.
+ */
 async function clearOwnQueue(ctx: Ctx, { archiver }: Reading): Promise<void> {
   if ((archiver?.waiting.length ?? 0) > 0) await markArchived(ctx, await readQueue(ctx));
 }
 
-/** Called by the monitor of a standby that streams. */
+/** Retains the backlog that the primary has published. Called by the monitor of a standby that streams. */
 export async function followBacklog(ctx: Ctx, reading: Reading, { notice }: Peer): Promise<void> {
-  // The primary publishes both at its monitor. Until then, the earlier backlog holds.
+  // The primary publishes its lags and its backlog together, at its monitor. Until then, the earlier backlog holds.
   if (notice?.lags === undefined) return;
   await retain(ctx, reading, notice.backlog);
   if (notice.backlog === undefined) return;
@@ -121,7 +131,10 @@ export async function followBacklog(ctx: Ctx, reading: Reading, { notice }: Peer
   await clearOwnQueue(ctx, reading);
 }
 
-/** Called before a promotion at `reading.applied`, or after its adoption. A primary that returns still has its own queue. */
+/**
+ * Takes over the last primary's backlog. Called before a promotion at `reading.applied`, or after the adoption of a
+ * manual promotion. A primary that returns inherits nothing, because it still has its own queue.
+ */
 export async function inheritBacklog(ctx: Ctx, reading: Reading, last: ReplicationRecord | undefined): Promise<void> {
   if (reading.archiver === undefined || last?.database !== reading.database) return await forgetBacklog(ctx);
   if (last.primary === ctx.node) return;
@@ -153,8 +166,8 @@ async function ancestorsOf(ctx: Ctx, history: string) {
 }
 
 /**
- * Whether a segment is the unfinished rest of an earlier timeline. PostgreSQL queues such a file too, although no recovery
- * of this timeline reads it, and the archive may have another node's version.
+ * Whether a segment is the unfinished rest of an earlier timeline. PostgreSQL queues such a file too, although no
+ * recovery of this timeline reads it, and the archive may have another node's version.
  */
 async function isLeftover(ctx: Ctx, file: string, history: string, segmentBytes: number): Promise<boolean> {
   if (!SEGMENT_NAME.test(file) || file.startsWith(history)) return false;
@@ -194,17 +207,22 @@ async function advanceInherited(ctx: Ctx, inherited: Inherited, history: string,
     return { ...inherited, rounds: rounds + 1, refused: [] };
   };
 
+  // First round: queue the files once the archiver has shown, with the new history file, that it works.
   if (rounds === 0) {
     const isWorking = failing === undefined && !waiting.includes(`${history}.history`);
     return isWorking ? await queue(await filesOf(ctx, inherited, history, segmentBytes)) : inherited;
   }
+
+  // Set aside a file that the archiver fails on: the crashed primary may have archived it.
   if (!isExact && failing !== undefined && waiting.includes(failing) && isInherited(failing)) {
     await markArchived(ctx, [failing]);
     await ctx.daemon.signal("SIGHUP");
     return { ...inherited, refused: [...refused, failing] };
   }
+
   if (waiting.some(isInherited)) return inherited;
   if (refused.length === 0) return undefined;
+  // Second round: try the refused files again, after the archiver has succeeded with another.
   if (rounds === 1) {
     if (failing === undefined) return await queue(refused);
     // An idle server would not give the archiver another file.

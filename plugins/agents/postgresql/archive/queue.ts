@@ -13,7 +13,7 @@ export function isHistoryFile(file: string): boolean {
   return file.endsWith(".history");
 }
 
-/** In the archiver's order. */
+/** The files that wait for the archiver, in the order in which it takes them. */
 export async function readQueue(ctx: Ctx): Promise<readonly string[]> {
   const files = [...(await listWalFiles(ctx, "archive_status", ".ready")).keys()];
   return [...files.filter(isHistoryFile), ...files.filter((file) => !isHistoryFile(file))];

@@ -21,7 +21,10 @@ export async function accessProblem(ctx: Ctx, reading: Reading): Promise<string 
   return problem && `${problem} ${REMEDY}`;
 }
 
-/** No other machine can connect. An unused virtual IP alone is no outage, because a pooler may listen there. */
+/**
+ * Whether no other machine can connect to this primary. Not listening on a virtual IP is no outage by itself, because a
+ * pooler may listen there; so this checks it like a standby.
+ */
 export async function isCutOffPrimary(ctx: Ctx, reading: Reading): Promise<boolean> {
   return reading.isPrimary && (await accessProblem(ctx, { ...reading, isPrimary: false })) !== undefined;
 }

@@ -37,7 +37,7 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     return { failed: `PostgreSQL accepts no connections: ${error.message}` };
   }
 
-  // A failed disk makes a server refuse logins too. This fails with it.
+  // A failed disk makes a server refuse logins too. This flush then fails, and the monitor with it.
   await userFiles(ctx).flush(`${ctx.params.dataDirectory}/global/pg_control`);
 
   if (isPrimary) {
@@ -45,7 +45,7 @@ export async function monitorBusy(ctx: Ctx, error: Unavailable): Promise<Resourc
     if ((await ctx.schedule.intervalMs()) > 0)
       await publish(ctx, { role: "primary", isUnmonitored: true, ...(await serverNotice(ctx)) });
   } else {
-    // The agent could not promote it.
+    // The agent could not promote a standby that it cannot query.
     await ctx.promotionScore(SCORES.never);
     const primary = primaryOf(await readPeers(ctx));
     if (primary === undefined) await publishPosition(ctx, undefined);

@@ -1,4 +1,5 @@
-// Whether a standby would serve its clients as the primary. An election has no time for a scan, so it reads the last.
+// Decides whether a standby could serve clients as the primary: it is sound, damaged or unreachable. Monitors scan for
+// damaged files and store the result, because an election has no time for a scan.
 
 import { matchesSchema, parseJson, type Run, Type } from "systole/sdk";
 import type { Condition } from "../../shared/replication/peers.ts";
@@ -12,7 +13,7 @@ import { storeLostFiles } from "./lost-files.ts";
 /** State key: the last `Scan`. It outlives a restart, but not a new copy. */
 export const DAMAGE_SCAN = "damage-scan";
 const SCAN_INTERVAL_MS = 60_000;
-/** After a finding, so that a repair shows soon. */
+/** The interval after damage was found. It is shorter, so that a repair shows soon. */
 const RETRY_INTERVAL_MS = 15_000;
 
 const Scan = Type.Object({
@@ -27,7 +28,10 @@ async function lastScan({ state }: Ctx) {
   return matchesSchema(Scan, scan) ? scan : { endedMs: 0, uncheckedCount: 0 };
 }
 
-/** A primary scans only while the damage lasts with which it was promoted. */
+/**
+ * Scans for damage at intervals, and at once after a file was found lost. A primary scans at intervals only while it
+ * has damage from before its promotion.
+ */
 export async function scanIfDue(ctx: Ctx, { isPrimary }: Reading): Promise<void> {
   const last = await lastScan(ctx);
   const hasNews = await storeLostFiles(ctx);

@@ -7,28 +7,30 @@ import { noteLostFiles, refilledFiles } from "./lost-files.ts";
 import { recreatedFiles } from "./recreated-files.ts";
 
 const MAX_DATABASES = 32;
-/** Of one database. */
+/** The most relations that are checked in one database. */
 const MAX_RELATIONS = 50_000;
 const MAX_REPORTED = 16;
 /** Tables with empty pages that are examined in one pass. */
 const MAX_SPARSE = 64;
-/** No query begins later. Two passes then fit into the timeout of `paths`. */
+/** No query begins later than this in a pass. Two passes then fit into the timeout of `paths`. */
 const PASS_MS = 3_000;
 const STAT_MS = 1_000;
-/** Lets replay finish a transaction that has removed files. */
+/** The pause between the two passes. It lets replay finish a transaction that has removed files. */
 const PAUSE_MS = 250;
 
 const DIRECTORIES = ["base", "global", "pg_tblspc", "pg_wal", "pg_xact", "pg_multixact", "pg_subtrans", "pg_commit_ts"];
-/** For find. Other names, such as lost+found, are not the server's. */
+/** The names of the server's files, as a pattern for find. Other names, such as lost+found, are skipped. */
 const SERVER_NAMES = ".*/([0-9A-F]+(_fsm|_vm|_init)?([.][0-9]+)?|(PG|pg)_\\w+([.]map)?|base|global|members|offsets)";
-/** It is the same in each language. */
+/** The path of a relation in an error message. It is the same in each language. */
 const PATH_IN_ERROR = /(?<![\w./-])(base|global|pg_tblspc)\/\d[\w./]*\w/;
 
 const sizeOf = (pathSql: string): string => `(pg_stat_file(${pathSql}, true)).size`;
 
 /**
- * Rows: the directory, a file without which no login may be tried, an emptied catalog that would explain a failed one,
- * and the name. The map has the file number of pg_class after its OID, 0x4eb.
+ * Lists the databases. Each row has four columns: the database's directory; a missing or empty file without which no
+ * login may be tried; an emptied catalog that would explain a failed login; and the database's name.
+ *
+ * The file number of pg_class is read from pg_filenode.map, where it follows the OID of pg_class, 0x4eb.
  */
 const DATABASES = `SELECT dir, CASE WHEN coalesce(${sizeOf("dir || '/PG_VERSION'")}, 0) = 0 THEN 'PG_VERSION'
   WHEN class IS NULL THEN 'pg_filenode.map' WHEN coalesce(${sizeOf("dir || '/' || class")}, 0) = 0 THEN class::text END,
@@ -48,7 +50,10 @@ const SPARSE = `SELECT 'sparse|' || path FROM stored, CAST(current_setting('bloc
 WHERE CASE WHEN relkind IN ('r', 't', 'm') AND oid >= 16384 AND size > page AND modification > now() - interval '15 min'
   THEN ${isEmptyPage("0")} OR ${isEmptyPage("size / page / 2 * page")} END ORDER BY random() LIMIT ${MAX_SPARSE}`;
 
-/** Rows: a kind and a path, or "more" beyond the limit. Unlike pg_relation_size, these functions lock no relation. */
+/**
+ * Finds the suspect relations of one database, as rows `lost|PATH` and `sparse|PATH`, and a row `more` if it has too
+ * many. Unlike pg_relation_size, the functions used here lock no relation.
+ */
 const RELATIONS = `WITH stored AS (SELECT oid, relkind, relam, relpages, path, size, modification
   FROM pg_class, pg_relation_filepath(oid) path, pg_stat_file(path, true)
   WHERE relpersistence = 'p' AND relkind IN ('r', 'i', 'S', 't', 'm') LIMIT ${MAX_RELATIONS})
@@ -69,7 +74,10 @@ async function checkAccess({ params, run }: Ctx): Promise<Findings> {
   return { damaged: result?.stdout.match(/^\/.+/gm) ?? [], unchecked: result === undefined ? [dataDirectory] : [] };
 }
 
-/** `lost` are the missing, empty or recreated files of relations. They are not repeated in `damaged`. */
+/**
+ * One pass over all databases. `lost` has the missing, empty or recreated files of relations. They are not repeated in
+ * `damaged`.
+ */
 async function scan(ctx: Ctx): Promise<Findings & { lost: string[] }> {
   const reservedMs = ctx.remainingMs() - PASS_MS;
   const findings: Findings & Record<"lost" | "sparse", string[]> = {

@@ -11,21 +11,30 @@ import { HUNG } from "../session.ts";
 
 const RECHECK_MS = 2_000;
 
-/** The notice is missing after a restart of Systole. */
+/**
+ * Whether this node is the primary, without asking its server. Its published state (notice) is missing after a restart
+ * of Systole, so the cluster's role is the fallback.
+ */
 export async function isKnownAsPrimary(ctx: Ctx): Promise<boolean> {
   const notice = await readNotice(ctx, ctx.node);
   if (notice !== undefined) return notice.role === "primary";
   return (await ctx.cluster.instances()).some(({ node, role }) => node === ctx.node && role === "promoted");
 }
 
-/** The standbys may use the same storage, or have left since the record was last updated. */
+/**
+ * Whether a standby is in sync and fit to take over. The record alone does not tell: the standbys may use the same hung
+ * storage, or have left since its last update.
+ */
 async function hasSuccessor(ctx: Ctx): Promise<boolean> {
   const inSync = (await readRecord(ctx.record))?.inSync ?? [];
   const peers = await readPeers(ctx);
   return peers.some(({ node, notice }) => inSync.includes(node) && notice?.role === "replica" && !notice.isUnfit);
 }
 
-/** Relies on the last monitors of this primary and of `target`, since a query might hang too. */
+/**
+ * Why a hung disk forbids a switchover, if one does. It relies on the last monitors of this primary and of `target`,
+ * since a query might hang too.
+ */
 export async function diskVeto(ctx: Ctx, target?: string): Promise<string | undefined> {
   if (await wasDiskHung(ctx))
     return `A disk of ${ctx.node} hangs, so PostgreSQL could not shut down there, and the node would be fenced. Check the storage.`;
@@ -41,14 +50,17 @@ async function probeDisks(ctx: Ctx, isSuspect: boolean): Promise<HungDisk | unde
   return await findHungDisk(ctx, [dataDirectory, ...linked], isSuspect);
 }
 
-/** A restart of the server repairs no disk, so the last finding holds until a probe completes. */
+/**
+ * Probes a disk again that was found hung. A restart of the server repairs no disk, so the last result holds until a
+ * probe completes.
+ */
 export async function isDiskStillHung(ctx: Ctx): Promise<boolean> {
   return (await wasDiskHung(ctx)) && (await probeDisks(ctx, true)) !== undefined;
 }
 
 /**
- * Undefined if all disks respond. A probe of the resource is read-only, and tests only a disk that is known to hang.
- * `isSuspect`: the server has not answered.
+ * The monitor's result while a disk hangs; undefined if all disks respond. A single monitor (interval 0) is read-only,
+ * and tests only a disk that is known to hang. `isSuspect`: the server has not answered.
  */
 export async function monitorDisks(ctx: Ctx, isSuspect: boolean): Promise<ResourceState | ResourceReport | undefined> {
   if ((await ctx.schedule.intervalMs()) === 0 && !(await wasDiskHung(ctx))) return undefined;

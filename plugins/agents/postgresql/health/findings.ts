@@ -1,4 +1,5 @@
-// Adds to the report of a server what needs attention apart from its replication.
+// Adds the problems that do not concern replication to a monitor's report: unreachable addresses, damaged files, unused
+// slots, a full disk, and replaced data that is still kept.
 
 import type { ResourceReport } from "systole/sdk";
 import { fullDiskProblem, wasDiskHung } from "../../shared/disks.ts";
@@ -11,7 +12,7 @@ import { accessProblem, isCutOffPrimary } from "./access.ts";
 import { damageProblem } from "./condition.ts";
 
 const MIB = 1024 * 1024;
-/** One segment, which the server keeps anyway. */
+/** A slot that retains less causes no warning. This is one segment, which the server keeps anyway. */
 const HARMLESS_BYTES = 16 * MIB;
 /** Limited by the length of a report. */
 const MAX_NAMED_SLOTS = 4;
@@ -43,7 +44,7 @@ export async function withFindings(ctx: Ctx, report: ResourceReport, reading: Re
   return withUnusedSlots({ ...withProblem(report, problem), ...outage }, reading);
 }
 
-/** What the disk shows, whatever the instance does. A hung disk must not be searched. */
+/** Adds a full disk and kept copies, whether or not the server runs. A hung disk must not be searched. */
 export async function withDiskFindings(ctx: Ctx, report: ResourceReport): Promise<ResourceReport> {
   if (await wasDiskHung(ctx)) return report;
 

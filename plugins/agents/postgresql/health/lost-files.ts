@@ -9,7 +9,10 @@ import { userFiles } from "../user-files.ts";
 const LOST_FILES = "lost-files";
 const MAX_REMEMBERED = 16;
 
-/** By resource. A survey cannot write state, so the next monitor stores what it has found. */
+/**
+ * By resource: lost files that are not in the state yet. A file survey (`paths`) cannot write state, so the next
+ * monitor stores what the survey has found.
+ */
 const unstored = new Map<string, readonly string[]>();
 
 async function lostFiles({ resource, state }: Ctx): Promise<string[]> {
@@ -38,7 +41,10 @@ export async function forgetLostFiles({ resource, state }: Ctx): Promise<void> {
   await state.remove(LOST_FILES);
 }
 
-/** The lost files that have content again. That of a dropped or rebuilt relation stays away. */
+/**
+ * The lost files that have content again, because replay has recreated them. The file of a dropped or rebuilt relation
+ * stays absent.
+ */
 export async function refilledFiles(ctx: Ctx, timeoutMs: number): Promise<string[]> {
   const { dataDirectory } = ctx.params;
   const paths = (await lostFiles(ctx)).filter((path) => path.startsWith(`${dataDirectory}/`));

@@ -1,16 +1,22 @@
-// Recognises the file of a table that was lost, and that replay has created again before any scan could miss it. The
-// server creates a table's file before its free space map, so one that is younger than its map is not the original.
+// Recognises a table file that was lost, and that replay has created again before any scan could notice. The server
+// creates a table's file before its free space map, so a file that is younger than its map is not the original.
 
 import { forEachPath, statusOf } from "../../shared/file-queries.ts";
 import type { Ctx } from "../parameters.ts";
 import { userFiles } from "../user-files.ts";
 
-/** A new database may be a copy of a directory, whose files appear in any order. */
+/**
+ * Files are not suspected for this long after their database was created. A new database may be a copy of a directory,
+ * whose files appear in any order.
+ */
 const COPY_MS = 3_600_000;
 
 const directoryOf = (path: string): string => path.slice(0, path.lastIndexOf("/"));
 
-/** `paths`: tables with empty pages, which a sound one has too until the server has written them. May time out. */
+/**
+ * The recreated files among `paths`, which are tables with empty pages. Those pages alone prove nothing: a sound table
+ * has some until the server has written them. Rejects at the timeout.
+ */
 export async function recreatedFiles(ctx: Ctx, paths: readonly string[], timeoutMs: number): Promise<string[]> {
   if (paths.length === 0) return [];
 

@@ -1,4 +1,5 @@
-// Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it runs.
+// Reads the configuration files of a server, with all that they include. PostgreSQL itself lists them only while it
+// runs.
 
 import { namesIn, textOf } from "../../shared/file-queries.ts";
 import { parentOf, resolvePath } from "../../shared/path-names.ts";
@@ -13,17 +14,17 @@ const MAX_FILES = 256;
 
 interface Configuration {
   readonly settings: Map<string, string>;
-  /** With those that do not exist. */
+  /** All files that are named, including those that do not exist. */
   readonly files: Set<string>;
-  /** Those of `include_dir`. */
+  /** The directories of `include_dir`. */
   readonly directories: Set<string>;
-  /** Those of `include_if_exists`. */
+  /** The files of `include_if_exists`. */
   readonly optionalFiles: Set<string>;
 }
 
 interface Credentials {
   readonly credentials: string[];
-  /** Those of them that identify this host. */
+  /** The credentials that identify this host. */
   readonly hostCredentials: string[];
 }
 
@@ -62,7 +63,7 @@ export async function readSettings(ctx: Ctx): Promise<Configuration> {
   return found;
 }
 
-/** Adds the files of authentication and TLS. */
+/** Like `readSettings`, but also lists the files for authentication and TLS. */
 export async function readConfiguration(ctx: Ctx): Promise<Configuration & Credentials> {
   const { dataDirectory, sslrootcert } = ctx.params;
   const found = await readSettings(ctx);
@@ -71,6 +72,7 @@ export async function readConfiguration(ctx: Ctx): Promise<Configuration & Crede
     return value === "" ? [] : [resolvePath(dataDirectory, value)];
   };
 
+  // These files can name lists of users (`true`), and their lines are no settings.
   for (const file of [...pathsOf("hba_file", "pg_hba.conf"), ...pathsOf("ident_file", "pg_ident.conf")])
     await include(ctx, file, { ...found, settings: new Map() }, true);
 

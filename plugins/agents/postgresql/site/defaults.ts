@@ -31,7 +31,7 @@ async function findBinaries(ctx: Ctx, version: number | undefined): Promise<stri
   return (await firstExisting(ctx, servers))?.replace(/\/postgres$/, "") ?? directories[0] ?? FIXED_DEFAULTS.binaries;
 }
 
-/** Debian and Ubuntu keep it apart from the data. */
+/** Finds a postgresql.conf outside the data directory, where Debian and Ubuntu keep it. */
 async function findConfiguration({ fs, params }: Ctx): Promise<Pick<Installation, "configuration">> {
   const [, cluster] = /^\/var\/lib\/postgresql\/(\d+\/[^/]+)$/.exec(params.dataDirectory) ?? [];
   const exists = async (path: string) => (await fs.stat(path, { followLinks: false })) !== undefined;
@@ -44,6 +44,7 @@ async function findConfiguration({ fs, params }: Ctx): Promise<Pick<Installation
 async function detect(given: GivenCtx): Promise<Partial<Installation>> {
   const ctx = filled(given, {});
   const upstream = async () => primaryOf(await readPeers(ctx).catch(() => []))?.notice?.server;
+  // Data that is about to be replaced by a copy needs the primary's version.
   const version = async () =>
     (await ctx.state.get(REPLACE)) === undefined
       ? ((await dataVersion(ctx)) ?? (await upstream())?.version)

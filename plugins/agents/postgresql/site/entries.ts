@@ -1,4 +1,5 @@
-// Classifies the entries of a data directory: the database comes from the primary, and all else belongs to the node.
+// Classifies the entries of a data directory for a rewind or a copy (a "transfer"). The database's entries come from
+// the primary. All others, such as configuration files, belong to the node; local-files.ts keeps them.
 
 import { forEachPath, ifFailed } from "../../shared/file-queries.ts";
 import { resolvePath } from "../../shared/path-names.ts";
@@ -15,18 +16,19 @@ const DATABASE_ENTRIES = [
   // Of extensions.
   /^(pg_tde|orioledb_\w+|cstore_fdw)$/,
 ];
-/** For all entries that the configuration does not name. They are copied within one monitor. */
+/** The limit for all entries that the configuration does not name, together. They must be copied within one monitor. */
 const MAX_UNNAMED = { sizeKib: 32 * 1024, entries: 64 };
 
 export interface LocalEntries {
-  /** Those that the node has again after a transfer. */
+  /** The entries that are restored after a transfer. */
   readonly names: string[];
-  /** Those with settings or authentication rules, and without certificates. */
+  /** Those of `names` that hold settings or authentication rules, and no certificates. */
   readonly settingNames: string[];
   /** Optional includes, which the node must not inherit if it lacks them. */
   readonly optionalNames: string[];
-  /** Those that are not carried over: logs, large or unreadable entries, and what may be the data of an extension. */
+  /** The entries that are not restored: logs, large or unreadable entries, and what may be the data of an extension. */
   readonly otherNames: string[];
+  /** The log directory, if it is an entry of the data directory. */
   readonly logName: string | undefined;
 }
 

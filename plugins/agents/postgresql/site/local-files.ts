@@ -32,7 +32,10 @@ async function currentBackup({ state }: Ctx): Promise<Backup | undefined> {
   return matchesSchema(Backup, backup) ? backup : undefined;
 }
 
-/** Data without a readable control file is more likely damaged than foreign. */
+/**
+ * Whether the data is of another database than the cluster's. Data without a readable control file is more likely
+ * damaged than foreign.
+ */
 async function isForeign(ctx: Ctx): Promise<boolean> {
   const record = await readRecord(ctx.record);
   const control = await readControl(ctx).catch(() => undefined);
@@ -55,7 +58,7 @@ async function copyDurably(ctx: Ctx, names: readonly string[], source: string, t
   for (const path of [target, parentOf(target)]) await userFiles(ctx).flush(path);
 }
 
-/** Called once the data directory is complete, and has the files again. */
+/** Deletes the backup. Called once the data directory is complete, and has the files again. */
 export async function finishLocalFiles(ctx: Ctx): Promise<void> {
   const backup = await currentBackup(ctx);
   if (backup === undefined) return;
@@ -73,7 +76,10 @@ export async function finishLocalFiles(ctx: Ctx): Promise<void> {
   await userFiles(ctx).removeTree(backup.directory).catch(ifFailed);
 }
 
-/** After an interrupted transfer the earlier backup stays, because the data directory may have the primary's files. */
+/**
+ * Copies the node's files to a backup directory. After an interrupted transfer the earlier backup stays, because the
+ * data directory may have the primary's files.
+ */
 export async function saveLocalFiles(ctx: Ctx): Promise<void> {
   const { dataDirectory, socket, port } = ctx.params;
   if ((await currentBackup(ctx)) !== undefined && !(await hasData(ctx))) return;
@@ -111,7 +117,10 @@ export async function rewindObstacle(ctx: Ctx, { otherNames, logName }: LocalEnt
   return locked && `pg_rewind cannot write to ${locked}, which does not belong to ${ctx.params.user}.`;
 }
 
-/** No rename leaves a Btrfs subvolume or a directory with a project quota, although neither is a mount point. */
+/**
+ * Moves an entry into `kept`, by copying if it must. A rename out of a Btrfs subvolume or a directory with a project
+ * quota fails, although neither is a mount point.
+ */
 async function moveEntry(ctx: Ctx, name: string, kept: string): Promise<void> {
   const { dataDirectory } = ctx.params;
   try {
@@ -123,7 +132,10 @@ async function moveEntry(ctx: Ctx, name: string, kept: string): Promise<void> {
   }
 }
 
-/** Moves what is not saved out of the reach of pg_rewind, to where a copy would leave it. */
+/**
+ * Moves the entries that are not in the backup out of the reach of pg_rewind, into a `.kept-` directory beside the
+ * data.
+ */
 export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: LocalEntries): Promise<void> {
   const data = await realPath(ctx, ctx.params.dataDirectory);
   const hasLogDisk = logName !== undefined && (await renameProblem(ctx, `${data}/${logName}`)) !== undefined;
@@ -137,7 +149,7 @@ export async function setAsideOtherFiles(ctx: Ctx, { otherNames, logName }: Loca
   ctx.log.warn(`Moved ${names.join(", ")} to ${kept} before the rewind. Delete it when you do not need it.`);
 }
 
-/** pg_rewind fails at a link or a read-only file. Only those that were saved are removed. */
+/** Removes links and read-only files, at which pg_rewind would fail. Only files that are in the backup are removed. */
 export async function removeUnwritableFiles(ctx: Ctx): Promise<void> {
   for (const path of below(ctx.params.dataDirectory, (await currentBackup(ctx))?.names ?? []))
     await succeeds(ctx, "find", path, "(", "-type", "l", "-o", "-type", "f", "!", "-writable", ")", "-delete");

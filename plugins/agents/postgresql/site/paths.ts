@@ -19,7 +19,10 @@ const FIXED_ENTRIES = [
   ...["pg_snapshots", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal/archive_status", "pg_xact"],
 ];
 
-/** As Debian, RHEL and the PostgreSQL project's RPMs lay them out. */
+/**
+ * The library and share directories for a program directory, as Debian, RHEL and the PostgreSQL project's RPMs lay them
+ * out.
+ */
 function installationOf(binaries: string): { libraries: string; shared: string } {
   if (binaries === "/usr/bin") return { libraries: "/usr/lib64/pgsql", shared: "/usr/share/pgsql" };
 
@@ -31,7 +34,10 @@ function installationOf(binaries: string): { libraries: string; shared: string }
   };
 }
 
-/** A standby replays without most of these, and misses them only after its promotion. */
+/**
+ * The installed modules, extensions and time zones. A standby replays without most of these, and misses them only after
+ * its promotion.
+ */
 async function installedFiles(ctx: Ctx, settings: ReadonlyMap<string, string>): Promise<string[]> {
   const { libraries, shared } = installationOf(ctx.params.binaries);
   const modules = (await namesIn(userFiles(ctx), libraries)).filter((name) => /.\.so$/.test(name));

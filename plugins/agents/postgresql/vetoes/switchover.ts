@@ -28,7 +28,9 @@ async function checkpoint(ctx: Ctx): Promise<void> {
   );
 }
 
-/** A shutdown waits for every connected standby, even an unreachable one. */
+/**
+ * Terminates the WAL senders of these standbys. A shutdown waits for every connected standby, even an unreachable one.
+ */
 async function disconnect(ctx: Ctx, applications: readonly string[]): Promise<void> {
   const names = applications.map((name) => `'${name}'`).join(", ");
   const terminate = `SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name IN (${names})`;
@@ -40,14 +42,14 @@ async function nodeNames({ cluster }: Ctx): Promise<string[]> {
   return (await cluster.nodes()).map(({ name }) => name);
 }
 
-/** They can get the rest from the new primary. */
+/** Disconnects the standbys that have not caught up, if another has. They can get the rest from the new primary. */
 async function disconnectSilentStandbys(ctx: Ctx, { last, caughtUp }: Measurement): Promise<void> {
   const nodes = await nodeNames(ctx);
   const silent = nodes.filter((node) => !caughtUp.includes(node) && last.links.some((link) => link.node === node));
   if (silent.length > 0 && nodes.some((node) => caughtUp.includes(node))) await disconnect(ctx, silent);
 }
 
-/** Called just before a demotion. */
+/** Disconnects the standbys that would delay the shutdown of a demotion. `isCutOff`: none is reachable. */
 export async function releaseSenders(ctx: Ctx, isCutOff: boolean): Promise<void> {
   if (isCutOff) await disconnect(ctx, await nodeNames(ctx));
   else await disconnectSilentStandbys(ctx, await measurePrimary(ctx, await read(ctx)));
@@ -67,7 +69,7 @@ async function replicationProblem(ctx: Ctx, { last }: Measurement, target: strin
   return `Commits on ${target} would wait, because too few synchronous standbys would be left.`;
 }
 
-/** What backups or logical replication would lose. */
+/** Why the WAL archive or a logical slot would lose data if `target` took over. */
 async function holdingsProblem(ctx: Ctx, reading: Reading, target: string): Promise<string | undefined> {
   const { archiver, failoverSlots } = reading;
   if (archiver === undefined && failoverSlots.length === 0) return undefined;

@@ -1,6 +1,6 @@
-// Tracks a replica's last contact with the primary. The record is only as fresh as the primary's last monitor, and none
-// runs in maintenance. So a replica marks itself out of sync if the primary may have written unmonitored for longer
-// than `maxLag` since that contact.
+// Tracks a replica's last contact with the primary. The list of replicas in sync, in the cluster's record, is only as
+// fresh as the primary's last monitor, and none runs in maintenance. So a replica removes itself from that list if the
+// primary may have written unmonitored for longer than `maxLag` since their last contact.
 
 import { matchesSchema, parseJson, type Static, Type } from "systole/sdk";
 import type { Instance, Peer } from "./peers.ts";
@@ -9,10 +9,13 @@ import { readRecord, updateRecord } from "./record.ts";
 
 const Contact = Type.Object({
   term: Type.Integer(),
+  /** When the primary's last message arrived. */
   heardMs: Type.Number(),
   /** The primary's node was in maintenance, as after `stop --keep-services`, or its agent could not query it. */
   isInMaintenance: Type.Boolean(),
-  /** A later monitor means that monitors were suspended, so probably the primary's too. */
+  /**
+   * When this replica's next monitor is due. If that passes, monitors were suspended, so probably the primary's too.
+   */
   dueMs: Type.Optional(Type.Number()),
 });
 type Contact = Static<typeof Contact>;
@@ -32,7 +35,8 @@ async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance
   const isRecentAt = (atMs: number): boolean => Math.abs(atMs - heardMs) <= ctx.params.maxLag;
   if (isRecentAt(nowMs)) return;
 
-  // The plan for a failover cancels the successor's monitor before the fence, however long that takes.
+  // Compare with the time at which the primary was lost. A failover cancels this replica's monitor before the fence,
+  // however long that takes, so a late monitor alone proves nothing.
   const primary = (await readRecord(ctx.record))?.primary;
   const node = (await ctx.cluster.nodes()).find(({ name }) => name === primary);
   const lostAtMs = node?.lostAtMs ?? (node?.online === false ? nowMs - FENCE_ALLOWANCE_MS : nowMs);
@@ -54,6 +58,7 @@ async function leaveSyncIfSilent(ctx: Instance, { term, heardMs, isInMaintenance
 export async function recordContact(ctx: Instance, primary: Peer, silenceMs: number | undefined): Promise<void> {
   const term = (await readRecord(ctx.record))?.term;
   if (term === undefined) return;
+
   const nowMs = Date.now();
   const stored = await readContact(ctx);
   const last = stored?.term === term ? stored : { term, heardMs: nowMs, isInMaintenance: false };
@@ -61,7 +66,9 @@ export async function recordContact(ctx: Instance, primary: Peer, silenceMs: num
   const isInMaintenance =
     primary.notice?.isUnmonitored === true ||
     (await ctx.cluster.nodes()).some((node) => node.name === primary.node && node.maintenance);
+
   await leaveSyncIfSilent(ctx, { ...last, heardMs, isInMaintenance: isInMaintenance || last.isInMaintenance });
+
   const dueMs = nowMs + Math.max(ctx.params.maxLag, 2 * (await ctx.schedule.intervalMs()));
   // While all is well only the times change, and earlier ones never keep a replica in sync for longer.
   const lazy = silenceMs !== undefined && !isInMaintenance && stored?.term === term && !stored.isInMaintenance;

@@ -1,5 +1,6 @@
-// Primary election: a replica publishes its position, checks whether it may be promoted, and claims the role in the
-// record.
+// The election of a primary. While there is none, each replica publishes its position, checks whether it may be
+// promoted (rules.ts), and sets its promotion score. The replica that the cluster promotes claims the role in the
+// shared record (record.ts). A "copy" is the data on one node; docs/internals/replication.md has the other terms.
 
 import { AgentError, pollUntil } from "systole/sdk";
 import { endContact } from "./contact.ts";
@@ -38,8 +39,10 @@ import {
 } from "./rules.ts";
 
 /**
- * `recorded` is for the record's primary when a probe finds it during maintenance: it beats one that was promoted by hand.
- * `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource move`.
+ * The promotion scores. `recorded` is for the record's primary when a probe finds it during maintenance: it beats one
+ * that was promoted by hand. `lastPrimary` wins a tie with the replicas. `older` is for a copy that qualifies although
+ * another has newer data. `never` is -INFINITY, which also outweighs a constraint of INFINITY such as that of `resource
+ * move`.
  */
 export const SCORES = {
   recorded: 1_001,
@@ -50,11 +53,17 @@ export const SCORES = {
   never: -1_000_000,
 } as const;
 
-/** For a defective copy that a sound one matches. More than any penalty for replay, and it stays above `older`. */
+/**
+ * The penalty of a damaged or unreachable copy when a sound one has the same data. It exceeds any penalty for replay,
+ * and leaves the score above `older`.
+ */
 const DEFECT_PENALTY = 50;
-/** Short, since it delays every failover. Later monitors take late positions into account. */
+/**
+ * How long a candidate waits for the positions of its peers. It is short, since it delays every failover. Later
+ * monitors take late positions into account.
+ */
 const PEERS_TIMEOUT_MS = 1_000;
-/** How long a cut-off primary leaves the role to its replicas. */
+/** How long a primary that was demoted without reaching its replicas (link-loss.ts) leaves the role to them. */
 const YIELD_MS = 10_000;
 /** State key for an operator's choice before the first promotion, when there is no record yet. */
 const ACCEPTED = "accepted";
@@ -69,6 +78,7 @@ export function termOf(record: ReplicationRecord | undefined): number {
   return record?.term ?? 0;
 }
 
+/** A peer's published position, if it was read after the primary of the current term had ended. */
 function finalPosition(notice: Notice | undefined, record: ReplicationRecord | undefined): Position | undefined {
   return record === undefined || notice?.term === record.term ? notice?.position : undefined;
 }
@@ -95,8 +105,9 @@ export async function isAccepted(ctx: Instance, record: ReplicationRecord | unde
 }
 
 /**
- * Whether this copy may stand for election: the record describes it, or that does not matter. One with unknown writes
- * stands too, in order to stop the election.
+ * Whether this copy may stand for election. It may not if it was changed outside the cluster or rolled back, unless it
+ * has all writes of a cleanly stopped primary, or the operator has chosen it. A copy with unknown writes does stand, in
+ * order to stop the election.
  */
 export async function mayStand(ctx: Instance, position: Position): Promise<boolean> {
   const record = await readRecord(ctx.record);
@@ -199,6 +210,7 @@ export async function standForElection(
   const best = record?.primary === ctx.node ? SCORES.lastPrimary : SCORES.replica;
   const score = isEligible ? scoreOf(best, verdict, precedence, penalty) : SCORES.never;
   await ctx.promotionScore(score);
+  // Attributes are committed in order, so this notice also waits until the cluster has the lowered score.
   if (isImminent && score !== best) await publish(ctx, { role: "replica", term, position: own, condition, score });
   return verdict;
 }
@@ -206,7 +218,7 @@ export async function standForElection(
 export interface Prospects {
   /** The other copies that may be promoted. */
   readonly qualified: readonly string[];
-  /** Those that have not published a position yet. */
+  /** The other copies that have not published a position yet. */
   readonly undecided: readonly string[];
   /** A node with newer data than this one. */
   readonly newer: string | undefined;
@@ -219,6 +231,7 @@ export async function prospects(ctx: Instance): Promise<Prospects> {
   const all = new Map(publishedPositions(record, replicas));
   const others = replicas.filter(({ node, notice }) => node !== ctx.node && !notice?.isUnfit).map(({ node }) => node);
   const offline = await offlineNodes(ctx);
+
   const qualifies = (node: string, position: Position): boolean =>
     (record === undefined ? firstRefusalOf(position, all, offline) : refusalOf(record, node, all)) === undefined;
   const position = record && rivalOf(record, all) ? undefined : all.get(ctx.node);
@@ -236,8 +249,11 @@ export function formatRefusal({ reason }: Refusal): string {
 export interface PromotionTerms {
   /** The name of the new history, given the last one. */
   readonly nextHistory: (last: string | undefined) => string;
+  /** How many followers each commit will wait for. */
   readonly acks: number;
-  /** What the agent knows of the new history. Its `floor`, the fork, may be before the position by an incomplete record. */
+  /**
+   * What the agent knows of the new history. Its `floor`, the fork, may be before the position by an incomplete record.
+   */
   readonly details?: Partial<Pick<ReplicationRecord, "floor" | "forks" | "isUnverified">>;
 }
 
@@ -315,6 +331,7 @@ export async function acceptLoss(ctx: Instance): Promise<string> {
   const primary = (await ctx.cluster.instances()).find(({ role }) => role === "promoted");
   if (primary !== undefined)
     throw new AgentError("generic", `There is no loss to accept: ${primary.node} is the primary.`);
+
   const record = await updateRecord(ctx.record, (last) => last && { ...last, accepted: ctx.node });
   if (record === undefined) await ctx.state.set(ACCEPTED, "yes");
   await ctx.schedule.recheck(100);

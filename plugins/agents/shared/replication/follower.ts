@@ -1,4 +1,5 @@
-// Follower side of replication: registration in the record, promotion score and status report.
+// The side of a replica that follows a primary: it registers in the shared record (record.ts), sets its promotion
+// score, and builds its status report.
 
 import type { ResourceReport } from "systole/sdk";
 import { type Candidacy, SCORES } from "./election.ts";
@@ -6,11 +7,12 @@ import { type Instance, isDefective, type Notice, type Peer, publish, readNotice
 import { NotCommitted, nodeSet, type ReplicationRecord, readRecord, updateRecord } from "./record.ts";
 
 /**
- * Must precede each connection to a primary: from then on, this replica may hold the only copy of an acknowledged
- * commit.
+ * Adds this replica to the record's followers. Must precede each connection to a primary: from then on, this replica
+ * may hold the only copy of an acknowledged commit.
  */
 export async function registerFollower(ctx: Instance): Promise<void> {
-  // With its score from the election, a constraint could take the role from the new primary.
+  // A damaged or unreachable copy gives up its score from the election. With that score, a constraint could move the
+  // role here from the new primary.
   if (isDefective((await readNotice(ctx, ctx.node))?.condition)) await ctx.promotionScore(SCORES.never);
 
   if (!(await publish(ctx, { role: "replica" })))
@@ -27,8 +29,8 @@ export function isAdmitted(record: ReplicationRecord | undefined, primary: Peer)
 }
 
 /**
- * Sets the score and builds the report. `problem`: why it does not stream. `penalty`: as for an election. The rest is
- * published.
+ * Sets the score and builds the report. `problem`: why the replica does not stream. `penalty`: the points off its
+ * score. `condition` and `refusedBy` are published for the other nodes.
  */
 export async function reportFollower(
   ctx: Instance,
@@ -40,12 +42,14 @@ export async function reportFollower(
   await publish(ctx, { role: "replica", ...notice });
   await ctx.promotionScore(isInSync && !isDefective(notice.condition) ? SCORES.replica - penalty : SCORES.never);
   if (!isInSync || problem !== undefined) await ctx.schedule.recheck(1_000);
+
   const lag = primary.notice?.lags?.find(({ node }) => node === ctx.node);
   const { bytes: lagBytes = 0, ms: lagMs = 0 } = lag ?? {};
   const isMeasured = lag !== undefined || (isInSync && problem === undefined);
   // The primary cannot count the bytes of a replica that is not connected.
   const figures = problem !== undefined && lagBytes === 0 ? { lagMs } : { lagBytes, lagMs };
   const report = { state: "running", ...(isMeasured ? { figures } : {}) } as const;
+
   if (problem !== undefined) return { ...report, detail: "not replicating", degraded: problem };
   if (isInSync) return { ...report, detail: "streaming" };
   return { ...report, detail: "catching up", degraded: `It is behind ${primary.node}, and cannot take over yet.` };

@@ -1,6 +1,6 @@
-// Holds the election for a crash of the running primary on paper, with the rules of the real one.
+// Predicts which replicas could be promoted if the running primary crashed now, with the rules of the real election.
 //
-// The core only reads the result, so there is one copy of the rules. The primary reports it, because only it measures
+// The node only reads the result, so there is one copy of the rules. The primary reports it, because only it measures
 // the replicas, and because its report ends with its role.
 
 import type { FailoverReport } from "systole/sdk";
@@ -20,7 +20,7 @@ export function forecastElection(record: ReplicationRecord, peers: readonly Peer
 
   const qualified = replicas.filter((_, at) => refusals[at] === undefined);
   const conditions = new Map(peers.map(({ node, notice }) => [node, notice?.condition]));
-  // It wins if it alone has the last write, because no other replica can fetch that.
+  // An unreachable replica wins if it alone has the last write, because no other replica can fetch that write.
   const unreachable = qualified.find((node) => conditions.get(node) === "unreachable");
   if (unreachable !== undefined)
     return { candidates: [], reason: `clients cannot connect to the replica on ${unreachable}` };

@@ -1,5 +1,6 @@
-// Compares the histories of copies with each other, and with the record. Names and offsets alone do not do: two servers
-// that are promoted without knowing of each other can give their histories the same number.
+// Compares the histories of copies with each other, and with the shared record. A history is the line of writes that a
+// promotion begins, such as a PostgreSQL timeline. Names and offsets alone are not enough: two servers that are
+// promoted without knowing of each other can give their histories the same number.
 
 import { forksOf, type HistoryEnd, type Position, type ReplicationRecord } from "./record.ts";
 
@@ -15,7 +16,7 @@ function differ(left: Point | undefined, right: Point | undefined): boolean {
   return left !== undefined && right !== undefined && (left.history !== right.history || left.offset !== right.offset);
 }
 
-/** With those that were abandoned, whose names may sort after the primary's. */
+/** All histories in the record, including abandoned ones, whose names may sort after the primary's. */
 export function recordedHistories(record: ReplicationRecord): string[] {
   return [record.history, ...(record.forks ?? []).map(({ history }) => history)];
 }
@@ -35,7 +36,9 @@ export function isUnknownHistory(record: ReplicationRecord, position: Position):
   return isLater || isNamesake(record, position);
 }
 
-/** Whether a copy has all writes of another copy of its database. Where the data tells no ancestors, the numbers count. */
+/**
+ * Whether a copy has all writes of another copy of its database. Where the data tells no ancestors, the numbers count.
+ */
 export function contains(copy: Position, other: Position): boolean {
   const { history, offset, ancestors } = copy;
   if (history === other.history) return offset >= other.offset && !differ(ancestors?.at(-1), other.ancestors?.at(-1));

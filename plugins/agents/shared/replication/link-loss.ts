@@ -1,6 +1,6 @@
 // The demotion of a primary whose virtual IP has lost its carrier. Replication may use the same cable, and then no
-// replica can get the last writes. Closing the record would leave this node as the only candidate, so the rules for a
-// crash apply instead.
+// replica can get the last writes. Recording a clean stop (`closeRecord`) would leave this node as the only candidate,
+// so the rules for a crash apply instead.
 
 import type { Notification, Run } from "systole/sdk";
 import { addressOf } from "./parameters.ts";
@@ -18,8 +18,8 @@ const NO_ROUTE = 2;
 type Primary = Instance & { readonly run: Run; readonly params: { readonly addresses: readonly string[] } };
 
 /**
- * Whether this node's side of the way to that node is down. Silence would not show that: a stalled replica is silent
- * too, and can still get all writes.
+ * Whether this node's route to the peer is down. Silence would not show that: a stalled replica is silent too, and can
+ * still get all writes.
  */
 async function isRouteDown({ node, params, run }: Primary, peer: string): Promise<boolean> {
   const own = addressOf(params.addresses, node);
@@ -41,13 +41,13 @@ export async function checkCutOff(ctx: Primary, { cutOff = [] }: Notification): 
   await takeCutOff(ctx);
   if (!cutOff.some(({ node }) => node === ctx.node)) return false;
 
-  // If that is not known, no write is given up.
+  // A route that cannot be checked counts as up, so that no write is given up.
   for (const { node } of await readPeers(ctx)) if (!(await isRouteDown(ctx, node).catch(() => false))) return false;
   await ctx.state.set(CUT_OFF, "yes");
   return true;
 }
 
-/** Called by the demotion. The result of the check holds only once. */
+/** Returns the result of `checkCutOff` and clears it. Called by the demotion. */
 export async function takeCutOff({ state }: Instance): Promise<boolean> {
   if ((await state.get(CUT_OFF)) === undefined) return false;
   await state.remove(CUT_OFF);

@@ -4,6 +4,7 @@ import { backoff, matchesSchema, parseJson, pollUntil, Type } from "systole/sdk"
 import { type Instance, readPeers, resourceId } from "./peers.ts";
 import type { Position } from "./record.ts";
 
+/** A replica's connection, as the primary sees it. */
 export interface Link {
   readonly node: string;
   /** The offset that it has flushed to disk. */
@@ -12,6 +13,7 @@ export interface Link {
   readonly isAcknowledging: boolean;
 }
 
+/** The primary's state at one moment. */
 export interface Sample {
   readonly position: Position;
   readonly links: readonly Link[];
@@ -56,10 +58,10 @@ export async function measure(ctx: Instance, first: Sample, sample: () => Promis
 /** Records these replicas as caught up, and returns the time since each replica last was. */
 export async function recordCaughtUp(ctx: Instance, nodes: readonly string[]): Promise<ReadonlyMap<string, number>> {
   const nowMs = Date.now();
-  const args = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
-  const times = new Map(args.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
+  const entries = (await ctx.state.get(CAUGHT_UP))?.split(" ") ?? [];
+  const times = new Map(entries.map((word) => [word.split("=")[0] ?? "", Number(word.split("=")[1])]));
   for (const node of nodes) times.set(node, nowMs);
-  // Earlier times, as after a crash, only take a replica that is behind out of sync sooner.
+  // A lazy write is safe: if a crash brings back earlier times, a lagging replica only leaves `inSync` sooner.
   const text = [...times].map((pair) => pair.join("=")).join(" ");
   if (nodes.length > 0) await ctx.state.set(CAUGHT_UP, text, { lazy: true });
   // A clock that was set back must not keep a replica in sync.

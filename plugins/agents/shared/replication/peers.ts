@@ -1,4 +1,4 @@
-// Publishes and reads the replication state of each instance, in a transient node attribute.
+// Publishes and reads the replication state of each instance, its "notice", in a transient node attribute.
 
 import { type Backoff, type Context, matchesSchema, parseJson, pollUntil, type Static, Type } from "systole/sdk";
 import { ArchiveBacklog, Position } from "./record.ts";
@@ -36,7 +36,7 @@ const Notice = Type.Object({
   /** Read after the primary of `term` was gone, so it is final. */
   position: Type.Optional(Position),
   term: Type.Optional(Type.Integer()),
-  /** Replaces the position if the data is behind its high-water mark, or its disk hangs. */
+  /** Set instead of a position if the data is older than it has been before, or its disk hangs. */
   isUnfit: Type.Optional(Type.Boolean()),
   /** For a primary: the lag of each replica that is behind. */
   lags: Type.Optional(Type.Array(Type.Object({ node: Type.String(), bytes: Type.Number(), ms: Type.Number() }))),
@@ -50,7 +50,10 @@ const Notice = Type.Object({
   refusedBy: Type.Optional(Type.Array(Type.String())),
   /** Whether it serves, or would serve, as the primary. */
   condition: Type.Optional(Condition),
-  /** Attributes are committed in order, so this shows when the cluster has the promotion score. */
+  /**
+   * The promotion score. Attributes are committed in order, so once this notice is visible, the cluster has the score
+   * too.
+   */
   score: Type.Optional(Type.Integer()),
 });
 export type Notice = Static<typeof Notice>;
@@ -84,7 +87,7 @@ export async function publish(ctx: Instance, notice: Notice): Promise<boolean> {
 /** Called after the server has stopped. Does not wait for a commit, because a stop must work without quorum. */
 export async function withdraw(ctx: Instance): Promise<void> {
   await ctx.attributes.remove(`replication-${resourceId(ctx)}`);
-  // An agent of 0.3.0 may have left it, and others of that release would take it for a position.
+  // An agent of 0.3.0 may have left this attribute, and other agents of that release would take it for a position.
   await ctx.attributes.remove(`data-of-${resourceId(ctx)}`);
 }
 
@@ -106,8 +109,9 @@ export async function readPeers(ctx: Instance): Promise<readonly Peer[]> {
 }
 
 /**
- * A server that was promoted by hand has no primary's notice until it is adopted. The notice alone covers the moments in
- * which the cluster has no operation history of the primary, as after a cleanup.
+ * The peer that is the primary. One that is both promoted and has a primary's notice comes first. A server that was
+ * promoted by hand lacks the notice until it is adopted. The notice alone covers the moments in which the cluster has
+ * no operation history of the primary, as after a cleanup.
  */
 export function primaryOf(peers: readonly Peer[]): Peer | undefined {
   const promoted = peers.filter(({ isPromoted }) => isPromoted);

@@ -1,5 +1,5 @@
-// Lets a sound copy go before a defective one in an election. It only delays scores; rules.ts decides who may be
-// promoted. See docs/internals/replication.md.
+// Lets a sound copy go before a defective (damaged or unreachable) one in an election. It only delays promotion scores;
+// rules.ts decides who may be promoted. See docs/internals/replication.md.
 
 import { type Condition, type Instance, isDefective, type Peer } from "./peers.ts";
 import type { Position, ReplicationRecord } from "./record.ts";
@@ -9,7 +9,10 @@ import { competitorsOf, type Positions, reachOf, refusalOf } from "./rules.ts";
 const WAITING_SINCE = "awaits-sound-copy";
 /** A replica that was in sync fetches the rest in a second or two. */
 const FETCH_MS = 10_000;
-/** The copy that fetches waits longer than its source, which would otherwise lose to older data. */
+/**
+ * A sound copy that fetches writes waits this much longer than its damaged source. The source would otherwise lose to
+ * older data.
+ */
 const MARGIN_MS = 5_000;
 
 interface Election {
@@ -30,12 +33,12 @@ async function isWaiting({ state }: Instance, { term }: ReplicationRecord, limit
   return true;
 }
 
-/** A restart of all nodes holds a new election in the same term. */
+/** Allows another wait. Called at a start, because a restart of all nodes holds a new election in the same term. */
 export async function resetWait({ state }: Instance): Promise<void> {
   if ((await state.get(WAITING_SINCE)) !== undefined) await state.remove(WAITING_SINCE);
 }
 
-/** For a copy that may be promoted. */
+/** Whether a copy that may be promoted has to wait or to step back for another. */
 export async function precedenceOf(
   ctx: Instance,
   { record, peers, positions }: Election,
@@ -47,6 +50,7 @@ export async function precedenceOf(
   const leadOf = ({ node }: Peer) => reachOf(record, competitors.get(node)) - reachOf(record, position);
   const qualifies = ({ node }: Peer, all = positions) => refusalOf(record, node, all) === undefined;
 
+  // A sound copy waits while it can fetch newer writes from a damaged one.
   if (!isDefective(condition)) {
     const isFetching = replicas.some((peer) => peer.notice?.condition === "damaged" && leadOf(peer) > 0);
     return isFetching && (await isWaiting(ctx, record, FETCH_MS + MARGIN_MS)) ? "withheld" : "normal";
@@ -54,6 +58,7 @@ export async function precedenceOf(
 
   const sound = replicas.filter(({ notice }) => !isDefective(notice?.condition));
   const isMatched = sound.some((peer) => leadOf(peer) >= 0 && qualifies(peer));
+  // A sound peer may yet match this copy if it has published no position, or would qualify after fetching from here.
   const mayMatch = (peer: Peer) =>
     !positions.has(peer.node) ||
     (condition === "damaged" && qualifies(peer, new Map(positions).set(peer.node, position)));

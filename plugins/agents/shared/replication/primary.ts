@@ -1,4 +1,5 @@
-// Primary side of replication: keeps the followers and the in-sync set of the record current, and reports on them.
+// The primary's side of replication. At each monitor, it updates which replicas the shared record (record.ts) lists as
+// followers and as in sync, and reports on them. docs/internals/replication.md has the terms and the proof.
 
 import type { ResourceReport } from "systole/sdk";
 import { SCORES, termOf } from "./election.ts";
@@ -25,7 +26,10 @@ const RECHECK_MS = 1_000;
 const MAX_LAGS = 32;
 const STRANGER = { failed: "It was promoted outside the cluster" } as const;
 
-/** Updates the followers and the floor after a measurement, with the server's current `acks`. */
+/**
+ * Updates the followers and the floor after a measurement, with the server's current `acks`. `mayConnect`: the nodes
+ * that are or may become connected.
+ */
 export function withFollowers(
   record: ReplicationRecord,
   { first, last, caughtUp }: Measurement,
@@ -34,11 +38,14 @@ export function withFollowers(
   const links = [...first.links, ...last.links];
   const acknowledging = links.filter((link) => link.isAcknowledging).map(({ node }) => node);
   const acks = Math.min(first.acks, last.acks);
+  // A replica that has caught up, and for which no commit waits, need not be a follower.
   const isExempt = (node: string): boolean => caughtUp.includes(node) && !acknowledging.includes(node);
   const followers = nodeSet([...acknowledging, ...mayConnect.filter((node) => acks === 0 || !isExempt(node))]);
   const all = nodeSet([...record.followers, ...followers]);
+
   if (acks === 0) return { ...record, acks, followers };
   const isNarrower = acks > record.acks || followers.length < all.length;
+
   // Everything acknowledged under the old conditions lies before the new floor. Until enough followers have it, the old
   // conditions stay, unless they admit nobody.
   const isReached = caughtUp.filter((node) => acknowledging.includes(node)).length >= acks;
@@ -54,14 +61,15 @@ export async function notePrimary(ctx: Instance): Promise<void> {
   const isNamed = record === undefined || record.primary === ctx.node;
   if (isProbe) await ctx.promotionScore(isNamed && wasUnmanaged(ctx) ? SCORES.recorded : SCORES.primary);
 
-  // Under Pacemaker, only the probe after a cleanup shows that an administrator has been at work.
+  // Whether an administrator has just been in charge. Under Pacemaker, which gives no `placement`, only the probe after
+  // a cleanup shows that.
   const isHandedBack = ctx.placement === undefined ? isProbe && !isNamed : wasUnmanaged(ctx);
   if (isHandedBack && (isProbe || !isNamed)) await noteRunningPrimary(ctx, true);
 }
 
 /**
- * Called by a monitor that finds no server. One that an administrator has stopped must not keep its score and its notice
- * as the primary, or the end of the maintenance would plan to promote it again.
+ * Called by a monitor that finds no server. One that an administrator has stopped must not keep its score and its
+ * notice as the primary, or the end of the maintenance would plan to promote it again.
  */
 export async function noteNoServer(ctx: Instance): Promise<void> {
   if (!wasUnmanaged(ctx)) return;
@@ -77,8 +85,9 @@ async function promotedNodes({ cluster }: Instance): Promise<readonly string[]> 
 }
 
 /**
- * Builds the record for the only primary, if it has a history that the record does not name. One whose history has a
- * name that was used before must be promoted again, to get a new one.
+ * Builds the record that adopts this node's server as the primary, when the record does not name its history. Undefined
+ * unless it is the only primary. A successor must also be the operator's choice, and have an unused history; otherwise
+ * it must be promoted again, to get a new one.
  */
 async function adopted(
   ctx: Instance,
@@ -115,8 +124,9 @@ function confirmingNodes({ last, caughtUp }: Measurement): string[] {
 }
 
 /**
- * `waitsAlone`: commits keep waiting when no replica is left. A replica stays in sync for a while after it has frozen,
- * so only one that has just answered is named. If none has, there is no report: it may be merely slow.
+ * The report of which replicas could take over. `waitsAlone`: commits keep waiting when no replica is left. A replica
+ * stays in sync for a while after it has frozen, so only one that has just answered is named. If none has, there is no
+ * report, because the replicas may be merely slow.
  */
 function failoverOf(
   record: ReplicationRecord,
@@ -139,7 +149,9 @@ function problemOf(behind: readonly string[], isDelayed: boolean, isBlocked: boo
   return behind.length > 0 ? `Replication to ${behind.join(", ")} is broken or behind.` : undefined;
 }
 
-/** With `synchronous=preferred`, a replica may still be recent enough for a failover while commits do not wait for it. */
+/**
+ * With `synchronous=preferred`, a replica may still be recent enough for a failover while commits do not wait for it.
+ */
 function asynchronousDetail(mayWait: Supervision["mayWait"]): string {
   return mayWait(true) && !mayWait(false) ? "asynchronous until a replica confirms commits" : "asynchronous";
 }
@@ -159,7 +171,7 @@ interface Supervised {
   readonly hasReceiver: boolean;
 }
 
-/** A primary that runs settles every question of an election. */
+/** Removes what only an election needs from the record, because a primary runs. */
 function withoutElection(record: ReplicationRecord, takeDataOf: string | undefined): ReplicationRecord {
   const { accepted: _accepted, rival: _rival, primaries: _primaries, backlog: _backlog, taken, ...rest } = record;
   return { ...rest, isClosed: false, ...(taken !== undefined && taken === takeDataOf && { taken }) };
@@ -178,7 +190,7 @@ export async function supervise(
   const horizonMs = (await ctx.schedule.intervalMs()) + MEASURE_TIMEOUT_MS;
   const lagBytes = (node: string) =>
     Math.max(0, last.position.offset - (last.links.find((link) => link.node === node)?.offset ?? last.position.offset));
-  // It has to stay within the limit until the next measurement.
+  // A replica stays in sync only if it will still be within `maxLag` at the next measurement.
   const isRecent = (node: string) => (agesMs.get(node) ?? Number.POSITIVE_INFINITY) + horizonMs <= ctx.params.maxLag;
 
   let peers: readonly Peer[] = [];
@@ -234,8 +246,8 @@ export async function supervise(
 }
 
 /**
- * After a clean stop of the primary, only a copy that reaches `offset` may succeed it. Without quorum, the rules for a
- * crash apply.
+ * Records that the primary has stopped cleanly at `offset`, so that only a copy that reaches it may succeed. Without
+ * quorum, this only warns, and the rules for a crash apply.
  */
 export async function closeRecord(
   ctx: Instance,

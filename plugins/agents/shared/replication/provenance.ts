@@ -1,5 +1,5 @@
-// What has happened to a copy outside the cluster's control. An agent reads that from its data. It is noted here, because
-// the next start of the server erases the evidence. See docs/internals/replication.md.
+// The provenance of a copy: what has happened to its data outside the cluster's control. An agent reads that from the
+// data, and notes it here, because the next start of the server erases the evidence. See docs/internals/replication.md.
 
 import type { Instance } from "./peers.ts";
 import { NotCommitted, nodeSet, type Position, type ReplicationRecord, updateRecord } from "./record.ts";
@@ -13,17 +13,17 @@ export type Provenance = "written" | "unexplained" | "kept";
 
 /** State keys. */
 const KEYS: Readonly<Record<Provenance, string>> = { written: "rival", unexplained: "restored", kept: "kept" };
-/** State key for a position that the data has reached. */
+/** State key: the high-water mark, a position that the data is known to have reached. */
 const HIGH_WATER = "high-water";
 
-/** Undefined for a copy that only the cluster has had. */
+/** Undefined for a copy that nothing outside the cluster has changed. */
 export async function provenanceOf({ state }: Instance): Promise<Provenance | undefined> {
   for (const provenance of ["written", "unexplained", "kept"] as const)
     if ((await state.get(KEYS[provenance])) !== undefined) return provenance;
   return undefined;
 }
 
-/** Undefined once the data is the primary's. */
+/** Pass undefined once the data is the primary's. */
 export async function setProvenance(ctx: Instance, provenance: Provenance | undefined): Promise<void> {
   if (provenance === (await provenanceOf(ctx))) return;
 
@@ -32,12 +32,15 @@ export async function setProvenance(ctx: Instance, provenance: Provenance | unde
   for (const key of Object.values(KEYS)) if (key !== wanted) await ctx.state.remove(key);
 }
 
-/** Stops elections. Rejects without quorum. */
+/** Enters this node in the record as a rival, which stops elections. Rejects without quorum. */
 export async function recordRival(ctx: Instance): Promise<void> {
   await updateRecord(ctx.record, (record) => record && { ...record, rival: record.rival ?? ctx.node });
 }
 
-/** A demotion or a stop must continue without quorum. The next election repeats the entry. */
+/**
+ * Only warns if the record cannot be changed: a demotion or a stop must continue without quorum. The next election
+ * repeats the entry.
+ */
 async function withoutFailure(ctx: Instance, change: Promise<unknown>): Promise<void> {
   await change.catch((error: unknown) => {
     if (!(error instanceof NotCommitted)) throw error;
@@ -51,7 +54,10 @@ export async function noteUnknownWrites(ctx: Instance): Promise<void> {
   await withoutFailure(ctx, recordRival(ctx));
 }
 
-/** Whether an administrator has been in charge until this call. Exported agents are not told. */
+/**
+ * Whether the resource has been unmanaged or in maintenance until this call. Always false for an agent that was
+ * exported to Pacemaker.
+ */
 export function wasUnmanaged({ placement }: Instance): boolean {
   return placement?.isUnmanaged === true || placement?.wasUnmanaged === true;
 }
@@ -65,8 +71,8 @@ function withPrimary(record: ReplicationRecord, node: string, isPrimary: boolean
 }
 
 /**
- * Records whether this node runs a primary at the end of a maintenance. All nodes are monitored before any is recovered,
- * so the list is complete when the next election reads it.
+ * Records whether this node runs a primary at the end of a maintenance. All nodes are monitored before any is
+ * recovered, so the list is complete when the next election reads it.
  */
 export async function noteRunningPrimary(ctx: Instance, isPrimary: boolean): Promise<void> {
   await withoutFailure(
@@ -75,13 +81,18 @@ export async function noteRunningPrimary(ctx: Instance, isPrimary: boolean): Pro
   );
 }
 
-/** Called by a monitor that finds no primary here. The read-back of the cluster's own demotion or stop does not count. */
+/**
+ * Called by a monitor that finds no primary here. The monitor that verifies the cluster's own demotion or stop does not
+ * count.
+ */
 export async function noteNoPrimary(ctx: Instance): Promise<void> {
   if (!wasUnmanaged(ctx) || (!ctx.placement?.isUnmanaged && (await ctx.schedule.intervalMs()) === 0)) return;
   await noteRunningPrimary(ctx, false);
 }
 
-/** Called when the cluster's primary is seen to run without this copy's writes. The copy stops no election after that. */
+/**
+ * Called when the cluster's primary is seen to run without this copy's writes. The copy stops no election after that.
+ */
 export async function noteSuperseded(ctx: Instance): Promise<void> {
   await setProvenance(ctx, "unexplained");
   await updateRecord(ctx.record, (record) => {

@@ -1,5 +1,6 @@
-// The durable record of a replicated service: its last primary, and which replicas have its data. The proof is in
-// docs/internals/replication.md.
+// The durable record of a replicated service, which all nodes share: its last primary, and which replicas have its
+// data. A "copy" is the data on one node. docs/internals/replication.md has the other terms, and the proof that no
+// synchronous commit is lost.
 
 import { AgentError, matchesSchema, parseJson, type SharedRecord, type Static, Type } from "systole/sdk";
 
@@ -19,7 +20,7 @@ export const Position = Type.Object({
 });
 export type Position = Static<typeof Position>;
 
-/** Where a history ends in its successor. Only the cluster's own election vouches for what lies beyond. */
+/** Where a history ends in its successor. Only an election by the cluster sets the optional members. */
 const HistoryEnd = Type.Object({
   history: Type.String(),
   offset: Type.Number(),
@@ -55,7 +56,7 @@ const ReplicationRecord = Type.Object({
   floor: Type.Number(),
   /** The primary has stopped cleanly, and wrote nothing after `floor`. */
   isClosed: Type.Boolean(),
-  /** As of that stop. */
+  /** The exact backlog at that stop. */
   backlog: Type.Optional(ArchiveBacklog),
   /**
    * When the primary stepped down without reaching a replica, by its own clock. The rules for a crash apply, although

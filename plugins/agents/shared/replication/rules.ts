@@ -1,4 +1,5 @@
-// Promotion eligibility rules: pure functions of the record and of the positions that the instances publish.
+// Decides which copies of a database may be promoted. The rules are pure functions of the shared record (record.ts) and
+// of the positions that the instances publish. docs/internals/replication.md explains why they are safe.
 
 import { contains, isNamesake, isUnknownHistory } from "./histories.ts";
 import type { Position, ReplicationRecord } from "./record.ts";
@@ -31,14 +32,17 @@ export function newerThan(record: ReplicationRecord | undefined, copy: Position,
 }
 
 /**
- * The copies that a candidate competes with. A cut-off primary would outrank all replicas alike, and hide which of them
- * is the newest.
+ * The copies that a candidate competes with. A primary that was cut off from its replicas (link-loss.ts) is left out:
+ * it would outrank all of them alike, and hide which is the newest.
  */
 export function competitorsOf(record: ReplicationRecord | undefined, all: Positions): Positions {
   return record?.cutOffAtMs === undefined ? all : new Map([...all].filter(([node]) => node !== record.primary));
 }
 
-/** The bytes are a lower bound: the end of the primary's log is unknown. */
+/**
+ * What a replica that is out of sync may lack. The bytes are a lower bound, because the end of the primary's log is
+ * unknown.
+ */
 function outOfSyncReason(record: ReplicationRecord, node: string, all: Positions): string {
   const left = record.outOfSync?.find((one) => one.node === node);
   const known = Math.max(left?.offset ?? 0, ...[...all.values()].map((position) => reachOf(record, position)));
@@ -93,11 +97,15 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
   if (reach < 0) return { code: "old-history", reason: `it lacks everything that ${primary} wrote as the primary` };
   if (reach < floor) return lacks(Math.max(floor, reachOn(primary)));
 
+  // The copy has everything: the primary stopped cleanly at the floor, or is back and has no more than this copy.
   if (record.isClosed || (reachOn(primary) >= floor && reach >= reachOn(primary))) return undefined;
   if (reachOn(primary) > reach && record.cutOffAtMs === undefined) return lacks(reachOn(primary));
+
+  // Asynchronous replication: being in sync is enough.
   if (acks === 0 && record.inSync.includes(node)) return undefined;
   if (acks === 0) return { code: "out-of-sync", reason: outOfSyncReason(record, node, all) };
 
+  // Synchronous replication: each commit is on `acks` followers, so fewer may be absent, and none may be newer.
   const absent = followers.filter((name) => !all.has(name));
   if (absent.length >= acks)
     return {
@@ -110,8 +118,8 @@ export function refusalOf(record: ReplicationRecord, node: string, all: Position
 }
 
 /**
- * The same without a record: a copy must have the writes of all others. `unknown`: the nodes that may have data, and
- * have not published a position.
+ * Like `refusalOf`, for the first election, when there is no record: a copy must have the writes of all others.
+ * `unknown`: the nodes that may have data, and have not published a position.
  */
 export function firstRefusalOf(copy: Position, all: Positions, unknown: readonly string[]): Refusal | undefined {
   const nodesWhere = (test: (position: Position) => boolean) =>

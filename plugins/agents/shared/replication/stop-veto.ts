@@ -1,4 +1,4 @@
-// The veto of a planned stop, after which the primary would have too few replicas to accept writes.
+// Counts the replicas that a primary would lack after a planned stop. Agents veto a stop that would block writes.
 
 import type { Measurement } from "./measurement.ts";
 
@@ -9,7 +9,10 @@ export interface WriteQuorum {
   readonly replicas: readonly string[];
 }
 
-/** The number of replicas that would be missing. `stopping` has `primary` if a replica takes its place. */
+/**
+ * The number of replicas that would be missing after the nodes in `stopping` stop. If `primary` is among them, one
+ * replica takes its place.
+ */
 export function missingReplicas(
   primary: string,
   stopping: readonly string[],
