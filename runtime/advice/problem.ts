@@ -1,4 +1,4 @@
-// What every view does with a list of problems: select, merge and word them. See docs/internals/problems.md.
+// Selects, merges and words lists of problems, for every command that shows them. See docs/internals/problems.md.
 
 import { sentence } from "../model/status/format.ts";
 import type { Problem } from "../model/status/problem-schema.ts";
@@ -22,7 +22,7 @@ export function bySeverity(problems: readonly Problem[]): Problem[] {
   return problems.toSorted((first, second) => second.level - first.level);
 }
 
-/** Whether a check has the same result twice, as before and after a change. */
+/** A key that is equal if a check has the same result twice, as before and after a change. */
 export function identityOf(problem: Problem): string {
   return JSON.stringify([problem.code, problem.subject, problemLine(problem)]);
 }
@@ -38,8 +38,8 @@ export function newIn(before: readonly Problem[], after: readonly Problem[]): Pr
 }
 
 /**
- * Joins the results of checks that can find the same problem. The earlier list knows more, so it replaces a later
- * problem with its code and subject. Any problem with that code replaces one that has no subject.
+ * Joins the results of checks that can find the same problem. A problem is dropped if an earlier list has one with the
+ * same code and subject. A problem without a subject is dropped if an earlier list has any with its code.
  */
 export function merged(...lists: readonly (readonly Problem[])[]): Problem[] {
   const known = new Set<string>();
@@ -50,7 +50,7 @@ export function merged(...lists: readonly (readonly Problem[])[]): Problem[] {
   });
 }
 
-/** A problem in one line. A fail count lasts until its cleanup, so whoever gets an alert must learn of that. */
+/** A problem in one line. If it lasts until a cleanup, as a fail count does, the line ends with that command. */
 export function problemLine({ message, title, cause, command, needsCleanup }: Problem): string {
   const text = message ?? (cause === undefined ? title : `${title}. ${cause}`);
   return needsCleanup ? `${sentence(text)} After the fix: ${command}` : text;

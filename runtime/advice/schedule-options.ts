@@ -1,4 +1,4 @@
-// What the scheduler needs of this machine, for a plan that a client computes.
+// The scheduler's options for a plan that is computed on this machine: the time, the hash function and the time zone.
 
 import { md5Hex } from "../os/md5.ts";
 import { localZone } from "../os/time-zone.ts";

@@ -36,6 +36,7 @@ export type ProblemKey = keyof typeof TABLE;
 type Facts = { readonly [Key in ProblemKey]: Parameters<(typeof TABLE)[Key]["describe"]> };
 const ROWS: { readonly [Key in ProblemKey]: Row<Facts[Key]> } = TABLE;
 
+/** Makes the problem of a row, from the facts that the row's `describe` takes. */
 export function problem<Key extends ProblemKey>(key: Key, ...facts: Facts[Key]): Problem {
   const row: Row<Facts[Key]> = ROWS[key];
   return problemOfRow(key, row, row.describe(...facts));
@@ -46,7 +47,7 @@ export function cautions(texts: readonly string[]): Problem[] {
   return texts.map((text) => problem("caution", text));
 }
 
-/** For a view whose released wording differs from that of the row. */
+/** A problem with its own text, for a command whose released wording differs from that of the row. */
 export function restated(key: ProblemKey, text: string, subject?: string): Problem {
   return problemOfRow(key, ROWS[key], { title: text, message: text, subject });
 }
@@ -68,7 +69,10 @@ export function faultProblem(fault: KnownFault): Problem {
   return problem(isKeyOf(FAULTS, code) ? code : "failover-at-risk", fault);
 }
 
-/** `text`: its wording with its place. If a status can have the same problem, the status alone names the subject. */
+/**
+ * The problem for a diagnostic of the configuration. `text`: its wording with its place. If the status can have the
+ * same problem, this one gets no subject, so that `merged` keeps that of the status.
+ */
 export function diagnosticProblem({ code, id, path }: Diagnostic<string>, text: string): Problem {
   // An option that is known but has no effect shares its released code with unknown ones.
   if (code === "unknown-option" && path === UNPLACED.path) return problem("setting-harmless", text);
@@ -95,7 +99,10 @@ export function rulesOf({ code, level, isBenign }: Problem): Partial<Rules> {
   return RULES.get(`${code} ${level} ${isBenign}`) ?? {};
 }
 
-/** The code in the lists that 0.3.0 had: `findings` of `upgrade check`, and `problems` of the console. */
+/**
+ * The code under which a problem appears in `findings` of `upgrade check` and in `problems` of the console. Those lists
+ * keep the codes of 0.3.0, some of which stand for several rows.
+ */
 export function releasedCode(found: Problem): string {
   return rulesOf(found).family ?? found.code;
 }

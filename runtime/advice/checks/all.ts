@@ -1,5 +1,5 @@
-// Runs every check for which there are facts. `doctor` collects all facts, so it lists whatever another view reports.
-// See docs/internals/problems.md.
+// Finds all problems of a cluster, by running every check for which the caller has collected the facts. `doctor`
+// collects all facts, so it lists whatever any other command reports. See docs/internals/problems.md.
 
 import { configurationAt } from "../../model/cib/configuration.ts";
 import { momentAt } from "../../model/cib/moment.ts";
@@ -22,7 +22,7 @@ import { problemsOf } from "./status.ts";
 
 export interface Facts {
   readonly report: StatusReport;
-  /** Of `report`. */
+  /** The status that is derived from `report`. */
   readonly status: ClusterStatus;
   /** What each member has just found on its machine. */
   readonly machines?: MachineAnswers | undefined;
@@ -32,16 +32,21 @@ export interface Facts {
   readonly diagnostics?: readonly Diagnostic<string>[] | undefined;
 }
 
-/** Where two checks find the same problem, the one with the more recent facts comes first, and words it. */
+/**
+ * Lists the problems that the facts show. If two checks find the same problem, the check with the more recent facts
+ * comes first in `merged`, so its wording is kept.
+ */
 export function problemsIn({ report, status, machines, devices = [], diagnostics = [] }: Facts): Problem[] {
   const moment = momentAt(report.epochMs, localZone);
   const ofStatus = problemsOf(status);
   const harmless = harmlessSettings(configurationAt(report.cib, moment));
 
-  // The status holds a fault back until it has lasted for a minute. An operator who asks need not wait.
+  // Vetoes and some faults of the readiness assessment reach the status only after they have lasted for a minute. An
+  // operator who asks gets them at once.
   const vetoes = vetoesIn(report.cib).map(({ fault }) => faultProblem(fault));
   const unconfirmed = status.readiness?.unconfirmed?.map(faultProblem) ?? [];
 
+  // A drill is suggested only if the cluster is out of maintenance, and nothing needs repair.
   const mayDrill = !status.maintenance && !ofStatus.some(needsAction);
   return merged(
     machines === undefined ? [] : machineProblems(report, status, machines),
@@ -55,7 +60,7 @@ export function problemsIn({ report, status, machines, devices = [], diagnostics
   );
 }
 
-/** Those that concern fencing. */
+/** The problems that concern fencing. `devices`: what the fence devices have just read. */
 export function fencingProblems(report: StatusReport, devices: readonly NodeReadiness[]): Problem[] {
   const problems = problemsIn({ report, status: statusOfReport(report), devices });
   return problems.filter(({ code }) => code === "fence-device" || isKeyOf(FENCING, code) || isKeyOf(FENCE_RISKS, code));

@@ -9,7 +9,10 @@ import { problemLine } from "../problem.ts";
 import { type Arbiter, arbiterText } from "../table/phrases.ts";
 import { problem } from "../table.ts";
 
-/** The problems, and what is worth knowing but is none. `isFull` gives the whole reason for a missing quorum. */
+/**
+ * The lines below the headline: the problems, and facts that are no problem, such as the arbiter's vote. `isFull` gives
+ * the whole reason for a missing quorum, instead of only naming the nodes that are awaited.
+ */
 export function clusterRemarks(status: ClusterStatus, isFull = false): StyledText[] {
   const { waitingFor: _, ...quorum } = status.quorum;
   const styled = (found: Problem): StyledText => ({
@@ -28,7 +31,10 @@ export function clusterProblems(status: ClusterStatus): Problem[] {
   return [...quorumProblems(status), ...(status.maintenance ? [problem("override")] : []), ...fencingProblems(status)];
 }
 
-/** The problem `no-quorum`. It stands for those of lost nodes and of resources: another partition may run them. */
+/**
+ * Whether the problem `no-quorum` applies. It then replaces the problems of lost nodes and of resources, because
+ * another partition may be running those resources.
+ */
 export function lacksQuorum({ quorum }: ClusterStatus): boolean {
   return quorum.established && !quorum.quorate && !quorum.unfenced;
 }
@@ -44,7 +50,10 @@ function quorumProblems(status: ClusterStatus): Problem[] {
   return [problem("no-quorum", status, localNode, quorum.waitingFor ?? missing)];
 }
 
-/** The node is no member, but it must not be advised to start: it answers, or is heard. */
+/**
+ * Whether a node that is not a member is known to run, so that nobody must be advised to start it. It is either the
+ * node that answers, or a peer that is heard but whose release is too old to join.
+ */
 export function isKnownToRun(
   { localNode, reportedProblems = [] }: ClusterStatus,
   { name }: { readonly name: string },
@@ -53,16 +62,16 @@ export function isKnownToRun(
 }
 
 function fencingProblems({ fencing, quorum }: ClusterStatus): Problem[] {
-  // The unfenced mode is a choice, not a fault.
+  // The unfenced mode is a choice, not a problem.
   if (fencing.unfenced) return [];
   if (fencing.enabled) return fencing.devices > 0 ? [] : [problem("no-fence-device")];
 
-  // Without fencing, only a majority takes a lost node to be off, and one of two is none.
+  // Without fencing, only a majority may assume that a lost node is off. One of two nodes is no majority.
   const isPair = quorum.expectedVotes === 2 && quorum.arbiter === undefined && !quorum.acceptsLoss;
   return [isPair ? problem("unfenced-pair") : problem("fencing-disabled", fencing.devices > 0)];
 }
 
-/** What weakens a quorum that exists. */
+/** The problems that weaken an existing quorum. */
 export function voteProblems({ quorum: { arbiter, acceptsLoss } }: ClusterStatus): Problem[] {
   return [
     ...(arbiter && !isVoting(arbiter) ? [problem("arbiter-unavailable", arbiter)] : []),

@@ -12,6 +12,7 @@ import type { Problem } from "../problem.ts";
 import { silentSlots } from "../status/check.ts";
 import { problem } from "../table.ts";
 
+/** A `role-changing` problem for each replica that has not reported yet, and for which the plan has an action. */
 export function dueReplicas(cib: Element, status: ClusterStatus): Problem[] {
   if (isPartialView(cib)) return [];
 
@@ -20,7 +21,7 @@ export function dueReplicas(cib: Element, status: ClusterStatus): Problem[] {
   const actions = graph.synapses.map(({ action }) => action);
   return silentSlots(status)
     .filter(({ resource, node }) =>
-      actions.some((one) => one.node === node && baseId(one.primitive?.id ?? "") === resource),
+      actions.some((action) => action.node === node && baseId(action.primitive?.id ?? "") === resource),
     )
     .map(({ resource, node }) => problem("role-changing", resource, node, "starting"));
 }

@@ -1,4 +1,5 @@
-// Notes what the verdict on a failover does not rest on: files that differ, and services that no drill has proven.
+// Notes the gaps in the evidence for a failover: files that differ between nodes, and services that no drill (a test
+// move to a standby) has proven.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
@@ -15,7 +16,7 @@ import type { Problem } from "../problem.ts";
 import { type Comparison, fileFaults, summariesOf } from "../standbys/comparisons.ts";
 import { faultProblem, problem } from "../table.ts";
 
-/** What the assessment makes of these comparisons. */
+/** The problems that the readiness assessment would derive from these comparisons of files. */
 export function comparisonProblems(comparisons: readonly Comparison[]): Problem[] {
   return [...fileFaults(comparisons).map(faultProblem), ...differenceProblems(summariesOf(comparisons, "difference"))];
 }
@@ -24,7 +25,10 @@ export function differenceProblems(differences: Evidence["differences"]): Proble
   return differences.map(({ resource, node, text }) => problem("files-differ", resource, node, text));
 }
 
-/** Only those that a drill can move: they run or are promoted on one node, and another online node may run them. */
+/**
+ * One problem that lists the services without a successful drill. Only services that a drill can move count: they run
+ * or are promoted on one node, and another online node may run them.
+ */
 export function unprovenServices(cib: Element, status: ClusterStatus, moment: Moment): Problem[] {
   const proofs = status.readiness?.evidence?.proofs;
   if (proofs === undefined) return [];

@@ -9,7 +9,9 @@ import type { Problem } from "../problem.ts";
 import { FENCE_RISKS } from "../table/fencing.ts";
 import { faultProblem, isKeyOf, problem } from "../table.ts";
 
-/** While fencing is disabled, no device is used. */
+/**
+ * The problems that the devices' readings show. There are none while fencing is disabled, because no device is used.
+ */
 export function deviceProblems({ fencing }: ClusterStatus, ratings: readonly NodeReadiness[]): Problem[] {
   if (!fencing.enabled) return [];
 

@@ -24,13 +24,16 @@ export function machineProblems(report: StatusReport, status: ClusterStatus, ans
   return [...absentMembers(report, status), ...mixedBuilds(report, answers), ...ofAnswers];
 }
 
-/** A node of an earlier release sends no code, and one of a later release may send an unknown one. */
+/**
+ * The problem for one result of a node's health check. A node of an earlier release sends no code, and a node of a
+ * later release may send an unknown one.
+ */
 export function machineProblem(node: string, result: ReceivedResult): Problem {
   const { code = result.topic === "space" ? "space-low" : "machine" } = result;
   return problem(isKeyOf(MACHINES, code) ? code : "machine", node, result);
 }
 
-/** A node that has left its services running has a problem of its own. */
+/** The configured nodes that are not in the view. A node that has left its services running has another problem. */
 function absentMembers({ nodes, standing, transport }: StatusReport, status: ClusterStatus): Problem[] {
   const members = standing?.view.members.map(({ id }) => id) ?? [];
   const hasLeftServices = (node: string) => status.nodes.some(({ name, leftRunning }) => name === node && leftRunning);

@@ -9,11 +9,11 @@ interface Build {
   readonly node: string;
   /** Undefined if the node did not respond. */
   readonly version: string | undefined;
-  /** From the view, so it is known even then. */
+  /** Taken from the view, so it is known even for a node that did not respond. */
   readonly featureLevel: number;
 }
 
-/** Commits of one release have no order. */
+/** Compares by feature level, then by release. Two commits of the same release have no order. */
 function isNewer(build: Build, other: Build): boolean {
   if (build.featureLevel !== other.featureLevel) return build.featureLevel > other.featureLevel;
   if (build.version === undefined || other.version === undefined) return false;

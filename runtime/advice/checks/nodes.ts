@@ -30,17 +30,22 @@ export function diskProblems({ name, diskFreeBelowMiB }: NodeStatus): Problem[] 
   return diskFreeBelowMiB === undefined ? [] : [problem("disk-low", name, diskFreeBelowMiB)];
 }
 
-/** A node without a watchdog promise is among the unfenceable ones. */
+/**
+ * The problem of an online node that cannot read the fencing disk. A node with `fenceAdvice` is left out, because
+ * `unfenceableProblems` reports it.
+ */
 function sharedDiskProblems({ name, state, attributes, fenceAdvice }: NodeStatus): Problem[] {
   const isLost = state === "online" && readFencingLoss(attributes[UNFENCEABLE_ATTRIBUTE]) === "disk";
   return isLost && fenceAdvice === undefined ? [problem("shared-disk-lost", name)] : [];
 }
 
+/** The problems that follow from the state of one node. The first case that applies decides. */
 function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   const { state, leftRunning, connection, waitingFence } = node;
   const isGuest = connection?.host !== undefined;
-  // A guest returns with the member that has left it, which has its own problem.
+  // A guest node returns together with the member that has left it running, so only that member is reported.
   const isLeftByHost = isGuest && status.nodes.some((other) => other.kind === "member" && other.leftRunning);
+
   if (leftRunning !== undefined) return isLeftByHost ? [] : [problem("node-left-running", node, leftRunning)];
   if (waitingFence !== undefined)
     return [problem("fence-waits", node.name, waitingFence), ...restrictions(status, node)];
@@ -51,8 +56,9 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   if (state === "pending" && needsFence(node) && !lacksQuorum(status)) return [uncleanProblem(status, node)];
   if (state === "pending" || state === "shutting-down") return [problem("node-changing", node)];
 
-  // The problem of the quorum names the missing nodes, and nobody here can fence them.
+  // Without quorum nobody here can fence a node, and the problem `no-quorum` names the missing ones.
   if (lacksQuorum(status)) return [];
+
   if (connection?.lacksKey) {
     const held = waitingFor(status.resources, node.name);
     return [problem(state === "unclean" ? "unclean-key-missing" : "remote-key-missing", node, held)];
@@ -61,6 +67,7 @@ function stateProblems(status: ClusterStatus, node: NodeStatus): Problem[] {
   return isDisabledNode(node) || isKnownToRun(status, node) ? [] : offlineProblems(status, node);
 }
 
+/** The problems of a node in standby or in maintenance. */
 function restrictions({ leftBehind, maintenance }: ClusterStatus, node: NodeStatus): Problem[] {
   const modes = [...(node.standby ? ["standby"] : []), ...(node.maintenance && !maintenance ? ["maintenance"] : [])];
   return modes.map((mode) => {
@@ -92,7 +99,10 @@ function uncleanProblem(status: ClusterStatus, node: NodeStatus): Problem {
   return problem(isFenceHeld(status, node.name) ? "fence-held" : "node-unclean", node, held);
 }
 
-/** The scheduler plans no fence while nothing is managed. One that was under way when the maintenance began goes on. */
+/**
+ * Whether maintenance mode keeps the node from being fenced. The scheduler plans no fence then, but a fence that was
+ * already under way goes on.
+ */
 export function isFenceHeld(
   { maintenance, fencingHistory }: Pick<ClusterStatus, "maintenance" | "fencingHistory">,
   node: string,
@@ -100,7 +110,7 @@ export function isFenceHeld(
   return maintenance && !fencingHistory.some(({ target, state }) => target === node && state === "pending");
 }
 
-/** The last completed fence of a node, if it failed: however old it is, and during retries. */
+/** The last completed fence of a node, if it failed. It counts however old it is, and also while a retry is pending. */
 function failedFence({ fencingHistory }: ClusterStatus, node: string): FencingRecord | undefined {
   const last = fencingHistory.findLast(({ target, state }) => target === node && state !== "pending");
   return last?.state === "failed" ? last : undefined;
@@ -111,11 +121,11 @@ export function failedFences(status: ClusterStatus): string[] {
   return unclean.flatMap(({ name }) => failedFence(status, name) ?? []).map(failedFenceMessage);
 }
 
-/** What may be active on a node that is not fenced yet, and is meant to run. */
+/** The ids of the enabled resources that wait for the fence of this node, because they may be active there. */
 function waitingFor(resources: readonly ResourceStatus[], node: string): string[] {
   return resources.flatMap(({ id, disabled, activities, unprobedOn, members }) => {
     if (disabled) return [];
-    const isHeld = unprobedOn === node || activities.some((one) => one.node === node && one.unclean);
+    const isHeld = unprobedOn === node || activities.some((activity) => activity.node === node && activity.unclean);
     return [...(isHeld ? [id] : []), ...waitingFor(members, node)];
   });
 }
@@ -127,11 +137,15 @@ function unknownOn(resources: readonly ResourceStatus[], node: string): string[]
     .map(({ id }) => id);
 }
 
-/** Nodes with the same gap share a problem. Without any device, the cluster as a whole is reported. */
+/**
+ * Reports the nodes that cannot be fenced, as one problem for each cause. If there is no device at all, only the
+ * cluster as a whole is reported (cluster.ts).
+ */
 function unfenceableProblems(status: ClusterStatus): Problem[] {
   const byGap = new Map<string, { readonly advice: FenceAdvice; readonly names: readonly string[] }>();
   for (const node of status.fencing.devices === 0 ? [] : status.nodes) {
     const { name, fenceAdvice: advice } = node;
+    // A node that already waits for its fence is reported by `uncleanProblem`.
     if (advice === undefined || (needsFence(node) && !lacksQuorum(status))) continue;
     const key = JSON.stringify(advice);
     byGap.set(key, { advice, names: [...(byGap.get(key)?.names ?? []), name] });

@@ -10,10 +10,13 @@ import type { Problem } from "../../model/status/problem-schema.ts";
 import { nodeName } from "../../model/values/wording.ts";
 import { problem } from "../table.ts";
 
-/** `isPairStuck`: one of two voters has no quorum without the other. */
+/**
+ * `isPairStuck`: the cluster has two voters, and one has no quorum alone. `engine`: the votes as Corosync counts them.
+ */
 export function quorumRuleProblems(cib: Element, isPairStuck: boolean, engine?: BackendVotes): Problem[] {
   const request = quorumRequestOf(cib);
   if (request === undefined) return [];
+
   const { wanted, outdated, differing } = request;
   if (wanted !== undefined && isModeChanging(cib)) return [problem("quorum-changing", wanted.mode)];
 

@@ -42,13 +42,15 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
     const unknown = activities.filter(cannotTell);
     if (unknown.length > 0)
       found.push(problem(primitive.isDown ? "resource-unknown" : "instance-unknown", id, unknown));
+    // A resource that is down without a failure is not called stopped if its state is unknown, or if it waits for a
+    // lost node's probe.
     if (failed || failures.has(id) || (primitive.isDown && operations.has(id)))
       found.push(failureProblem(status, primitive, history(id), unfenced));
     else if (primitive.isDown && unknown.length === 0 && !unfenced.includes(unprobedOn)) stopped.push(primitive);
     failures.delete(id);
   }
 
-  // Fail counts outlive a deleted resource. Those of connections are left, too.
+  // What remains are the fail counts of deleted resources, and of connections to remote nodes.
   for (const id of failures.keys()) found.push(problem("resource-failures", history(id)));
 
   const unpromoted = status.maintenance ? [] : status.resources.filter(lacksPromotedInstance);
@@ -73,7 +75,10 @@ export function resourceProblems(status: ClusterStatus): Problem[] {
   ];
 }
 
-/** Such planned work raises no fault, and is easily forgotten. Unlike a standby, it is harmless while a failover works. */
+/**
+ * Reports moves, bans and unmanaged resources, but only while the cluster would not survive the loss of a node.
+ * Otherwise they are harmless. The readiness assessment takes them for planned work, so they are easily forgotten.
+ */
 export function resourceOverrides({ readiness, leftBehind }: ClusterStatus): Problem[] {
   if (readiness?.verdict !== "fails") return [];
   return leftBehind.flatMap((override) =>
@@ -83,7 +88,7 @@ export function resourceOverrides({ readiness, leftBehind }: ClusterStatus): Pro
 
 function primitivesOf(resource: ResourceStatus, top: string, isDisabledAbove: boolean): Primitive[] {
   const isDisabled = isDisabledAbove || resource.disabled;
-  if (!isLeaf(resource)) return resource.members.flatMap((one) => primitivesOf(one, top, isDisabled));
+  if (!isLeaf(resource)) return resource.members.flatMap((member) => primitivesOf(member, top, isDisabled));
   if (isConnection(resource)) return [];
   const isUp = resource.activities.some(
     ({ role, failed, pending }) => pending !== undefined || (role !== "Stopped" && !failed),
@@ -98,7 +103,7 @@ function failureProblem(
   unfenced: readonly string[],
 ): Problem {
   const blockedOn = resource.activities.find(({ blocked }) => blocked)?.node;
-  // A probe alone blocks only while a fence waits, which is a problem of the node.
+  // If only a probe has failed and the node waits for its fence, the problem of that node explains the blockage.
   const hasFailedStop = history.operations.some(({ operation }) => operation !== "probe");
   const isWaiting = status.nodes.some(({ name, waitingFence }) => name === blockedOn && waitingFence !== undefined);
   if (blockedOn !== undefined && (hasFailedStop || !isWaiting)) return problem("resource-blocked", history, blockedOn);
@@ -111,7 +116,10 @@ function failureProblem(
   return problem(isDown ? "resource-failed" : "instance-failed", history, failedOn, { unfenced, prospect });
 }
 
-/** The status does not show a start that is under way, so only the bans tell whether the cluster still tries. */
+/**
+ * What the cluster will do about a failed resource. The status does not show a start that is under way, so only the
+ * bans by fail count tell whether the cluster still tries.
+ */
 function recoveryProspect({ nodes }: ClusterStatus, failures: readonly Failure[]): Recovery["prospect"] {
   const banned = new Set(failures.filter(isBan).map(({ node }) => node));
   if (banned.size === 0) return "restart";
@@ -128,7 +136,7 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
   const nodes = [...new Set(unprobed.flatMap(({ resource }) => resource.unprobedOn ?? []))];
   const found = unprobed.length === 0 ? [] : [problem("resources-unprobed", ids(unprobed), nodes)];
 
-  // The first one is the subject, and a service matters more than a fence device.
+  // The first resource becomes the subject of the problem, so services are sorted before fence devices.
   const isDevice = ({ resource }: Primitive) => Number(resource.agent?.startsWith("stonith:") === true);
   const stopped = all
     .filter(({ resource }) => resource.unprobedOn === undefined)
@@ -143,6 +151,7 @@ function stoppedProblems(status: ClusterStatus, all: readonly Primitive[]): Prob
   return found;
 }
 
+/** What keeps all resources from starting, if anything. */
 function commonCause({ fencing, maintenance, leftBehind }: ClusterStatus): CommonCause | undefined {
   if (leftBehind.some(({ kind }) => kind === "stopped")) return "stopped";
   if (maintenance) return "maintenance";
@@ -154,7 +163,9 @@ function commonCause({ fencing, maintenance, leftBehind }: ClusterStatus): Commo
  */
 function lacksPromotedInstance(resource: ResourceStatus): boolean {
   const instances = promotablePrimitives([resource])
-    .filter((one) => one.managed && !one.maintenance && !one.disabled && !one.keptUnpromoted)
+    .filter(
+      (primitive) => primitive.managed && !primitive.maintenance && !primitive.disabled && !primitive.keptUnpromoted,
+    )
     .flatMap(({ activities }) => activities);
   const runs = instances.some(({ role, failed }) => role !== "Stopped" && !failed);
   return runs && !instances.some(({ role, pending }) => role === "Promoted" || pending === "promoting");

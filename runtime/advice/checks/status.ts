@@ -22,7 +22,10 @@ export function problemsOf(status: ClusterStatus): Problem[] {
   ]);
 }
 
-/** A status of an earlier release has its problems only as texts, among them those of its faults. */
+/**
+ * The problems in a status of an earlier release, which has them only as texts. The texts of readiness faults are left
+ * out, because the caller has those with their codes.
+ */
 function uncodedProblems({ problems, readiness }: ClusterStatus): Problem[] {
   const ofFaults = new Set(readiness?.faults.map(({ text }) => text));
   return problems.filter((text) => !ofFaults.has(text)).map((text) => problem("other", text));

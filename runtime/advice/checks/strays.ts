@@ -1,4 +1,5 @@
-// Reports the stray copies that the nodes have found, as one problem for each resource.
+// Reports stray copies: services that a node has found running although the cluster has them stopped there. Each
+// resource gets one problem.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";

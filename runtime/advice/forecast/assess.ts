@@ -1,8 +1,9 @@
-// The readiness assessment: the prediction for every node in a compact form, and the faults behind it.
+// The readiness assessment: the prediction for the loss of every node (predict.ts) in a compact form, and the faults
+// that endanger a failover.
 //
-// A fault is a defect, and changes the exit codes of `status --check` and `doctor`. A loss that the configuration does
-// not mean to survive is none: a single node, a pinned service, two nodes without a quorum rule. Neither is a loss that
-// is fatal only during planned work (causes.ts).
+// A fault is a defect that somebody should repair. It changes the exit codes of `status --check` and `doctor`. A loss
+// that the configuration does not mean to survive is no fault, as with a single node, a service that is allowed on one
+// node only, or two nodes without a quorum rule. Neither is a loss that is fatal only during planned work (causes.ts).
 
 import { given, groupBy } from "../../kernel/objects.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";
@@ -43,7 +44,7 @@ import { membersOf } from "./survivors.ts";
 import { isBusy, isFailure, type NodeLoss, overallVerdict, type WhatIfReport } from "./types.ts";
 import { reportSummary, someNames } from "./wording.ts";
 
-/** By the code of a reason for an outage. */
+/** Maps the code of a reason for an outage to the code of its fault. */
 const OUTAGE_FAULTS: ReadonlyMap<string, string> = new Map([
   ["utilization", "capacity"],
   ["out-of-sync", "replication"],
@@ -52,7 +53,7 @@ const OUTAGE_FAULTS: ReadonlyMap<string, string> = new Map([
 ]);
 const DEVICE_WARNINGS: ReadonlySet<string> = new Set(["level-failing", "device-partly-failing"]);
 
-/** The losses that are left when `hasTime` turns false are unknown. */
+/** Assesses the loss of each node. Once `hasTime` returns false, the remaining losses get the verdict `unknown`. */
 export function* assess(snapshot: Snapshot, hasTime?: () => boolean): Steps<Readiness> {
   const predicted = yield* predict(snapshot, undefined, hasTime);
   const byNode = new Map(predicted.losses.map((loss) => [loss.node, loss]));
@@ -91,8 +92,8 @@ export function* faultsOf(snapshot: Snapshot, predicted: WhatIfReport): Steps<Fa
     ...(yield* preflightFaults(snapshot)),
     ...(predicted.restartFaults ?? []),
     ...(isBusy(predicted) ? [] : predicted.losses.flatMap(outageFaults)),
-    ...(snapshot.observations ?? []).flatMap((one) =>
-      clockFaults(one.node, one.clockAheadMs, snapshot.report.node.name),
+    ...(snapshot.observations ?? []).flatMap((observation) =>
+      clockFaults(observation.node, observation.clockAheadMs, snapshot.report.node.name),
     ),
     ...(yield* dataFaults(snapshot)),
     ...(predicted.missingFiles ?? []),
@@ -133,7 +134,10 @@ function maintenanceFaults({ report }: Snapshot): Fault[] {
   });
 }
 
-/** A node that cannot write its store leaves the cluster at the next change, and a failover is one. */
+/**
+ * Reports nearly full state disks. A node that cannot write its store leaves the cluster at the next change of the CIB,
+ * and a failover is such a change.
+ */
 function diskFaults({ report }: Snapshot): Fault[] {
   return membersOf(report).flatMap(({ id, name: node }) => {
     const freeBelowMiB = Number(transientAttribute(report.cib, `${id}`, DISK_LOW_ATTRIBUTE));
@@ -148,19 +152,22 @@ function deviceFaults({ node, fencing, warnings }: NodeLoss): Fault[] {
   return remarks.map(({ text }) => ({ code: "fence-device", node, text, command: commandLine("fencing") }));
 }
 
-/** One for each node and reason, whether or not a single loss would move the resource there. */
+/**
+ * One fault for each node and reason of a failed preflight check, whether or not a single loss would move the resource
+ * there.
+ */
 function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
   const moment = momentAt(report.epochMs, localZone);
   const ids = [...primitivesById(configurationAt(report.cib, moment)).keys()];
   const faults: Fault[] = [];
   for (const { name: node } of [...membersOf(report), ...remoteNodes(report.cib).values()]) {
-    // A stray copy is a problem of its own, and usually what the preflight objects to.
+    // A stray copy of the resource is reported separately, and is usually what its preflight check objects to.
     const strays = straysIn(findNodeState(report.cib, node)).map(({ instance }) => baseId(instance));
     const unready = ids.flatMap((id) => {
       const result = preflightOf(report.cib, id, node, moment);
       return result.state === "not-ready" && !strays.includes(id) ? [{ id, reason: result.reason }] : [];
     });
-    for (const [reason, group] of groupBy(unready, (one) => one.reason)) {
+    for (const [reason, group] of groupBy(unready, (entry) => entry.reason)) {
       const text = `${someNames(group.map(({ id }) => id))} would fail to start on ${node}: ${reason}`;
       faults.push({ code: "preflight", node, text, command: commandLine("what-if") });
     }
@@ -169,7 +176,9 @@ function* preflightFaults({ report }: Snapshot): Steps<Fault[]> {
   return faults;
 }
 
-/** One for each running service, whether or not a single loss would move it. */
+/**
+ * One fault for each running service that would lack its data elsewhere, whether or not a single loss would move it.
+ */
 function* dataFaults({ report }: Snapshot): Steps<Fault[]> {
   const nodes = [...membersOf(report), ...connectedRemotes(report.cib)].map(({ name }) => name);
   const faults = yield* new LocalData(report.cib, momentAt(report.epochMs, localZone)).faults(nodes, MAX_FAULTS);

@@ -1,9 +1,9 @@
-// Reads what the agent of a promoted instance reports about its own loss (`FailoverReport` of the SDK). The rules of
-// its election are its own.
+// Predicts which replica of a database would succeed its primary. Each agent has its own rules of election, so this
+// reads what the primary's agent reports about its own loss (`FailoverReport` of the SDK).
 //
-// A report is as old as the primary's last monitor, and a replica may have stopped or restarted since. So a node that
-// it names must still run a replica, and is relied on only while that has a positive promotion score, which every stop
-// removes.
+// A report is as old as the primary's last monitor, and a replica may have stopped or restarted since. So a candidate
+// counts only if its node still runs a replica. It is relied on only while that replica has a positive promotion score,
+// because every stop removes the score.
 
 import type { FailoverReport } from "../../../sdk/failover-report.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -27,15 +27,15 @@ export interface Replicated {
   readonly service: Service;
   readonly primary: string;
   readonly failover: FailoverReport | undefined;
-  /** The other nodes that run it. */
+  /** The other nodes that run the service. */
   readonly replicas: readonly string[];
-  /** Those with a positive promotion score. */
+  /** The `replicas` with a positive promotion score. */
   readonly ready: readonly string[];
 }
 
 /**
- * The services with one primary that scores alone do not describe: their agent reports, or keeps a shared record to
- * decide by.
+ * The services with one primary whose failover cannot be predicted from promotion scores alone: their agent publishes a
+ * report, or elects by a record that its instances share.
  */
 export function replicatedServices(
   cib: Element,
@@ -75,14 +75,14 @@ export function refusalOf({ failover, replicas }: Replicated): Remark | undefine
 }
 
 /**
- * Sets the promotion scores that the replicas will have after the loss of the primary. Those of ready candidates stay,
- * since they rank them.
+ * The edits that set the promotion scores as they will be after the loss of the primary. Ready candidates keep their
+ * scores, which rank them. If none is ready, all candidates get a positive score. Every other node is excluded.
  */
-export function scoreEdits(cib: Element, one: Replicated, nodes: readonly NamedNode[]): CibEdit[] {
-  const { service, failover, ready } = one;
+export function scoreEdits(cib: Element, replicated: Replicated, nodes: readonly NamedNode[]): CibEdit[] {
+  const { service, failover, ready } = replicated;
   if (failover === undefined) return [];
 
-  const candidates = refusalOf(one) === undefined ? failover.candidates : [];
+  const candidates = refusalOf(replicated) === undefined ? failover.candidates : [];
   const kept = candidates.filter((node) => ready.includes(node));
   return nodes.flatMap(({ id, name }) => {
     if (kept.includes(name)) return [];
@@ -97,18 +97,18 @@ function replicasAfter({ primary }: Replicated, { running }: ServiceChange, coun
 }
 
 /** Whether the change leaves too few replicas to confirm writes. */
-export function isStalledBy(one: Replicated, change: ServiceChange): boolean {
-  const { count = 0, nodes = [] } = one.failover?.writeQuorum ?? {};
-  if (count === 0 || isOutage(change) || one.replicas.length < count) return false;
+export function isStalledBy(replicated: Replicated, change: ServiceChange): boolean {
+  const { count = 0, nodes = [] } = replicated.failover?.writeQuorum ?? {};
+  if (count === 0 || isOutage(change) || replicated.replicas.length < count) return false;
 
   // A replica that does not follow this primary may follow the next.
-  const counted = one.replicas.filter((node) => change.kind === "promoted" || nodes.includes(node));
-  return replicasAfter(one, change, counted) < count;
+  const counted = replicated.replicas.filter((node) => change.kind === "promoted" || nodes.includes(node));
+  return replicasAfter(replicated, change, counted) < count;
 }
 
 /** What is not verified about a change that is no outage. */
-export function replicaDoubts(one: Replicated, change: ServiceChange, lost: string): Remark[] {
-  const { service, primary, failover, replicas, ready } = one;
+export function replicaDoubts(replicated: Replicated, change: ServiceChange, lost: string): Remark[] {
+  const { service, primary, failover, replicas, ready } = replicated;
   if (failover === undefined) {
     const text = `The agent of ${service.id} on ${primary} has not reported which replicas could take over.`;
     return [{ code: "candidates-unknown", text }];
@@ -116,13 +116,15 @@ export function replicaDoubts(one: Replicated, change: ServiceChange, lost: stri
 
   const { candidates, dependsOn = [], writeQuorum } = failover;
   const unready = new Set<string>();
+  // One ready candidate suffices. Without any, the election depends on all candidates.
   if (lost === primary) {
     const needed = candidates.some((node) => ready.includes(node)) ? dependsOn : [...candidates, ...dependsOn];
     for (const node of needed) if (!ready.includes(node)) unready.add(node);
   }
 
+  // If too few ready replicas would be left to confirm writes, the service depends on the unready ones too.
   const confirming = ready.filter((node) => writeQuorum?.nodes.includes(node));
-  if (writeQuorum !== undefined && replicasAfter(one, change, confirming) < writeQuorum.count)
+  if (writeQuorum !== undefined && replicasAfter(replicated, change, confirming) < writeQuorum.count)
     for (const node of replicas) if (node !== lost && !confirming.includes(node)) unready.add(node);
 
   const names = replicas.filter((node) => unready.has(node));
@@ -132,7 +134,10 @@ export function replicaDoubts(one: Replicated, change: ServiceChange, lost: stri
   ];
 }
 
-/** A failover ignores vetoes, but meets their causes. The agent may elect any of its candidates. */
+/**
+ * The doubts about promotions that a primary would veto as a switchover. A failover ignores vetoes, but runs into their
+ * causes. Every veto counts, because the agent may elect any of its candidates.
+ */
 export function vetoDoubts(cib: Element, changes: readonly ServiceChange[]): Remark[] {
   const promoted = changes.filter(({ kind }) => kind === "promoted").map(({ service }) => baseId(service.id));
   return vetoesIn(cib)

@@ -1,5 +1,6 @@
-// Tells why a loss is not survived, by playing it again in the same cluster without its defects (ideal-cib.ts). What
-// fails there too is caused by the configuration, or by planned work if it no longer fails once that has ended.
+// Tells why the loss of a node is not survived, by predicting it again in two idealized copies of the cluster
+// (ideal-cib.ts). If it fails even without defects and without planned work, the configuration is the cause. If it
+// fails without defects, but only while the planned work lasts, that work is the cause. Otherwise a defect is.
 
 import { runTransition } from "../../formats/simulate/run-transition.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -19,9 +20,9 @@ import { type JoinedReport, type LostNode, type NamedNode, survivorsOf } from ".
 import { type FailureCause, isOutage } from "./types.ts";
 
 export class Causes {
-  /** Without defects and without planned work. */
+  /** The cluster without defects and without planned work. */
   readonly #designed: IdealCluster;
-  /** Without defects. An offline node is one, unless it is away as planned. */
+  /** The cluster without defects. An offline node counts as a defect, unless it is in standby or in maintenance. */
   readonly #repaired: IdealCluster;
 
   constructor(actual: Situation, replicated: readonly Replicated[]) {
@@ -84,11 +85,11 @@ class IdealCluster {
   readonly #replicated: readonly Replicated[];
   readonly #present: readonly NamedNode[];
   readonly #edit: (cib: Element, epochMs: number) => Element;
-  /** With the actual CIB, which tells who has a vote and a watchdog. */
+  /** It has the actual CIB, which tells which nodes have a vote and a watchdog. */
   readonly #report: JoinedReport;
   #settled: Situation | undefined;
 
-  /** `present`: the members that are online in it, even if they are not now. */
+  /** `present`: the members that are online in the ideal cluster, even if they are offline now. */
   constructor(
     actual: Situation,
     replicated: readonly Replicated[],
@@ -167,7 +168,10 @@ class IdealCluster {
   }
 }
 
-/** The present members are in the view, every fence device is trusted, and an arbiter or a quorum device votes. */
+/**
+ * The report as it would be if the `present` members were in the view, no fence device had a problem, and the arbiter
+ * or quorum device voted.
+ */
 function idealReport({ standing, arbiter, ...report }: JoinedReport, present: readonly NamedNode[]): JoinedReport {
   const { members, backendVotes } = standing.view;
   const returning = present.filter(({ id }) => !members.some((member) => member.id === id));

@@ -1,4 +1,4 @@
-// Derives from the executed actions what happens to each service, and when it is interrupted.
+// Derives from the actions of a simulated failover what happens to each service, and when it is interrupted.
 
 import { compareNames } from "../../model/values/text.ts";
 import { metaOf } from "../../services/controller/transition/operations.ts";
@@ -14,7 +14,7 @@ export interface ServiceChange {
   readonly to: readonly string[];
   /** Where it runs afterwards, promoted or not. */
   readonly running: readonly string[];
-  /** Present if for a while no instance has its role. `end` brings it back. */
+  /** Present if for a while no instance has the service's role. `end` is the action that restores it. */
   readonly interruption?: { readonly sinceMs: number; readonly end: Timed };
 }
 
@@ -24,7 +24,7 @@ const ROLE_CHANGES = {
   promoted: { ending: ["stop", "demote"], beginning: ["promote"] },
 } as const;
 
-/** Unfencing is a `stonith` action too. */
+/** Whether the action fences a node. Unfencing is a `stonith` action too, and does not count. */
 export function isFence(action: GraphAction): boolean {
   return action.operation === "stonith" && metaOf(action, "stonith_action") !== "on";
 }
@@ -42,30 +42,32 @@ export function serviceChanges(
     const { action } = timed;
     if (action?.node === undefined) continue;
     if (isFence(action)) goneAtMs.set(action.node, timed.beginMs);
+    // The fence of a guest node is a pseudo-action: the stop of its machine does the work.
     if (isFence(action) && action.kind === "pseudo") restartable.add(action.node);
     if (action.kind !== "resource" || action.primitive === undefined) continue;
     const id = serviceId(services, action.primitive.longId ?? action.primitive.id);
-    const own = operations.get(id) ?? [];
-    own.push(timed);
-    operations.set(id, own);
+    const ofService = operations.get(id) ?? [];
+    ofService.push(timed);
+    operations.set(id, ofService);
   }
   for (const node of lost) goneAtMs.set(node, 0);
 
   return [...services.values()].flatMap((service) => {
-    const own = operations.get(service.id) ?? [];
+    const ofService = operations.get(service.id) ?? [];
     if (service.running.size === 0) return [];
-    const running = followRole(service.running, ROLE_CHANGES.running, own, { goneAtMs, restartable });
-    const promoted = followRole(service.promoted, ROLE_CHANGES.promoted, own, { goneAtMs, restartable });
+    const running = followRole(service.running, ROLE_CHANGES.running, ofService, { goneAtMs, restartable });
+    const promoted = followRole(service.promoted, ROLE_CHANGES.promoted, ofService, { goneAtMs, restartable });
     return classify(service, running, promoted) ?? [];
   });
 }
 
 interface Departures {
   readonly goneAtMs: ReadonlyMap<string, number>;
-  /** The guests among them. */
+  /** The guest nodes among those that are gone. They can run services again after their fence. */
   readonly restartable: ReadonlySet<string>;
 }
 
+/** The nodes that have one role of a service, before and after the actions. */
 interface RoleHistory {
   readonly before: ReadonlySet<string>;
   readonly after: ReadonlySet<string>;
@@ -108,22 +110,31 @@ function followRole(
   return { before, after, endedAtMs, firstArrival };
 }
 
-/** Of a promoted service, the promoted role counts first. */
+/**
+ * Names the change of a service, or returns undefined if there is none. For a service with a primary, a change of the
+ * promoted role takes precedence.
+ */
 function classify(service: Service, running: RoleHistory, promoted: RoleHistory): ServiceChange | undefined {
   const isPromoted = promoted.before.size > 0;
   const main = isPromoted ? promoted : running;
   const common = { service, running: [...running.after].sort(compareNames) };
+
   if (running.after.size === 0) return { ...common, kind: "down", from: [...running.before], to: [] };
   if (main.after.size === 0) return { ...common, kind: "unpromoted", from: [...main.before], to: [] };
+
   const { before, after, endedAtMs, firstArrival: end } = main.endedAtMs.size > 0 ? main : running;
   if (endedAtMs.size === 0) return undefined;
+
   const sinceMs = Math.max(...endedAtMs.values());
   const isMigrated = end?.action?.operation === "migrate_from";
+  // The service is interrupted only if every instance lost the role, and not by a live migration.
   const isInterrupted = main.endedAtMs.size === main.before.size && !isMigrated;
   const timing = isInterrupted && end !== undefined && end.endMs >= sinceMs ? { interruption: { sinceMs, end } } : {};
+
   const left = [...before].filter((node) => !after.has(node));
   const to = [...after].filter((node) => !before.has(node));
   const restarted = [...endedAtMs.keys()].filter((node) => after.has(node));
+
   if (to.length > 0 && left.length > 0)
     return { ...common, ...timing, kind: before === promoted.before ? "promoted" : "moved", from: left, to };
   if (restarted.length > 0) return { ...common, ...timing, kind: "restarted", from: restarted, to: [] };

@@ -15,7 +15,7 @@ import type { Step } from "./types.ts";
 
 export type Duration = Pick<Step, "durationMs" | "source">;
 
-/** A fence waits this long before it calls its first device. The two differ if the delay is random. */
+/** How long a fence waits before it calls its first device. The two values differ if the delay is random. */
 export interface FenceDelay {
   readonly leastMs: number;
   readonly meanMs: number;
@@ -41,7 +41,8 @@ export class Durations {
     this.#moment = moment;
     for (const { code, resource, node, durationMs, severity } of events) {
       if (durationMs === undefined) continue;
-      // A node that leaves is not detected, and a fence that an operator has confirmed takes no time.
+      // A clean departure needs no detection, and a fence that an operator has confirmed takes no time. Neither is a
+      // sample.
       if (code === "departed" && severity !== "info" && durationMs > 0) this.#add(code, durationMs);
       else if (code === "fenced" && durationMs > 0) this.#add(`${code} ${node}`, durationMs);
       else if (resource !== undefined) this.#add(`${code} ${baseId(resource)}`, durationMs);
@@ -58,8 +59,8 @@ export class Durations {
   }
 
   /**
-   * The events of a large cluster do not reach back to every start, but the CIB has the last operation of each
-   * instance.
+   * Adds the last operations of an instance from the CIB, because the events of a large cluster do not reach back to
+   * every start.
    */
   #addHistory(history: Element): void {
     for (const entry of history.children) {
@@ -69,6 +70,7 @@ export class Durations {
     }
   }
 
+  /** The median of the first list of samples that is not empty. */
   #recorded(...candidates: readonly (readonly number[] | undefined)[]): Duration | undefined {
     const recent = recentOf(candidates).sort((one, other) => one - other);
     const durationMs = recent[Math.floor(recent.length / 2)];
@@ -76,8 +78,8 @@ export class Durations {
   }
 
   /**
-   * The timeout comes first: it may have been changed since the last failure, and a killed process is noticed sooner
-   * than a dead machine.
+   * How long it takes to notice the loss of a node. The configured timeout is preferred to past losses: it may have
+   * been changed since, and a killed process is noticed sooner than a dead machine.
    */
   detection(): Duration {
     const durationMs = this.#report.detectionTimeoutMs;
@@ -85,20 +87,24 @@ export class Durations {
     return this.#recorded(this.#samples.get("departed")) ?? UNRECORDED;
   }
 
-  /** A recorded fence includes the delay of its time. One that was shorter than today's delay cannot have had it. */
+  /**
+   * How long a fence takes with the present delay. A recorded fence includes the delay that applied to it. If it was
+   * shorter than the present delay, it cannot have included that, so the delay is added.
+   */
   fence(node: string, level: readonly FenceDevice[], delay: FenceDelay): Duration {
     const { durationMs, source } = this.#pastFence(node, level);
     const hasDelay = source === "recorded" && durationMs >= delay.leastMs;
     return { durationMs: hasDelay ? Math.max(durationMs, delay.meanMs) : durationMs + delay.meanMs, source };
   }
 
-  /** By the fences of this node, or else of others through the same devices. */
+  /** The duration of past fences of this node, or else of other nodes through the same devices. */
   #pastFence(node: string, level: readonly FenceDevice[]): Duration {
     const { cib, fencingHistory } = this.#report;
     const watchdogMs = level.some(({ type }) => type === WATCHDOG)
       ? watchdogUse(cib, this.#moment)?.totalMs
       : undefined;
     if (watchdogMs !== undefined) return { durationMs: watchdogMs, source: "configured" };
+
     const devices = level.map(({ id }) => id).join(",");
     const similar = fencingHistory
       .filter(({ state, action, device }) => state === "done" && action !== "on" && device === devices)
@@ -114,7 +120,7 @@ export class Durations {
     return { action: operation, resource: primitive.id, node, ...duration };
   }
 
-  /** How many recorded operations its duration rests on. */
+  /** How many recorded operations the estimated duration of this operation rests on. */
   samples(resource: string, operation: string): number {
     return recentOf(this.#candidates(resource, operation)).length;
   }

@@ -1,5 +1,5 @@
-// Plays the failover after the loss of one node with the real scheduler: plans, executes on paper, and plans again
-// until the cluster is at rest.
+// Simulates the failover after the loss of one node with the real scheduler: it plans, applies the plan to a copy of
+// the CIB, and plans again until nothing is left to do.
 
 import assert from "node:assert/strict";
 import { runTransition } from "../../formats/simulate/run-transition.ts";
@@ -41,8 +41,9 @@ const MAX_RETRIES = 8;
 /** The operations that a node performs without quorum. */
 const WITHOUT_QUORUM: ReadonlySet<string> = new Set(["stop", "demote", "cancel", "notify"]);
 
+/** The cluster before the loss. */
 export interface Situation extends FenceInput {
-  /** For plans without probes (lean-cib.ts). */
+  /** The CIB without the probes that found nothing (lean-cib.ts), for plans with `skipProbes`. */
   readonly leanCib: Element;
   readonly cluster: Cluster;
   readonly services: Services;
@@ -61,7 +62,10 @@ export interface Loss {
 
 export interface Failover extends StartRisks {
   readonly changes: readonly ServiceChange[];
-  /** By service, from the last plan; only if a service stays down although the survivors can act. */
+  /**
+   * The scheduler's explanations in the last plan, by service. Empty unless a service stays down although the survivors
+   * can act.
+   */
   readonly explained: ReadonlyMap<string, readonly InstanceExplanation[]>;
 }
 
@@ -82,6 +86,7 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
   const detection = { action: "detect", node: node.name, beginMs: 0, ...silence };
   const isLowerBound = detection.source === "none";
   let origin: Timed = { step: detection, beginMs: 0, endMs: detection.durationMs, isLowerBound };
+
   const risks = { unready: [] as RiskyStart[], unverified: [] as RiskyStart[] };
   const executed: Timed[] = [];
   const gone = withGuests(situation.cluster, node.name);
@@ -105,6 +110,7 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
     executed.push(...done);
     risks.unready.push(...unready);
     risks.unverified.push(...unverified);
+
     const soFar = outcome();
     hasFailed = unready.length > 0 || soFar.changes.some(isOutage);
     // A service that has moved may move again in the next plan, and displace another.
@@ -130,8 +136,8 @@ export function* playFailover(situation: Situation, loss: Loss): Steps<Failover>
 }
 
 /**
- * A plan after a failed start may fence the node (on-fail=fence), or take the promoted role from it. Neither is
- * verified as the failover itself is.
+ * Judges the plan that follows a failed start. It may fence that node (on-fail=fence), or demote the instance there.
+ * The prediction verifies neither as it does the failover itself, so both are `unverified`.
  */
 function aftermathOf(
   situation: Situation,
@@ -146,11 +152,12 @@ function aftermathOf(
   return actions.some(({ operation }) => operation === "demote") ? "unverified" : "orderly";
 }
 
+/** Marks a failed start as having consequences that are not known. */
 function uncontained(start: RiskyStart): RiskyStart {
   return { ...start, isContained: false };
 }
 
-/** A start fails where the preflight of its node has failed. */
+/** Simulates one transition. A start fails if its preflight check has failed on that node. */
 function execute(
   { report, moment, services }: Situation,
   graph: TransitionGraph,
@@ -169,10 +176,12 @@ function execute(
   return { done, unready: having("not-ready"), unverified: [...having("unknown"), ...having("unchecked")] };
 }
 
-/** The scheduler then applies on-fail and the fail count, as after a real failure. */
+/** Records a failed start in the CIB, so that the scheduler applies on-fail and the fail count as after a real one. */
 function cibAfterFailure(situation: Situation, cib: Element, graph: TransitionGraph, start: RiskyStart): Element {
   const { action, node } = start;
-  const synapses = graph.synapses.filter((one) => one.action === action).map((one) => ({ ...one, inputs: [] }));
+  const synapses = graph.synapses
+    .filter((synapse) => synapse.action === action)
+    .map((synapse) => ({ ...synapse, inputs: [] }));
   const key = { resource: action.primitive?.id ?? "", operation: "start", intervalMs: 0 };
   const failures = [{ ...key, node, result: OCF.genericError, text: action.operationKey }];
   const { startFailureFatal } = propertiesOf(cib, situation.moment);
@@ -188,7 +197,7 @@ function byService(services: Services, instances: readonly InstanceExplanation[]
   return groups;
 }
 
-/** As the coordinator records it. */
+/** The CIB with the loss, as the coordinator would record it. */
 function cibAfterLoss(situation: Situation, { node, survivors: { standing }, agentEdits }: Loss): Element {
   const { leanCib, cluster } = situation;
   const { id, name, remote } = node;
@@ -222,8 +231,10 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
     const other = remote === undefined ? report.nodes.find(({ name }) => name === node) : asLostNode(remote);
     return other === undefined ? loss.fence : fenceProspect(situation, other, survivors);
   };
+
   // Under no-quorum-policy=fence the survivors are fenced, or else stop their services.
   const isSurvivor = ({ node }: GraphAction): boolean => survivors.nodes.some(({ name }) => name === node);
+
   return {
     origin,
     limit: batchLimit > 0 ? batchLimit : OPERATIONS_PER_NODE * survivors.nodes.length,
@@ -234,7 +245,7 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
     stepOf(action) {
       if (!isFence(action)) return durations.step(action);
       const { node = "" } = action;
-      // The stop of its machine is the step.
+      // A guest node is fenced by stopping its machine, and that stop is a step already.
       if (remoteNodes(report.cib).get(node)?.host !== undefined) return undefined;
       const { level } = fenceOf(action);
       return { action: "fence", node, ...durations.fence(node, level, fenceDelay(situation, loss, action, level)) };
@@ -243,7 +254,8 @@ function execution(situation: Situation, loss: Loss, { batchLimit }: TransitionG
 }
 
 /**
- * As the fencer waits: priority-fencing-delay, and then the default for a fence race or the delay of the first device.
+ * The delay of a fence, computed as the fencer does: priority-fencing-delay, plus either the default delay for a fence
+ * race between two nodes or the delay of the first device.
  */
 function fenceDelay(
   { report, moment }: Situation,
@@ -255,6 +267,7 @@ function fenceDelay(
   const { target, delayMs, isDecided } = fenceOrderOf(action, 0, cib);
   if (device === undefined) return { leastMs: delayMs, meanMs: delayMs };
 
+  // A race: both nodes of a pair may be trying to fence each other.
   const isRace = quorum?.twoNode === true && isDecided !== true && target === node.name;
   const isKnown = isRace && detectionTimeoutMs !== undefined;
   const delays = isKnown ? settledDelays({ cib, nodes, detectionTimeoutMs }, standing.view) : undefined;

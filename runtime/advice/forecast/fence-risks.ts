@@ -1,5 +1,5 @@
-// Finds the risks of fence devices that work now: an outage that takes them down with their target, and delays or
-// timeouts that are shorter than their switch.
+// Finds the weaknesses of fence devices that work now: an outage that takes a device down together with its target, and
+// delays or timeouts that are shorter than the time that the device needs to cut the power.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { traitsOf } from "../../model/plugins/traits.ts";
@@ -12,7 +12,10 @@ type Levels = readonly (readonly FenceDevice[])[];
 
 const SECOND_LEVEL = 'Add a second fencing level, such as a watchdog: "systole fence level add".';
 
-/** Widest first: each outage also defeats the devices that fail with a later one. `caveat` qualifies a verdict. */
+/**
+ * The outages that can take a device down, widest first. Each also defeats the devices that fail with a later entry.
+ * `caveat` is appended to the readiness verdict.
+ */
 const OUTAGES = [
   {
     failsWith: "zone",

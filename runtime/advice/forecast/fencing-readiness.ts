@@ -1,5 +1,5 @@
-// Rates each node for `systole fencing` and the console: the readiness assessment's judgement of its fence, beside the
-// readings behind it.
+// Rates each node for `systole fencing` and the console: whether the readiness assessment expects its fence to work,
+// and which readings of the devices show that.
 
 import { momentAt } from "../../model/cib/moment.ts";
 import { remoteNodes } from "../../model/cib/remote-nodes.ts";
@@ -18,9 +18,9 @@ type DeviceStatus = FencingBoard["nodes"][number]["devices"][number];
 /** The nodes that got the same result from a device. */
 export interface ReadingGroup {
   readonly result: "on" | "off" | "unknown" | "failed";
-  /** It failed, is inconclusive, or contradicts a response of the node. */
+  /** The reading failed, was skipped or is inconclusive, or says "off" although the node runs. */
   readonly isWrong: boolean;
-  /** It failed, or contradicts a response of the node. */
+  /** Like `isWrong`, but false for a reading that was skipped. */
   readonly isFaulty: boolean;
   readonly from: readonly string[];
   readonly slowestMs: number;
@@ -81,7 +81,7 @@ function rateNode(input: FenceInput & { readonly board: FencingBoard }, node: Lo
   const ofReadings = isFaulty ? "at risk" : isPartial ? "unknown" : "ready";
   const ofDevices = outlook.code === "ready" ? ofReadings : "not ready";
 
-  // Devices are tested before fencing is enabled, so that alone does not count against them.
+  // Devices are tested before fencing is enabled, so disabled fencing alone does not count against them.
   const fence = fenceProspect(input, node, survivors).outlook;
   const obstacles = [outlook, fence].filter(({ code }) => code !== "ready");
   const remarks = [...obstacles, ...risks].map(({ text }) => text);

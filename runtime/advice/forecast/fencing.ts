@@ -19,7 +19,7 @@ import { type LostNode, membersOf, type NamedNode, type QuorumInput, type Surviv
 import type { FencingCode, FencingOutlook, Remark } from "./types.ts";
 
 export interface FenceInput extends QuorumInput {
-  /** Without it, the configuration alone is judged. */
+  /** What the devices have just read. Without it, only the configuration is judged. */
   readonly board?: ApiResult<"fencing"> | undefined;
 }
 
@@ -28,8 +28,9 @@ export interface FenceProspect {
   /** The level that would succeed. */
   readonly level: readonly FenceDevice[];
   readonly warnings: readonly Remark[];
-  /** Of the configuration (fence-risks.ts). No reading shows them. */
+  /** The weaknesses of the configuration (fence-risks.ts), which no reading shows. */
   readonly risks: readonly Remark[];
+  /** What the fence depends on, but could not be verified. */
   readonly doubts: readonly Remark[];
 }
 
@@ -60,6 +61,7 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   const { levels, gap } = usableLevels(cib, moment, target.name, callers);
   if (gap !== undefined) return withoutDevices(gap.code, `${target.name} cannot be fenced. ${gap.text}`);
 
+  // Each level is judged by its first caller. If all levels fail, the fencer may retry them from other members.
   const checkRound = (isRetry: boolean) =>
     levels.map((level) => level.map((device) => checkDevice(input, device, target, callers, isRetry)));
   const firstRound = checkRound(false);
@@ -90,10 +92,13 @@ export function deviceProspect(input: FenceInput, target: LostNode, survivors: S
   };
 }
 
-/** A member or connected remote node runs. A storage device reads it as off all the same until it is unfenced. */
+/**
+ * Whether the device must read "on" for the target: the target is a member or a connected remote node. A storage device
+ * is an exception, because it reads "off" until the node is unfenced.
+ */
 export function mustBeOn({ report }: FenceInput, device: string, target: LostNode): boolean {
   const { id, name } = target;
-  const runs = id === undefined ? isConnected(report.cib, name) : membersOf(report).some((one) => one.id === id);
+  const runs = id === undefined ? isConnected(report.cib, name) : membersOf(report).some((member) => member.id === id);
   return runs && mustReadOn(report.cib, device, id ?? name);
 }
 
@@ -112,12 +117,13 @@ function withoutFencing(target: string, { needsFence, standing }: Survivors): Fe
   return { ...withoutDevices("disabled", `Fencing is disabled, so ${target} is assumed to be off.`), warnings };
 }
 
-/** The coordinator calls a device itself if it may. */
+/** The names of the survivors, with the coordinator first: it calls a device itself if it may. */
 function callersInOrder({ nodes, standing }: Survivors): string[] {
   const rank = ({ id }: NamedNode): number => (id === standing.coordinator ? 0 : 1);
   return nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
 }
 
+/** Whether the coordinator's release retries a failed fence from other members. */
 function retriesFromOthers({ standing: { view, coordinator } }: Survivors): boolean {
   return view.members.some(({ id, featureLevel }) => id === coordinator && featureLevel >= FEATURES.fenceRetries);
 }
@@ -131,6 +137,7 @@ function isCutOff({ report, board }: FenceInput, device: string, node: string | 
   return status?.readings.some(({ power }) => power === "off") === true;
 }
 
+/** Judges one device by the readings of the node that would call it. An empty result means that it works. */
 function checkDevice(
   input: FenceInput,
   device: FenceDevice,
@@ -145,10 +152,11 @@ function checkDevice(
   const distrust = distrustByText(problems, id);
   if (distrust !== undefined) return { failure: distrust };
 
+  // A watchdog without a shared disk has no reading to judge.
   if (device.type === WATCHDOG && promiseByName(report.cib, target.name)?.disk === undefined) return {};
   if (board === undefined) return { doubt: { code: "device-unread", text: `${id} was not read.` } };
 
-  const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((one) => one.id === id);
+  const status = board.nodes.find(({ name }) => name === target.name)?.devices.find((entry) => entry.id === id);
   if (status?.machine === "other")
     return { failure: `${id} would switch another machine. Correct its pcmk_host_map, or its address.` };
 
@@ -163,22 +171,22 @@ function checkDevice(
   const substitute = isRetry ? eligible.find((name) => (ratingOf(name) ?? "fails") !== "fails") : undefined;
   const caller = substitute ?? eligible[0];
 
-  const own = readings.find(({ from }) => from === caller);
-  if (own?.rating === "wrongly-off" && device.cutsOff) return { failure: formatLostKey(id, target.name) };
-  if (own?.rating === "wrongly-off")
+  const ofCaller = readings.find(({ from }) => from === caller);
+  if (ofCaller?.rating === "wrongly-off" && device.cutsOff) return { failure: formatLostKey(id, target.name) };
+  if (ofCaller?.rating === "wrongly-off")
     return { failure: `${id} reads "off" although ${target.name} runs. Check its pcmk_host_map.` };
   if (device.cutsOff && isCutOff(input, id, caller))
     return { failure: `${caller} has lost its own registration with ${id}, so it cannot cut off another node.` };
-  if (own?.rating === "fails") {
-    const problem = (own.problem ?? "it does not know the power state").replace(/\.$/, "");
+  if (ofCaller?.rating === "fails") {
+    const problem = (ofCaller.problem ?? "it does not know the power state").replace(/\.$/, "");
     return { failure: `${id} fails from ${caller}: ${problem}.` };
   }
-  if (own === undefined) {
+  if (ofCaller === undefined) {
     const text = `${id} was not read from ${caller}, so it is unknown whether it works. "systole fencing" reads it.`;
     return { warning: { code: "device-unread", text }, doubt: { code: "device-unread", text } };
   }
 
-  // Such a device reads "on" for every node, and switches the right machine for at most one.
+  // A device with one plug for several nodes reads "on" for each, but switches the right machine for at most one.
   const [shared] = sharedPlugs(
     report.cib,
     input.moment,

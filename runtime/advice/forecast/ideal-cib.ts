@@ -1,5 +1,5 @@
-// Derives from a CIB that of the same cluster without its defects: no failure, no offline node, and no rule that holds
-// a service back because of what an agent has measured.
+// Edits a CIB into that of an ideal cluster, with which causes.ts compares the real one. The ideal cluster has no
+// failure, no offline node, and no rule that holds a service back because of what an agent has measured.
 
 import {
   editNodeState,
@@ -39,6 +39,8 @@ export function withoutDefects(cib: Element, cluster: Cluster): Element {
   const isConfigured = configuredAttributes(cib, cluster);
   const { properties } = cluster.definitions;
 
+  // Rewrites a location rule, so that a measured attribute never bans a node and always satisfies a preference. Every
+  // node has `#uname`, so `defined` is always true, and `not_defined` never.
   const favourable = (part: Element, isBan: boolean): Element => {
     const { id, attribute, "score-attribute": scoreAttribute } = part.attributes;
     if (part.name === "expression" && attribute !== undefined && !isConfigured(attribute))
@@ -53,6 +55,7 @@ export function withoutDefects(cib: Element, cluster: Cluster): Element {
   };
   const isBan = ({ attributes: { score = "0" } }: Element): boolean => (parseScore(score, properties.colors) ?? 0) < 0;
 
+  // Drops failed histories, attributes that repel services, and colocations by a measured attribute.
   const repaired = (part: Element): Element[] => {
     const { name, attributes, children } = part;
     if (name === "lrm_resource") return healthy.has(part) ? [part] : [];
@@ -92,7 +95,7 @@ export function withoutPlannedWork(cib: Element, epochMs: number): Element {
   return ended(cib);
 }
 
-/** The members have just started, and run nothing. */
+/** The CIB as if these members had just started, and ran nothing. */
 export function withReturned(cib: Element, members: readonly NamedNode[]): Element {
   return members.reduce(
     (edited, { id, name }) => withMembership(withNodeDown(withNodeState(edited, name, `${id}`), name), name, NODE_UP),
@@ -100,14 +103,17 @@ export function withReturned(cib: Element, members: readonly NamedNode[]): Eleme
   );
 }
 
-/** These remote nodes are cleanly down, and await a connection. */
+/** The CIB as if these remote nodes were cleanly down, and awaited a connection. */
 export function withReachable(cib: Element, remotes: readonly string[]): Element {
   const fresh = ({ attributes: { id, uname } }: Element) =>
     element("node_state", { id, uname, remote_node: "true", in_ccm: "false" });
   return remotes.reduce((edited, name) => editNodeState(withNodeState(edited, name), name, fresh), cib);
 }
 
-/** Every running instance may be promoted, and no other. */
+/**
+ * Replaces the promotion scores, so that every running instance of a service with a primary may be promoted, and no
+ * other.
+ */
 export function withReadyReplicas(cib: Element, services: Services): Element {
   let edited = withoutPairs(cib, (name) => name.startsWith("master-"));
   for (const { id, running, promoted } of services.values()) {

@@ -1,5 +1,5 @@
 // Removes the probes that found nothing from a CIB. They are most of the history of a large cluster, and half of the
-// time of a plan.
+// time of a plan, so this speeds up the prediction of failovers.
 
 import { type Element, withChildren } from "../../kernel/cib/element.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
@@ -25,8 +25,8 @@ export function withoutIdleHistory(cib: Element, cluster: Cluster): Element {
 }
 
 /**
- * Probe results still decide the promotion scores of a clone, an interrupted migration, and whether a start that needs
- * no fencing waits for it.
+ * Whether the plan is the same without the instance's negative probes. They matter for the promotion scores of a clone,
+ * for an interrupted migration, and for whether a start that needs no fencing waits for a fence.
  */
 function isIndifferent({ definitions }: Cluster, { service, primitive: { settings } }: Instance): boolean {
   const waitsAnyway = ["fencing", "unfencing"].includes(settings.requires) || !definitions.properties.fencingEnabled;

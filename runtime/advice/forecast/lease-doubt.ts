@@ -1,4 +1,5 @@
-// Tells whether a start on a node may fail for want of a watchdog lease. The node publishes its loss, but not its lease.
+// Tells whether a start on a node may fail because the node lacks a watchdog lease, its time-limited permission to run
+// services. The CIB does not show the lease, only that the node has lost its means of being fenced.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { allNodes } from "../../model/edits/plan.ts";

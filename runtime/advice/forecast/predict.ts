@@ -60,12 +60,13 @@ const ABSENCE: ReadonlySet<string> = new Set(["node-offline", "node-unclean"]);
 export interface Snapshot extends Omit<FenceInput, "moment"> {
   /** Oldest first. */
   readonly events: readonly StatusEvent[];
-  /** See `renewChecks`. */
+  /** The members may not have finished renewing their preflight checks. See `renewChecks`. */
   readonly isRenewalLate?: boolean;
-  /** Those of the last assessment. */
+  /** The faults of the last assessment. */
   readonly knownFaults?: readonly Fault[];
 }
 
+/** What the predictions of all losses have in common. */
 interface Baseline extends Situation {
   readonly replicated: readonly Replicated[];
   readonly causes: Causes;
@@ -82,6 +83,7 @@ interface Baseline extends Situation {
   readonly isBusy: boolean;
 }
 
+/** The most severe first. */
 const SEVERITY: readonly EffectKind[] = ["down", "unpromoted", "stalled", "promoted", "moved", "restarted", "reduced"];
 const CAUSE_PRECEDENCE: readonly FailureCause[] = ["defect", "outage", "planned", "configuration"];
 const CHANGING: ReadonlySet<string> = new Set(["start", "stop", "promote", "demote", "migrate_to"]);
@@ -92,7 +94,7 @@ const BUSY: Remark = {
   text: "The cluster is starting, stopping or fencing. Ask again when it is done.",
 };
 
-/** For one node, or else for each member and remote node, as long as `hasTime`. */
+/** Predicts the loss of `only`, or else of each member and remote node. It stops when `hasTime` returns false. */
 export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => true): Steps<WhatIfReport> {
   const { report } = snapshot;
   const input = { ...snapshot, moment: momentAt(report.epochMs, localZone) };
@@ -110,6 +112,7 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
   const files = new Comparisons(report.cib, input.moment, names, snapshot.isRenewalLate);
   const comparisons = yield* files.all();
 
+  // Only the outcome of the pending transition matters here, not its timing.
   const origin = { beginMs: 0, endMs: 0, isLowerBound: false };
   const planned = layOut(graph, { origin, limit: 1, canRun: () => true, stepOf: () => undefined });
   const durations = new Durations(report, input.moment, snapshot.events);
@@ -162,7 +165,9 @@ export function* predict(snapshot: Snapshot, only?: LostNode, hasTime = () => tr
   };
 }
 
-/** A service that a node has yet to probe may be running there. */
+/**
+ * The services that should run and do not. One that some node has yet to probe is left out: it may be running there.
+ */
 function* servicesKnownDown({ services, report: { cib, standing, nodes, epochMs } }: Baseline): Steps<string[]> {
   const down = [...services.values()].filter(isDown).map(({ id }) => id);
   if (down.length === 0) return down;
@@ -186,7 +191,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   const canRecover = isAble && blockage === undefined;
 
   const orphaned = replicated.filter(({ primary }) => primary === node.name);
-  const agentEdits = orphaned.flatMap((one) => scoreEdits(report.cib, one, survivors.nodes));
+  const agentEdits = orphaned.flatMap((primary) => scoreEdits(report.cib, primary, survivors.nodes));
   const failover = yield* playFailover(baseline, { node, survivors, fence, canRecover, agentEdits });
 
   const caused = failover.changes.filter((change) => !isPending(baseline, change));
@@ -205,7 +210,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     return refusal === undefined ? outageReasons(failover.explained.get(id) ?? [], node.name) : [refusal];
   };
   const causes = yield* baseline.causes.ofOutages(node, canRecover ? changes.filter(isOutage) : []);
-  // Whatever has taken the other replicas is reported on its own.
+  // The loss of the last fit replica is not blamed on a defect. Whatever has taken the others is reported separately.
   for (const id of withoutReplica(baseline.cluster, changes)) if (causes.has(id)) causes.set(id, "configuration");
 
   const effects = changes.map((change) => {
@@ -223,6 +228,7 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
     ...effects.filter(isFailure).flatMap(({ resource }) => causes.get(resource) ?? []),
   ]);
 
+  // If it is unknown whether quorum remains, the verdict is `unknown`, not `fails`.
   const isQuorumUnknown = survivors.outlook.code === "unknown";
   const isSurvived = cause === undefined || (isQuorumUnknown && !survivors.standing.quorate);
   const outlooks = { quorum: survivors.outlook, fencing: fence.outlook, effects };
@@ -250,7 +256,10 @@ function* predictLoss(baseline: Baseline, node: LostNode): Steps<NodeLoss> {
   };
 }
 
-/** Hanging writes and a lack of capacity count for the verdict, even if the configuration alone causes them. */
+/**
+ * Whether an outage is due to the service having no other node. Hanging writes and a lack of capacity are not, so they
+ * count for the verdict even if the configuration alone causes them.
+ */
 function lacksPlace({ kind, reasons }: Effect): boolean {
   return kind !== "stalled" && !reasons.some(({ code }) => code === "utilization");
 }
@@ -285,7 +294,7 @@ function isPending({ pending }: Baseline, change: ServiceChange): boolean {
   return anyway.kind === "down" || keyOf(anyway) === keyOf(change);
 }
 
-/** Maintenance can keep a disabled service running. Nobody expects it to be recovered. */
+/** Whether the change only ends a disabled service, which maintenance has kept running. Nobody expects its recovery. */
 function endsDisabled(change: ServiceChange): boolean {
   return change.service.wanted === "stopped" && isOutage(change);
 }
@@ -297,18 +306,21 @@ function disabledWarning({ service: { id }, from }: ServiceChange): Remark {
 
 function withStall(replicated: readonly Replicated[], change: ServiceChange): ServiceChange {
   const { interruption: _, ...rest } = change;
-  const isStalled = replicated.some((one) => one.service === change.service && isStalledBy(one, change));
+  const isStalled = replicated.some((entry) => entry.service === change.service && isStalledBy(entry, change));
   return isStalled ? { ...rest, kind: "stalled" } : change;
 }
 
 function replicationDoubts(replicated: readonly Replicated[], changes: readonly ServiceChange[], lost: string) {
-  return replicated.flatMap((one) => {
-    const change = changes.find(({ service }) => service === one.service);
-    return change === undefined ? [] : replicaDoubts(one, change, lost);
+  return replicated.flatMap((entry) => {
+    const change = changes.find(({ service }) => service === entry.service);
+    return change === undefined ? [] : replicaDoubts(entry, change, lost);
   });
 }
 
-/** Not an outage: the service starts, and something outside the cluster may copy its data. */
+/**
+ * The doubts about services that may lack their data on their new node. That is no outage: the service starts, and
+ * something outside the cluster may copy its data.
+ */
 function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Remark[] {
   return changes
     .filter(({ kind, service }) => kind === (service.promoted.size > 0 ? "promoted" : "moved"))
@@ -318,7 +330,10 @@ function dataDoubts(data: LocalData, changes: readonly ServiceChange[]): Remark[
     .map(({ code, text }) => ({ code, text }));
 }
 
-/** Not an outage either: only a start would tell whether the service needs a missing file, or fails again. */
+/**
+ * The doubts from missing files and failed drills on the nodes that take over. They are no outage: only a start would
+ * tell whether the service needs the file, or fails again.
+ */
 function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: ServiceChange): Remark[] {
   // The remaining instances of a plain clone take over the work of the lost one.
   const remaining = kind === "reduced" && service.promoted.size === 0 ? running : [];
@@ -329,6 +344,7 @@ function targetDoubts(baseline: Baseline, { service, kind, from, to, running }: 
     .map(({ code, text }) => ({ code, text }));
 }
 
+/** The best evidence that the service works on its new nodes. */
 function basisOf(baseline: Baseline, change: ServiceChange): Effect["basis"] {
   const { report, moment, files, evidence } = baseline;
   const { service, to } = change;
@@ -373,7 +389,8 @@ function dataLossWarnings(orphaned: readonly Replicated[], changes: readonly Ser
   return orphaned
     .filter(
       ({ service, failover }) =>
-        failover?.isAsynchronous === true && changes.some((one) => one.service === service && one.kind === "promoted"),
+        failover?.isAsynchronous === true &&
+        changes.some((change) => change.service === service && change.kind === "promoted"),
     )
     .map(({ service: { id } }) => ({
       code: "asynchronous",
@@ -404,8 +421,8 @@ function notesOf({ report, board, isBusy, cluster }: Baseline): Remark[] {
 
 function attributesUsedIn(part: Element | undefined): string[] {
   if (part === undefined) return [];
-  const own = ["attribute", "score-attribute", "node-attribute"].flatMap((name) => part.attributes[name] ?? []);
-  return [...own, ...part.children.flatMap(attributesUsedIn)];
+  const named = ["attribute", "score-attribute", "node-attribute"].flatMap((name) => part.attributes[name] ?? []);
+  return [...named, ...part.children.flatMap(attributesUsedIn)];
 }
 
 /**
@@ -428,6 +445,7 @@ function outageReasons(instances: readonly InstanceExplanation[], lost: string):
   return [...list.slice(0, MAX_REASONS - 1), { code: "more", text: `${list.length - MAX_REASONS + 1} more reasons` }];
 }
 
+/** The scheduler's reasons why one instance is not started or promoted. */
 function obstacles({ role, because, actions }: InstanceExplanation): readonly Reason[] {
   const blocked = actions.filter(({ state }) => state === "blocked");
   const awaited = blocked.find(({ operation }) => operation === "start" || operation === "promote") ?? blocked[0];

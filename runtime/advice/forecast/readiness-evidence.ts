@@ -1,4 +1,5 @@
-// The sentences that say what a verdict rests on. The status, `what-if`, `doctor` and the console share them.
+// The sentences that say what the readiness verdict rests on: comparisons of files, and successful drills ("proofs").
+// The status, `what-if`, `doctor` and the console share them.
 
 import { groupBy } from "../../kernel/objects.ts";
 import type { StyledText } from "../../model/status/format.ts";
@@ -6,7 +7,7 @@ import type { Evidence } from "../../model/status/readiness-schema.ts";
 import { abridged, counted } from "../../model/values/wording.ts";
 
 const MAX_NAMES = 8;
-/** Of each kind. */
+/** For the proofs, and for the differences. */
 const MAX_LINES = 6;
 const AGE_UNITS = [
   ["day", 86_400_000],
@@ -16,6 +17,7 @@ const AGE_UNITS = [
 
 type Proof = Evidence["proofs"][number];
 
+/** How long the service did not answer in a drill, and how that was checked. */
 export function checkText({ gapMs, isConnectOnly }: Pick<Proof, "gapMs" | "isConnectOnly">): string {
   if (gapMs === undefined) return "without a check";
   return `${(gapMs / 1_000).toFixed(1)} s${isConnectOnly ? ", by a TCP connect only" : ""}`;

@@ -19,14 +19,14 @@ export const NOT_ASSESSED: Readiness = {
   faults: [],
 };
 
-/** The command names the resource. */
+/** Identifies a fault across assessments. Its command is included because only that names the resource. */
 export function faultKey({ code, node, command }: Fault): string {
   return `${code} ${node} ${command}`;
 }
 
 /**
- * The verdict: with the age of its checks if it is good, or else why for the losses that have it. Equal reasons share a
- * line.
+ * The lines for the verdict. `survives` comes with the age of its checks. Any other verdict comes with the reasons of
+ * the losses that have it, and nodes with the same reason share a line.
  */
 export function readinessLines({ verdict, text, losses, ageMs }: Readiness): StyledText[] {
   if (verdict === "survives") {

@@ -1,4 +1,4 @@
-// The loss of a remote or guest node. It changes no quorum: the cluster sees only a failed connection.
+// Simulates the loss of a remote or guest node. Quorum does not change: the cluster sees only a failed connection.
 
 import assert from "node:assert/strict";
 import { StatusDraft } from "../../formats/simulate/status-draft.ts";
@@ -13,7 +13,10 @@ import type { Cluster, ScheduleOptions } from "../../services/scheduler/mod.ts";
 import type { Duration } from "./durations.ts";
 import type { LostNode } from "./survivors.ts";
 
-/** Guests are left out: the loss of their host covers them, and the cluster restarts one that fails by itself. */
+/**
+ * The remote nodes whose loss is predicted. Guest nodes are left out: the loss of their host covers them, and the
+ * cluster restarts a guest that fails by itself.
+ */
 export function fencedRemotes(cib: Element): LostNode[] {
   return [...remoteNodes(cib).values()].filter(({ kind }) => kind === "remote").map(asLostNode);
 }
@@ -28,7 +31,9 @@ export function asLostNode(remote: RemoteNode): LostNode {
 
 function connectionOf({ instances }: Cluster, name: string) {
   const connection = instances.find(({ primitive }) => primitive.connectsTo === name);
-  const monitor = connection?.primitive.operations.find((one) => one.name === "monitor" && one.intervalMs > 0);
+  const monitor = connection?.primitive.operations.find(
+    (operation) => operation.name === "monitor" && operation.intervalMs > 0,
+  );
   return { owners: connection?.active.map(({ node }) => node.name) ?? [], monitor };
 }
 
@@ -38,7 +43,10 @@ export function remoteDetection(cluster: Cluster, name: string): Duration {
   return durationMs === undefined ? { durationMs: 0, source: "none" } : { durationMs, source: "configured" };
 }
 
-/** A remote node stays away, so no member may connect to it. A guest comes back with its machine. */
+/**
+ * The CIB after the node's connection has failed. A remote node stays away, so its connection is banned from all
+ * members. A guest node comes back with its machine.
+ */
 export function cibAfterRemoteLoss(
   cib: Element,
   cluster: Cluster,

@@ -10,7 +10,7 @@ export interface Service {
   /** The nodes with a healthy instance, promoted or not. */
   readonly running: Set<string>;
   readonly promoted: Set<string>;
-  /** A node on which its monitor cannot tell. */
+  /** A node on which the service is only assumed to run, because its monitor cannot tell. */
   unknownOn?: string;
   /** The role that its target-role asks for. */
   readonly wanted: "stopped" | "running" | "promoted";
@@ -19,8 +19,8 @@ export interface Service {
 export type Services = ReadonlyMap<string, Service>;
 
 /**
- * Fence devices are no services: they are used wherever they run. Nor are connections: only what runs on their nodes
- * counts.
+ * Reads all services, by id. Fence devices are left out, because they are used wherever they run. So are the
+ * connections to remote nodes: only what runs on those nodes counts.
  */
 export function readServices({ instances, distrusted }: Cluster): Services {
   const services = new Map<string, Service>();

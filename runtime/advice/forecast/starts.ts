@@ -1,4 +1,5 @@
-// Judges the starts of a failover by the preflight results of their nodes.
+// Judges the starts of a predicted failover by the preflight checks: each node's test of whether a resource could start
+// there.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { groupBy } from "../../kernel/objects.ts";
@@ -23,10 +24,10 @@ export interface RiskyStart {
   readonly action: GraphAction;
   readonly service: string;
   readonly node: string;
-  /** `unchecked`: by design no preflight can tell, so waiting would not either. */
+  /** `not-ready`: it would fail. `unknown`: its outcome is in doubt. `unchecked`: no check can ever tell. */
   readonly state: "not-ready" | "unknown" | "unchecked";
   readonly reason: string;
-  /** It fails, and all that follows from that is known. */
+  /** The start fails, but the prediction covers all that follows from the failure. */
   readonly isContained?: boolean;
 }
 
@@ -36,7 +37,7 @@ export interface StartRisks {
   readonly unverified: readonly RiskyStart[];
 }
 
-/** The proofs of each prediction, which has one moment. */
+/** Caches the successful drills for each prediction. A prediction has one `Moment`, which serves as the key. */
 const proofsAt = new WeakMap<Moment, { readonly cib: Element; readonly proofs: Evidence["proofs"] }>();
 
 function isProven(cib: Element, moment: Moment, primitive: string, node: string): boolean {
@@ -65,6 +66,7 @@ export function startRisk(
   const doubt = result.state === "not-ready" ? undefined : (leaseDoubt(cib, node) ?? blindness);
   if (doubt !== undefined) return { action, service, node, state: "unknown", reason: doubt };
 
+  // `ready` with a reason means that the instance runs there, but would not start again.
   if (result.state === "ready")
     return result.reason === undefined
       ? undefined
@@ -82,7 +84,10 @@ export function unreadyReason({ node, reason }: RiskyStart): Remark {
   return { code: "preflight", text: `it cannot start on ${node}: ${reason.replace(/\.$/, "")}` };
 }
 
-/** A failed start is a doubt unless it is contained: the agent may call its error fatal, or fail to stop afterwards. */
+/**
+ * The starts that make the verdict `unknown`. A failed start is among them unless it is contained, because the agent
+ * may call its error fatal, or fail to stop afterwards.
+ */
 export function startDoubts({ unready, unverified }: StartRisks): Remark[] {
   return remarksOf([
     ...unready.filter(({ isContained }) => !isContained),

@@ -25,7 +25,7 @@ export type JoinedReport = StatusReport & { readonly standing: QuorumState };
 export interface QuorumInput {
   readonly report: JoinedReport;
   readonly moment: Moment;
-  /** Of the members that have responded. For the others, the view of the reporting node counts. */
+  /** What the members that responded have observed. For the others, what the reporting node knows is used. */
   readonly observations?: readonly Observation[] | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface LostNode {
 
 export interface Survivors {
   readonly nodes: readonly NamedNode[];
-  /** Before the lost node is fenced. */
+  /** Their view and quorum before the lost node is fenced. */
   readonly standing: QuorumState;
   /** They may start services only once the lost node is fenced, as in a two-node cluster. */
   readonly needsFence: boolean;
@@ -94,7 +94,7 @@ export function startsAlone({ report, moment }: QuorumInput, { id }: NamedNode):
   return !waits && holdsQuorumAlone(effectiveQuorum(quorumConfigOf(report, moment), coldView), [id]);
 }
 
-/** The report stands in for the file of a node that has no recorded rules. */
+/** The quorum settings in effect. If the CIB has no recorded rules, they are taken from the report. */
 export function quorumConfigOf(report: JoinedReport, moment: Moment): QuorumConfig {
   const { expectedVotes, view } = report.standing;
   const settings = {
@@ -115,7 +115,8 @@ function reportedMode({ quorum, arbiter }: JoinedReport): QuorumConfig["mode"] {
 }
 
 /**
- * An older release reports neither its rule for a tie nor its quorum device, whose votes are among the expected ones.
+ * Whether the quorum may depend on a rule that the report lacks. An older release reports neither its rule for a tie
+ * nor its quorum device, whose votes show only among the expected ones.
  */
 function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verdict: QuorumVerdict): boolean {
   if (quorum !== undefined || verdict.arbiter !== "none") return false;
@@ -124,7 +125,7 @@ function dependsOnUnreportedRule({ quorum, nodes, standing }: JoinedReport, verd
   return (verdict.votes + deviceVotes) * 2 >= verdict.expectedVotes;
 }
 
-/** The cluster engine must see a quorum too. */
+/** Why Corosync, if it is the backend, may deny a quorum that the kernel counts. Both must agree. */
 function engineObjection(
   report: JoinedReport,
   moment: Moment,

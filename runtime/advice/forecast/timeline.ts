@@ -4,15 +4,15 @@
 import type { GraphAction, Synapse, TransitionGraph } from "../../services/transition.ts";
 import type { Step } from "./types.ts";
 
-/** An executed action. */
+/** An executed action with its times. */
 export interface Timed {
-  /** Absent for the detection. */
+  /** Absent for the first step, the detection of the loss. */
   readonly action?: GraphAction;
   /** Absent for what takes no time worth recording, such as a pseudo-action. */
   readonly step?: Step | undefined;
   readonly beginMs: number;
   readonly endMs: number;
-  /** What it waited for last. */
+  /** The action whose end let this one begin. */
   readonly after?: Timed;
   /** It, or something that it waits for, has no recorded duration. */
   readonly isLowerBound: boolean;
@@ -21,7 +21,7 @@ export interface Timed {
 export interface Execution {
   /** Nothing begins before the end of this. */
   readonly origin: Timed;
-  /** Concurrent operations. */
+  /** How many operations may run at once. */
   readonly limit: number;
   readonly canRun: (action: GraphAction) => boolean;
   readonly stepOf: (action: GraphAction) => Omit<Step, "beginMs"> | undefined;
@@ -36,7 +36,9 @@ interface Waiting {
   isLowerBound: boolean;
 }
 
-/** In an order that respects the inputs. Leaves out what cannot run, and all that waits for it. */
+/**
+ * Returns the actions with their times, each after its inputs. Leaves out what cannot run, and all that waits for it.
+ */
 export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }: Execution): Timed[] {
   // Only operations compete for slots, so the others need no sorting. There can be thousands of probes.
   const [ready, competing]: [Waiting[], Waiting[]] = [link(graph, origin, stepOf), []];
@@ -80,7 +82,7 @@ export function layOut(graph: TransitionGraph, { origin, limit, canRun, stepOf }
   return done;
 }
 
-/** Returns the actions without inputs. */
+/** Links each action to those that wait for it, and returns the actions without inputs. */
 function link({ synapses }: TransitionGraph, origin: Timed, stepOf: Execution["stepOf"]): Waiting[] {
   const { isLowerBound } = origin;
   const all = synapses.map(

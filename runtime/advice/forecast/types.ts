@@ -11,7 +11,7 @@ export interface Remark<Code extends string = string> {
   readonly isNote?: true;
 }
 
-/** `unknown`: the node runs an older release. */
+/** Whether the remaining nodes keep quorum. `unknown`: the report lacks a rule that decides it. */
 export interface QuorumOutlook extends Remark<"kept" | "lost" | "already-lost" | "last-node" | "unknown"> {
   /** Of the remaining nodes. */
   readonly votes: number;
@@ -60,7 +60,7 @@ export interface Effect {
   readonly to: readonly string[];
   /** Completes a sentence that begins with the resource. */
   readonly text: string;
-  /** Of an outage: why. Each completes "because ...". */
+  /** Why the service is down, if this is an outage. Each text completes "because ...". */
   readonly reasons: readonly Remark[];
   /** Absent for an outage, and if the service is not interrupted. */
   readonly downtime?: Estimate;

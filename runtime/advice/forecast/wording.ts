@@ -41,13 +41,13 @@ export function lossSummary(
   const outages = effects.filter(isFailure);
   const names = someNames(outages.map(({ resource }) => resource));
   if (!canRecover) {
-    const own = quorum.code === "kept" ? fencingCause(fencing.code) : QUORUM_CAUSES[quorum.code];
-    const cause = blockage === undefined ? own : `The ${blockage}`;
+    const ofLoss = quorum.code === "kept" ? fencingCause(fencing.code) : QUORUM_CAUSES[quorum.code];
+    const cause = blockage === undefined ? ofLoss : `The ${blockage}`;
     if (outages.length === 0) return `${cause}, so no service could be started or recovered afterwards.`;
     return `${cause}, so ${names} ${plural(outages.length, "is", "are")} down.`;
   }
 
-  // What needs a primary is down only because of it.
+  // A missing primary is named first, because the services that need it are down only for that reason.
   const first = outages.find(({ kind }) => kind === "unpromoted") ?? outages[0];
   if (first === undefined && withoutPrimary.length === 0) return recoverySummary(effects);
   if (first === undefined)

@@ -49,8 +49,8 @@ function metricsOf(
   }));
   const each = (samples: (service: ServiceAvailability) => { labels?: object; value: number }[]) =>
     windows.flatMap(({ window, services }) =>
-      services.flatMap((one) =>
-        samples(one).map(({ labels, value }) => ({ labels: { [label]: one.id, window, ...labels }, value })),
+      services.flatMap((service) =>
+        samples(service).map(({ labels, value }) => ({ labels: { [label]: service.id, window, ...labels }, value })),
       ),
     );
 

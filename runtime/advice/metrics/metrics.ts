@@ -36,7 +36,9 @@ interface Metric {
   readonly samples: readonly Sample[];
 }
 
-/** Without `record`, the metrics of availability have no samples. `assessed` is the last assessment, even if outdated. */
+/**
+ * Without `record`, the metrics of availability have no samples. `assessed` is the last assessment, even if outdated.
+ */
 export function* metricSteps(
   report: StatusReport,
   statistics: Counts = new Statistics(),
@@ -85,7 +87,7 @@ function nodeMetrics({ cluster, node, longestLagMs, stopping }: StatusReport): M
   ];
 }
 
-/** Apart from `systole_node_online`, whose sum is the number of members. */
+/** Remote nodes have metrics of their own, so that the sum of `systole_node_online` is the number of members. */
 function remoteMetrics(nodes: readonly NodeStatus[]): Metric[] {
   const wanted = nodes.filter((node) => !isDisabledNode(node));
   const online = wanted.map(({ name: node, kind, state }) => ({ labels: { node, kind }, value: state === "online" }));
@@ -176,7 +178,10 @@ function problemMetrics(problems: readonly Problem[]): Metric[] {
 
 const VERDICTS = ["survives", "fails", "unknown"] as const;
 
-/** A fault counts until an assessment finds it gone, or each change would reset the alerts that wait for it to last. */
+/**
+ * The faults come from `assessed`, the last assessment even if it is outdated. Otherwise each change of the cluster
+ * would reset the Prometheus alerts that wait for a fault to last.
+ */
 function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus, assessed = readiness): Metric[] {
   const samples = (is: string, labels: Sample["labels"] = {}): Sample[] =>
     VERDICTS.map((verdict) => ({ labels: { ...labels, verdict }, value: verdict === is }));
@@ -203,7 +208,7 @@ function readinessMetrics({ readiness = NOT_ASSESSED }: ClusterStatus, assessed 
   ];
 }
 
-/** From the CIB, so that they do not vanish with the assessment at each change. */
+/** The metrics of successful drills. They are read from the CIB, so they remain while the assessment is outdated. */
 function* proofMetrics({ cib, epochMs }: StatusReport): Steps<Metric[]> {
   const proofs = yield* allProofs(cib, momentAt(epochMs, localZone));
   const seconds = (member: "epochMs" | "gapMs"): Sample[] =>
@@ -227,10 +232,10 @@ const isUnclean = ({ unclean, leftRunning }: Activity): boolean => unclean === t
 /** One sample for each primitive, at any depth. */
 function counts(resources: readonly ResourceStatus[], isCounted: (activity: Activity) => boolean): Sample[] {
   return resources.flatMap(({ id, kind, activities, members }) => {
-    const own = isLeaf({ kind, members })
+    const samples = isLeaf({ kind, members })
       ? [{ labels: { resource: id }, value: activities.filter(isCounted).length }]
       : [];
-    return [...own, ...counts(members, isCounted)];
+    return [...samples, ...counts(members, isCounted)];
   });
 }
 
@@ -297,7 +302,7 @@ function countedMetrics({ nodes, cib }: StatusReport, { fences, fenceDurations, 
 function samplesOf({ buckets, count, sumMs }: Histogram, labels: Readonly<Record<string, string>>): Sample[] {
   const bucket = (le: string, value: number): Sample => ({ suffix: "_bucket", labels: { ...labels, le }, value });
   return [
-    ...buckets.map((one) => bucket(`${one.boundMs / 1_000}`, one.count)),
+    ...buckets.map((entry) => bucket(`${entry.boundMs / 1_000}`, entry.count)),
     bucket("+Inf", count),
     { suffix: "_sum", labels, value: sumMs / 1_000 },
     { suffix: "_count", labels, value: count },
@@ -313,11 +318,11 @@ interface Running {
 function runningOnNodes(resources: readonly ResourceStatus[]): Running[] {
   return resources.flatMap(({ id: resource, kind, activities, members }) => {
     const running = kind === "primitive" ? activities.filter(isReporting) : [];
-    const own = [...new Set(running.map(({ node }) => node))].map((node) => ({
+    const entries = [...new Set(running.map(({ node }) => node))].map((node) => ({
       labels: { resource, node },
       activities: running.filter((activity) => activity.node === node),
     }));
-    return [...own, ...runningOnNodes(members)];
+    return [...entries, ...runningOnNodes(members)];
   });
 }
 

@@ -27,7 +27,7 @@ export class Histogram {
   }
 }
 
-/** The part that a thread receives. */
+/** The part of `Statistics` that is sent to the thread that renders the metrics. */
 export type Counts = Pick<Statistics, "operations" | "fences" | "fenceDurations">;
 
 export class Statistics {
@@ -40,8 +40,8 @@ export class Statistics {
   #lastCallId = 0;
 
   /**
-   * A result is reported again to each new coordinator. A recurring monitor has one only when it changes, so its runs
-   * are timed by `add`.
+   * Counts an operation once, although its result is reported again to each new coordinator. A recurring monitor has a
+   * result only when its outcome changes, so its runs are counted through `add`.
    */
   addResult({ operation, callId, status, execTimeMs }: OperationResult): void {
     if (callId <= this.#lastCallId) return;

@@ -1,5 +1,6 @@
-// Chooses which nodes and which files of a service are compared: the node where it works with those that may run it,
-// without the storage that moves. See docs/operate/compare.md.
+// Compares the files of a service between the node where it is active and each standby. This file chooses the nodes and
+// the files, and leaves out the storage that moves with the service. file-differences.ts compares the lists. See
+// docs/operate/compare.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { given, groupBy } from "../../kernel/objects.ts";
@@ -38,15 +39,15 @@ export const OTHER_FILESYSTEM = "other-filesystem";
 export const LATE_RENEWAL =
   "The nodes did not finish their checks in time, so the lists of files may be outdated. Try again in a minute.";
 
-/** In one message. */
+/** The most paths that one message names. */
 const MAX_PATHS = 3;
-/** Only a file system resource is assumed to supply files here. */
+/** Missing files below these directories are never assumed to come with a prerequisite, unless it mounts them. */
 const SYSTEM_DIRECTORIES = ["/etc", "/usr"];
 
-/** Of one primitive between two nodes. */
+/** The comparison of one primitive between two nodes. */
 export interface Comparison {
   readonly resource: string;
-  /** Where it works. */
+  /** The node where the primitive is active. */
   readonly active: string;
   readonly standby: string;
   /** How many files, directories, images and devices of the active node were compared. */
@@ -77,7 +78,7 @@ export class Comparisons {
     this.#primitives = primitivesById(configurationAt(cib, moment));
   }
 
-  /** One for each standby. None if the primitive works nowhere, or lists no files there. */
+  /** One comparison for each standby. There are none if the primitive is active nowhere, or lists no files there. */
   of(instance: string): readonly Comparison[] {
     return this.#ofPrimitive(baseId(instance));
   }
@@ -105,7 +106,10 @@ export class Comparisons {
     return isAnyWithin(listed, [path]) || isAnyWithin([path], listed);
   }
 
-  /** An instance that would not start again does not work with its present files. It counts only if all are like it. */
+  /**
+   * The active nodes whose files are known to work. A node on which the instance would not start again is left out,
+   * unless that is true of all.
+   */
   #provenNodes(resource: ConfiguredResource): string[] {
     const active = this.activeNodes(resource);
     const proven = active.filter((node) => {
@@ -183,7 +187,10 @@ export class Comparisons {
     };
   }
 
-  /** Those on a file system resource, and the absent ones that a resource before this one could bring along. */
+  /**
+   * The files that move with the service: those on a file system resource, and absent ones that a prerequisite could
+   * bring along.
+   */
   #movingFiles(resource: ConfiguredResource, { node, entries, extras = [] }: FileList): SurveyedFile[] {
     const mountPoints = this.#data.mountPointsOn(node);
     const suppliers = [...prerequisitesOf(this.#cib, resource.id)]

@@ -14,13 +14,17 @@ import { INFINITY } from "../../model/values/score.ts";
 import { type Comparison, isEqual, summariesOf } from "./comparisons.ts";
 import { knownFaults } from "./known-faults.ts";
 
+/** Whether the fail count of one of the primitives bans it from the node. */
 export function isBannedByFailure({ failures }: ClusterStatus, primitives: readonly string[], node: string): boolean {
   return failures
     .filter((failure) => failure.node === node && primitives.includes(baseId(failure.resource)))
     .some(({ count, threshold = 0 }) => count >= (threshold > 0 ? threshold : INFINITY));
 }
 
-/** The latest for each primitive and node. A node has none while a part of the service is known not to work there. */
+/**
+ * The latest successful drill for each primitive and node. A node has none while a part of the service is known not to
+ * work there.
+ */
 export function* allProofs(cib: Element, moment: Moment): Steps<Evidence["proofs"]> {
   const results = standingResults(cib, moment).filter(({ failure }) => failure === undefined);
   if (results.length === 0) return [];
@@ -44,7 +48,10 @@ export interface FailedDrill {
   readonly fault: Required<Fault>;
 }
 
-/** They are not among the `knownFaults`, which keep a drill away from a node. */
+/**
+ * The failed drills that still count. They are not among the `knownFaults`, because those keep a drill away from a
+ * node, and a failed drill must be repeatable.
+ */
 export function failedDrills(cib: Element, moment: Moment): FailedDrill[] {
   return standingResults(cib, moment).flatMap(({ id, primitives, node, failure }) => {
     if (failure === undefined) return [];

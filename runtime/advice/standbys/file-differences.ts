@@ -1,5 +1,6 @@
-// Compares the file lists that two nodes have made for one resource. Only a file that a declaration or a configuration
-// names can be a fault. See docs/operate/compare.md.
+// Compares the file lists that two nodes have made for one resource. A file is "named" if a declaration or a
+// configuration refers to it, and was not just found in a directory. Only a named file can be a fault. See
+// docs/operate/compare.md.
 
 import { isAnyWithin } from "../../model/records/preflight/suppliers.ts";
 import {
@@ -48,7 +49,7 @@ export interface ComparisonRules {
   readonly mayUseOthers: boolean;
 }
 
-/** A file that is unreadable by its mode may be readable through an ACL. */
+/** An `unreadable` file counts as existing: despite its mode, it may be readable through an ACL. */
 function exists({ state }: SurveyedFile): boolean {
   return state !== "missing" && state !== "unknown";
 }
@@ -80,7 +81,7 @@ function damagedFiles({ node, entries }: FileList): FileDifference[] {
   });
 }
 
-/** Damage first, then by path. The service works on the node of `active`. */
+/** The differences between two lists: damaged files first, then by path. The service works on the node of `active`. */
 export function fileDifferences(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
   const damaged = [active, standby].flatMap(damagedFiles);
   const paths = damaged.map(({ path }) => path);
@@ -91,7 +92,10 @@ export function fileDifferences(active: FileList, standby: FileList, rules: Comp
   return [...damaged, ...compareLists(comparable(active), comparable(standby), rules)];
 }
 
-/** A list without details does not say who names a file. What it has in a directory may be stray. */
+/**
+ * Marks the unnamed files in a list without details, as 0.3.0 makes it. Such a list does not tell which files are
+ * named, so an undeclared file within a listed directory counts as unnamed.
+ */
 function withNaming({ entries, extras }: FileList, { declared }: ComparisonRules): readonly SurveyedFile[] {
   if (extras !== undefined) return entries;
 
@@ -106,7 +110,7 @@ function withNaming({ entries, extras }: FileList, { declared }: ComparisonRules
   });
 }
 
-/** At most one for each path. */
+/** The differences between two lists, at most one for each path. */
 function compareLists(active: FileList, standby: FileList, rules: ComparisonRules): FileDifference[] {
   const isAccepted = (path: string): boolean => isAnyWithin([path], rules.accepted);
   const changed = changedFiles(active, standby);
@@ -114,7 +118,7 @@ function compareLists(active: FileList, standby: FileList, rules: ComparisonRule
     ({ code, file }) => code === "content" && file.kind === "configuration" && !file.isUnnamed && !file.summary,
   );
 
-  // A configuration that differs on purpose explains a file only if the other node has one instead.
+  // A configuration file whose difference is accepted explains an absent file only if each node has a file of its own.
   const hasOwnFile = (source: FileList, target: FileList) =>
     unlistedFiles(source, target).some((file) => !file.isUnnamed);
   const hasSubstitutes = hasOwnFile(active, standby) && hasOwnFile(standby, active);
@@ -163,7 +167,7 @@ function hasOtherContent(file: SurveyedFile, other: SurveyedFile): boolean {
   );
 }
 
-/** Those that both nodes have. */
+/** The files that both nodes have, but with different content or access rights. */
 function changedFiles(active: FileList, standby: FileList): (FileDifference & { readonly file: SurveyedFile })[] {
   const others = byPath(standby);
 
@@ -180,13 +184,13 @@ function changedFiles(active: FileList, standby: FileList): (FileDifference & { 
   });
 }
 
-/** False for a directory that the node has not entered. */
+/** Whether the list tells what is in this directory. False for a directory that the node has not entered. */
 function showsContents({ entries }: FileList, { path, state, isDirectory, summary }: SurveyedFile): boolean {
   if (!isDirectory) return false;
   return state === "empty" || summary !== undefined || entries.some((file) => isBelow(file.path, path));
 }
 
-/** Those of `source` about which `target` says nothing, not even through a directory above them. */
+/** The files of `source` about which `target` says nothing, not even through a directory above them. */
 function unlistedFiles(source: FileList, target: FileList): SurveyedFile[] {
   const others = byPath(target);
   const opaque = target.entries.filter((file) => file.summary !== undefined || !showsContents(target, file));
@@ -210,7 +214,7 @@ function absence(
   return { path, code, severity: isFault ? "fault" : "difference", node, text } as const;
 }
 
-/** A gap that both lists have explains no difference between them. */
+/** Whether the list of `target` is cut short. A cut that both lists have explains no difference between them. */
 function hasGap(source: FileList, target: FileList): boolean {
   const isCut = target.incomplete !== undefined && target.incomplete !== source.incomplete;
   return isCut || target.entries.length >= MAX_SURVEYED_FILES;
@@ -250,12 +254,13 @@ function absentFiles(source: FileList, target: FileList, needs: Needs): FileDiff
   const others = byPath(target);
   const listed = defectiveFiles(source, target, needs);
 
-  // What a lost script or configuration file refers to is unlisted too, although it may be there.
+  // If a script or configuration file is missing, the files that it refers to are unlisted too, although they may
+  // exist.
   const isCutOff = listed.some(({ path, severity }) => severity === "fault" && others.get(path)?.kind !== "content");
   if (isCutOff || hasGap(source, target)) return listed;
 
   const extras = byPath(extrasOf(target));
-  // These stand for all below them.
+  // An unexamined or empty directory accounts for all files below it.
   const covering = [
     ...[...extras.values()].filter(({ state }) => state === "unknown"),
     ...listed.filter(({ code }) => code === "empty"),
@@ -277,7 +282,10 @@ function absentFiles(source: FileList, target: FileList, needs: Needs): FileDiff
   return [...listed, ...unlisted];
 }
 
-/** The same for the extras. They are faults only where `target` has examined everything. */
+/**
+ * Like `absentFiles`, for the extras of a list, such as special files. An absent extra is a fault only if `target` has
+ * examined everything.
+ */
 function absentExtras(source: FileList, target: FileList, { isNeeded }: Needs): FileDifference[] {
   if (target.extras === undefined || hasGap(source, target)) return [];
 
@@ -295,7 +303,7 @@ function absentExtras(source: FileList, target: FileList, { isNeeded }: Needs): 
 
 type Count = "present" | "named";
 
-/** Of the files below the directory that are present. */
+/** Counts the files below the directory that are present: all of them, or only the named ones. */
 function countIn({ entries }: FileList, { path, summary }: SurveyedFile, count: Count): number {
   if (summary !== undefined) return summary[count] ?? 0;
 

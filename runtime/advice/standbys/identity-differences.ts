@@ -6,7 +6,7 @@ import type { FileDifference, FileList } from "./file-differences.ts";
 import type { StorageUse } from "./local-data.ts";
 
 export interface IdentityComparison {
-  /** Of the images and devices that both nodes have identified. */
+  /** The number of images and devices that both nodes have identified. */
   readonly count: number;
   readonly differences: readonly FileDifference[];
   readonly limits: readonly string[];
@@ -65,7 +65,7 @@ export function compareIdentities(active: FileList, standby: FileList, use: Stor
     const [here, there] = [active, standby].map(({ identities }) =>
       identities?.find((found) => found.kind === kind && found.name === name),
     );
-    // The active node has a file system, so blkid does not know its type if it has found none.
+    // The active node has a file system on the device. An empty id there only means that blkid does not know its type.
     if (!here?.id || there?.id === undefined) {
       if (kind !== "group")
         limits.push(`${here?.id ? standby.node : active.node} has not identified ${SUBJECTS[kind]} ${name}.`);

@@ -12,7 +12,10 @@ import { Comparisons, fileFaults } from "./comparisons.ts";
 import { LocalData } from "./local-data.ts";
 import { restartFaults } from "./restarts.ts";
 
-/** Of a primitive: `preflight`, `restart`, `local-data`, `mount-not-tied`, and those of `fileFaults`. A doubt is none. */
+/**
+ * The faults of a primitive on a node: `preflight`, `restart`, `local-data`, `mount-not-tied`, and those of
+ * `fileFaults`. A mere doubt, such as `data-unknown`, is left out.
+ */
 export function knownFaults(cib: Element, moment: Moment, id: string, node: string): Pick<Fault, "code" | "text">[] {
   const resource = primitivesById(configurationAt(cib, moment)).get(baseId(id));
   if (resource === undefined) return [];

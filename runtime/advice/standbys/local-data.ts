@@ -1,5 +1,6 @@
-// Decides from the surveys of two nodes whether a service that moves between them finds its data. Commands and the
-// readiness assessment share it. See docs/plugins/service-paths.md.
+// Decides whether a service that moves between two nodes finds its data. It uses their surveys, in which each node
+// lists the service's data paths and the storage that they lie on. Commands and the readiness assessment share it. See
+// docs/plugins/service-paths.md.
 
 import { Check } from "typebox/schema";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -34,7 +35,7 @@ import type { Steps } from "../../model/steps.ts";
 import { abridged, plural } from "../../model/values/wording.ts";
 
 const LOCAL_PATHS = "local-paths";
-/** In one message. The others follow when these are dealt with. */
+/** The most paths that one message names. The others are named when these are dealt with. */
 const MAX_PATHS = 8;
 
 export interface DataRisk {
@@ -53,7 +54,10 @@ export interface StorageUse {
   readonly mountPoints: readonly string[];
 }
 
-/** `moves`: a resource brings the storage along. A resource is the file system that would, if it were tied. */
+/**
+ * Whether the data of a path reaches the next node. `moves`: a resource brings the storage along. A resource as the
+ * value: that file system would bring it along, but no constraint ties the service to it.
+ */
 type Reach = DataLocation["storage"] | "moves" | ConfiguredResource;
 
 export function cached<Value>(compute: (key: string) => Value): (key: string) => Value {
@@ -88,14 +92,14 @@ export class LocalData {
     this.#fresh = fresh;
   }
 
-  /** Of a move of a primitive, or of its promoted role. */
+  /** The risk of moving a primitive, or its promoted role, from `source` to `target`. */
   risk(instance: string, source: string, target: string): DataRisk | undefined {
     const resource = this.#primitives.get(baseId(instance));
     const isMove = source !== target && resource !== undefined && hasMovingData(resource, this.#cib);
     return isMove ? this.#riskOfMove(resource, source, target) : undefined;
   }
 
-  /** Of the moves to those of the nodes that may run it. */
+  /** The worst risk of a move to any of `nodes` that may run the resource. */
   worstRisk(resource: ConfiguredResource, source: string, nodes: readonly string[]): DataRisk | undefined {
     const risks = nodes.flatMap((target) => {
       const risk = this.risk(resource.id, source, target);
@@ -167,7 +171,7 @@ export class LocalData {
     return { paths: moving.map(({ path }) => path), mountPoints };
   }
 
-  /** Of the file system resources. */
+  /** The mount points of the file system resources on a node. */
   mountPointsOn(node: string): string[] {
     return [...this.#mountsOn(node).keys()];
   }
@@ -181,7 +185,7 @@ export class LocalData {
     return traitsOf(agentOf(resource), this.#cib).supplies;
   }
 
-  /** The file system resources by their directory. One in memory takes nothing along. */
+  /** The file system resources by their mount point. tmpfs and ramfs are left out, because they take no data along. */
   #readMounts(node: string) {
     this.#mounts ??= [...this.#primitives.values()].filter((resource) => this.#supplyOf(resource) === "mount");
     const mounts = this.#mounts.flatMap((mount) => {
@@ -224,6 +228,7 @@ export class LocalData {
     const there =
       others.find(({ path }) => path === here.path) ?? others.find(({ mountPoint }) => mountPoint === here.mountPoint);
     const reach = this.reach(resource, source, here);
+    // The source alone decides if the path is on an untied mount, or if it moves and the target has not listed it.
     if (typeof reach !== "string" || (reach === "moves" && there?.path !== here.path)) return reach;
     if (here.identity !== undefined && here.identity === there?.identity) return "shared";
 
@@ -283,7 +288,7 @@ export class LocalData {
       return { code: "data-unknown", ...withDeclaration(resource, unknown, cause) };
     }
 
-    // The reports of a replicated service tell more.
+    // A promotable service gets no such doubt, because the reports of its agent tell more.
     const failure =
       here === undefined && there?.data.length ? "It has yet to look, or runs an earlier release." : here?.failure;
     if (failure === undefined || isPromotable(resource)) return undefined;

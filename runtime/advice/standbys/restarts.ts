@@ -1,4 +1,5 @@
-// The instances that run, but would not start again. They stay ready: a promotion or a new address needs no start.
+// Finds the instances that run, but would not start again. Their preflight result is `ready` with a reason, because a
+// promotion or a new address needs no start.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { configurationAt } from "../../model/cib/configuration.ts";

@@ -1,4 +1,5 @@
-// The switchovers that the primaries on a node would refuse, as one transient node attribute.
+// Reads the vetoes: the switchovers that the primaries on a node would refuse. rounds/standing-vetoes.ts publishes them
+// in one transient attribute of that node.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -16,7 +17,7 @@ const vetoSchema = Type.Object({
   resource: Type.String(),
   target: Type.String(),
   reason: Type.String(),
-  /** It has lasted too long for a passing condition. */
+  /** The refusal has lasted too long to be a passing condition. */
   isStanding: Type.Boolean(),
 });
 export type Veto = Static<typeof vetoSchema>;

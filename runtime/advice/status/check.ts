@@ -42,7 +42,7 @@ export function countRunning(resources: readonly ResourceStatus[]): { readonly r
   let all = 0;
   for (const { kind, activities, members } of resources) {
     const below = countRunning(members);
-    const runs = activities.some((one) => countsAsRunning(one) && !one.failed);
+    const runs = activities.some((activity) => countsAsRunning(activity) && !activity.failed);
     const counts = isLeaf({ kind, members });
     running += below.running + (counts && runs ? 1 : 0);
     all += below.all + (counts ? 1 : 0);

@@ -28,7 +28,7 @@ export function* examinedStatus(
     ...status,
     problems: [
       ...ofSettings.map(problemLine),
-      // Without any fence device, the cluster as a whole is reported.
+      // Without any fence device, one problem of the cluster replaces those of the nodes.
       ...(status.fencing.devices > 0 ? status.nodes.flatMap(unfenceableMessage) : []),
       ...[...status.nodes.flatMap(diskProblems), ...ofState].map(problemLine),
     ],

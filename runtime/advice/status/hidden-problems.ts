@@ -1,4 +1,5 @@
-// Finds the problems of visible resources that a filtered status has lost, and replaces each by its code and severity.
+// ACLs can hide the cause of a visible resource's problem, so that the filtered status lacks the problem. This finds
+// such problems, and replaces each by `details-hidden`, which tells only its code and severity.
 
 import { mentions, type Privileges } from "../../model/acl/privileges.ts";
 import { baseId } from "../../model/cib/resources.ts";
@@ -41,7 +42,10 @@ function worstProblem(status: ClusterStatus, root: ResourceStatus): Problem | un
   return bySeverity(problems)[0];
 }
 
-/** Reported problems and faults name their resources only in their text, which may quote anything. */
+/**
+ * The reported problems and readiness faults that `shown` lacks. They name their resources only in their text, so that
+ * is searched for the visible ids. The text itself is withheld, because it may quote anything.
+ */
 function lostReports(whole: ClusterStatus, shown: ClusterStatus, ids: ReadonlySet<string>): Problem[] {
   const faults = whole.readiness?.faults.map(faultProblem) ?? [];
   const lost = newIn(shown.reportedProblems ?? [], merged(whole.reportedProblems ?? [], faults));

@@ -1,5 +1,6 @@
 // The status for a user who may read only a part of the CIB. Health depends on what is hidden, so the states of nodes
-// and resources come from the whole status. Names, settings and everything else come from the status of the user's view.
+// and resources come from the whole status. Names, settings and everything else come from the status of the user's
+// view: the readable part of the CIB.
 
 import { given } from "../../kernel/objects.ts";
 import { mentions, type Privileges } from "../../model/acl/privileges.ts";
@@ -88,7 +89,7 @@ class StatusFilter {
     return this.#visibleResources.has(baseId(instance));
   }
 
-  /** Whether the user gets a text about the resource that the view lacks. */
+  /** Whether the user may get a text about the resource, although it is not in the user's view. */
   tells(resource: string, text: string): boolean {
     return !this.#privileges.hasDenial && this.#privileges.sees(resource) && this.#isQuotable(text);
   }
@@ -136,7 +137,10 @@ class StatusFilter {
     });
   }
 
-  /** Of what the view lacks, only the verdict is left, and the reason if the event `degraded` would show it too. */
+  /**
+   * Filters one instance. The user always learns its state. A reason that is not in the user's view is shown only if
+   * the event `degraded` would show it too.
+   */
   #activity({ id, activities }: ResourceStatus, activity: Activity): Activity {
     const { degraded, unavailable, warning, detail, figures, ...state } = activity;
     const visible = activities.find(({ node, instance }) => node === state.node && instance === state.instance);

@@ -37,7 +37,7 @@ export const ORDINARY_START_MS = 5 * 60_000;
 /** A link counts as lost when it has been silent this much longer than another link to the same peer. */
 export const LOST_LINK_MS = 5_000;
 
-/** The report has no events: they come from `subscribe`. */
+/** `events` come from the API method `subscribe`, because the report has none. */
 export function statusOfReport(report: StatusReport, events: readonly StatusEvent[] = []): ClusterStatus {
   return runToCompletion(stepsOfReport(report, events));
 }
@@ -86,7 +86,7 @@ export function* stepsOfReport(report: StatusReport, events: readonly StatusEven
   };
 }
 
-/** Before a node has its first view, the quorum in its CIB says nothing. */
+/** Why a node that has no view yet lacks quorum. Until its first view, the quorum in its CIB says nothing. */
 function reasonWithoutView({ standing, node, transport }: StatusReport): string | undefined {
   if (standing !== undefined) return undefined;
 
@@ -95,7 +95,9 @@ function reasonWithoutView({ standing, node, transport }: StatusReport): string 
   return `${node.name} cannot join the cluster, because a release before ${PREVIOUS_RELEASE} runs on ${named(older)}.`;
 }
 
-/** The CIB knows only what such a node ran when it was last a member. */
+/**
+ * Corrects the status of a peer whose release is too old to join. The CIB has only the version that it ran as a member.
+ */
 function withOlderRelease(node: NodeStatus, { transport }: StatusReport): NodeStatus {
   if (!transport.peers.some(({ name, isTooOld }) => isTooOld && name === node.name)) return node;
   const { version: _, ...known } = node;
@@ -122,7 +124,7 @@ function arbiterStatus({ arbiter, nodes }: StatusReport): StatusExtras["arbiter"
   return { votes, text, ...given({ reachable, given: vote }) };
 }
 
-/** The services report pending operations; only the plugin host knows of a call that hangs. */
+/** Describes a plugin call that hangs. The node's list of operations does not show that: only the plugin host knows. */
 function overdueCall(call: StatusReport["inFlight"][number]): InFlight {
   const what = `${call.verb} of ${call.subject} is overdue: the plugin ${call.plugin} hangs`;
   return { what, sinceMs: call.ageMs };
@@ -139,7 +141,10 @@ export function isLinkLost(report: StatusReport, peer: Peer, link: number): bool
   return (silences[link] ?? 0) - Math.min(...silences) >= LOST_LINK_MS;
 }
 
-/** While one link works, nothing else shows that another is lost. Losing the second would cause a failover. */
+/**
+ * Reports a peer's dropped packets and lost links. While one link works, nothing else shows that another is lost, and
+ * losing the last would cause a failover.
+ */
 function peerProblems(report: StatusReport, peer: Peer): Problem[] {
   const { name, lastDrop, isTooOld } = peer;
   const { links, downLinks = [] } = report.transport;
@@ -151,7 +156,7 @@ function peerProblems(report: StatusReport, peer: Peer): Problem[] {
   ];
 }
 
-/** Reported for as long as they last, except those that an alert problem already mentions. */
+/** The problems of the sandbox and of refused plugins. A plugin that an alert problem already mentions is left out. */
 function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): Problem[] {
   const refused = plugins.used.filter((use) => use.state === "refused" && !isQuotedByText(alertProblems, use.problem));
   const names = refused.map(({ plugin }) => plugin);
@@ -163,7 +168,10 @@ function pluginProblems({ node, plugins, alertProblems = [] }: StatusReport): Pr
   ];
 }
 
-/** Disabled fencing, an arbiter without a vote and an offline node are problems of their own. */
+/**
+ * Whether one of two nodes would lack quorum alone. False if fencing is disabled, an arbiter exists or a node is
+ * offline: other problems cover those cases.
+ */
 function isPairStuck({ cib, nodes, standing, quorum, arbiter }: StatusReport, moment: Moment): boolean {
   if (nodes.length !== 2 || standing?.view.members.length !== 2 || quorum?.twoNode !== false) return false;
 
@@ -187,15 +195,17 @@ function daemonProblems(report: StatusReport): Problem[] {
 }
 
 /**
- * Detects that a node is in the normal wait for its peers after a start. Its quorum reason then ends with disaster
- * recovery steps, which the status should not show at every boot.
- * The names of the missing voters; undefined when the wait is abnormally long, or an operator has begun a recovery.
+ * The names of the missing voters, if the node is in the normal wait for its peers after a start. The status then shows
+ * them instead of the quorum's reason, whose disaster recovery steps should not appear at every boot. Undefined if the
+ * wait is abnormally long, or an operator has begun a recovery.
  */
 function awaitedAtStart({ standing, node, nodes, epochMs, fencingHistory }: StatusReport): string[] | undefined {
   if (standing === undefined || standing.primary || hasRunningMember(standing.view)) return undefined;
   const advisesRecovery = standing.advisesRecovery ?? advisesRecoveryByText(standing.reason);
   if (!advisesRecovery || fencingHistory.length > 0) return undefined;
   if (epochMs - node.startedEpochMs >= ORDINARY_START_MS) return undefined;
-  const absent = nodes.filter(({ id, votes }) => votes > 0 && !standing.view.members.some((one) => one.id === id));
+  const absent = nodes.filter(
+    ({ id, votes }) => votes > 0 && !standing.view.members.some((member) => member.id === id),
+  );
   return absent.length === 0 ? undefined : absent.map(({ name }) => name);
 }

@@ -41,7 +41,7 @@ const check = (meaning: string) =>
 const blocker = (meaning: string) => ({ ...check(meaning), blocks: ["upgrade"] }) as const;
 const warning = (meaning: string) => ({ ...check(meaning), concernsUpgrade: true }) as const;
 
-/** Of `upgrade check` and `patch`. */
+/** The problems that the checks of `upgrade check` and `patch` find. */
 export const PROCEDURES = {
   "still-working": { ...check("The cluster is still carrying out a plan."), blocks: ["upgrade", "patch"] },
   "peer-stopping": { ...blocker("Another node is stopping."), code: "node-stopping" },

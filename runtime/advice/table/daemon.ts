@@ -1,4 +1,4 @@
-// The problems that only the node that answers knows of itself.
+// The problems of the daemon that answers a request. Only that node knows them.
 
 import { type Names, quoting, type Section, withFix } from "./row.ts";
 

@@ -1,4 +1,5 @@
-// The problems that the validation of a configuration finds. It words them, and names their element.
+// The problems that the validation of a configuration finds. The validation also words them, so these rows have no
+// `describe`.
 
 import type { WARNING_CODES } from "../../kernel/error-codes.ts";
 import type { Rules } from "./row.ts";

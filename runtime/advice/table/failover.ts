@@ -1,4 +1,4 @@
-// The problems that the readiness assessment finds. It sends them as faults, which it has worded.
+// The problems that the readiness assessment finds. The assessment sends them as faults with a finished text.
 
 import { commandLine } from "../../model/command-line.ts";
 import type { Fault } from "../../model/status/readiness-schema.ts";
@@ -7,7 +7,7 @@ import { type Names, quoting, type Row, type Section } from "./row.ts";
 
 const MAX_NAMES = 8;
 
-/** One that is found outside an assessment may lack a command. */
+/** A fault that is found outside an assessment may lack a command. */
 export type KnownFault = Pick<Fault, "code" | "text"> & Partial<Fault>;
 
 const describe = ({ text, command, node }: KnownFault) => ({
@@ -42,7 +42,8 @@ export const FAULTS = {
     ...row("For a minute, the loss of a node would not be survived, and no other problem explains that."),
     followsPlannedWork: true,
   },
-  // Each node measures against its own clock, so they name different nodes for one offset.
+  // Each node measures against its own clock, so two nodes blame different nodes for one offset. A fixed subject lets
+  // their problems merge.
   "clock-skew": {
     ...row("Two clocks differ by more than half a second."),
     describe: (fault: KnownFault) => ({ ...describe(fault), topic: "clock", subject: "clocks" }) as const,
@@ -50,7 +51,7 @@ export const FAULTS = {
   "failover-at-risk": row("A node of a later release reports a fault that this one does not know."),
 } satisfies Record<string, Row<[KnownFault]>>;
 
-/** What a verdict does not rest on. */
+/** The gaps in the evidence for the readiness verdict. */
 export const EVIDENCE = {
   "files-differ": {
     severity: "note",

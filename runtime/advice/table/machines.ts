@@ -15,10 +15,10 @@ const describe = (node: string, { topic, text, command }: ReceivedResult) => ({
 
 const row = (meaning: string) => ({ severity: "warning", family: "machine", meaning, describe }) as const;
 
-/** A problem that the status shows too, some time later. */
+/** A row for a problem that the status shows too, some time later, under `code`. */
 const ofStatus = (code: string, meaning: string) => ({ severity: "warning", code, meaning, describe }) as const;
 
-/** The keys are those that a node sends. */
+/** The keys are the codes that a node sends. */
 export const MACHINES = {
   "space-low": ofStatus("disk-low", "Less than 200 MiB are free for the state directory."),
   "priority-denied": ofStatus("priority-missing", "The system denies a node its scheduling priority."),

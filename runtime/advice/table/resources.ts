@@ -89,7 +89,7 @@ export const RESOURCES = {
       return { title, ...phrases.failureParts(history), ...phrases.cleanup(history.id) };
     },
   },
-  // Without a cause, the console asks the scheduler.
+  // If this problem has no `cause`, the console asks the scheduler for one.
   "resource-stopped": {
     severity: "critical",
     isTransient: true,

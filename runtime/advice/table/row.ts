@@ -11,17 +11,18 @@ export const SEVERITIES = {
   note: { level: 0, isBenign: true },
 } as const satisfies Record<string, Pick<Problem, "level" | "isBenign">>;
 
-/** Without `subject`, the resource and the node are the subject. */
+/** The text and the subject of a problem. Without `subject`, the resource and the node are the subject. */
 export type Wording = Pick<Problem, "title"> & {
   readonly [Member in Exclude<keyof Problem, "code" | "blocks">]?: Problem[Member] | undefined;
 };
 
 export interface Rules {
   readonly severity: keyof typeof SEVERITIES;
-  /** For the reference. */
+  /** The description in docs/reference/problems.md. */
   readonly meaning: string;
-  /** Of a row that is a special case of another. Default: the row's key. */
+  /** The problem's code, if the row is a special case of another. Default: the row's key. */
   readonly code?: string;
+  /** The procedures that do not begin while the problem exists. */
   readonly blocks?: readonly Procedure[];
   /** `upgrade check` warns of it, although nobody has to act otherwise. */
   readonly concernsUpgrade?: true;
@@ -31,7 +32,7 @@ export interface Rules {
   readonly followsPlannedWork?: true;
   /** It is about a file, or about the machine that reads it, so `doctor` leaves it out. */
   readonly isOfFile?: true;
-  /** Its `releasedCode`, which it shares with other rows. */
+  /** The code that the row shares with others in the lists that keep the codes of 0.3.0 (`releasedCode`). */
   readonly family?: "machine" | "failover-at-risk";
   /** The member of `doctor --json` that lists it as advice. Default: `mistakes`. */
   readonly list?: "deprecations" | "unused" | "fencingRisks";
@@ -44,12 +45,12 @@ export interface Row<Facts extends unknown[] = never[]> extends Rules {
 export type Section = Record<string, Row>;
 export type Names = readonly string[];
 
-/** The message is the title and the fix. */
+/** A wording whose message is the title, followed by the fix. */
 export function withFix(title: string, fix?: string): Wording {
   return { title, fix, message: fix ? `${title}. ${fix}` : `${title}.` };
 }
 
-/** The fact is a whole message, which a validation, an event or another node has worded. */
+/** A `describe` for a problem whose whole message comes from elsewhere: a validation, an event or another node. */
 export function quoting(title: string) {
   return (text: string, subject?: string): Wording => ({ title, cause: text, message: text, subject });
 }

@@ -8,7 +8,10 @@ import { diagnosticProblem, rulesOf } from "../../table.ts";
 import { ineffectiveSettings } from "./ineffective.ts";
 import { placedText } from "./list.ts";
 
-/** Of a running cluster, without those that the checks of its settings report. */
+/**
+ * The problems for the diagnostics of a running cluster. It leaves out those that the status reports itself
+ * (settings.ts), and those that concern only a configuration file.
+ */
 export function diagnosticProblems(cib: Element, diagnostics: readonly Diagnostic<string>[]): Problem[] {
   if (diagnostics.length === 0) return [];
 
@@ -23,7 +26,7 @@ export function diagnosticProblems(cib: Element, diagnostics: readonly Diagnosti
     .filter((found) => found.code !== "setting-unused" && !rulesOf(found).isOfFile);
 }
 
-/** The text of a deprecation names its resource. */
+/** Prefixes the text with its element, except for a deprecation, whose text already names the resource. */
 function lineOf(diagnostic: Diagnostic<string>): string {
   if (diagnostic.code === "deprecated-parameter") return diagnostic.text;
   return placedText(diagnostic, ({ id, element, text }) => `${id ?? element}: ${text}`);

@@ -8,9 +8,9 @@ import { type Diagnostic, Diagnostics } from "../../../model/validate/diagnostic
 import { checkIneffective } from "../../../model/validate/ineffective.ts";
 import { surveyConfiguration } from "../../../model/validate/structure.ts";
 
-/** Cached, because every status needs it. */
+/** The diagnostics of each <configuration>. They are cached, because every status needs them. */
 const known = new WeakMap<Element, readonly Diagnostic[]>();
-/** Section children known to be free of such problems, regardless of their siblings. */
+/** Children of a section, such as single resources, that have passed the check whatever their siblings are. */
 const sound = new WeakSet<Element>();
 
 export function* ineffectiveSettings(configuration: Element): Steps<readonly Diagnostic[]> {
@@ -23,6 +23,7 @@ export function* ineffectiveSettings(configuration: Element): Steps<readonly Dia
   return diagnostics;
 }
 
+/** The section without the children that pass the check. Those are remembered, so a later call skips them. */
 function* withoutSound(section: Element): Steps<Element> {
   const unknown = section.children.filter((child) => !sound.has(child) && !sharesOperations(child));
   for (let at = 0; at < unknown.length; at += ITEMS_PER_STEP) {
@@ -33,11 +34,14 @@ function* withoutSound(section: Element): Steps<Element> {
   return filterChildren(section, (child) => !sound.has(child));
 }
 
-/** A template's operations must be checked together with those of its users. */
-function sharesOperations(one: Element): boolean {
-  if (one.name === "template") return true;
-  if (one.name !== "primitive") return one.children.some(sharesOperations);
-  return one.attributes["template"] !== undefined && childrenNamed(one, "operations").length > 0;
+/**
+ * Whether the element is or contains a template, or a user of a template with operations of its own. These must be
+ * checked together.
+ */
+function sharesOperations(part: Element): boolean {
+  if (part.name === "template") return true;
+  if (part.name !== "primitive") return part.children.some(sharesOperations);
+  return part.attributes["template"] !== undefined && childrenNamed(part, "operations").length > 0;
 }
 
 function diagnose(sections: readonly Element[]): Diagnostic[] {

@@ -1,5 +1,5 @@
-// The one list of the checks of a configuration, behind every change, `cib verify` and `doctor`. The check of agents
-// and parameters is apart, because a node makes it. See docs/internals/problems.md.
+// Runs all checks of a configuration, for every change, for `cib verify` and for `doctor`. Only the check of agents and
+// parameters is elsewhere, because it needs the plugins of a node. See docs/internals/problems.md.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { ProblemCode } from "../../../kernel/error-codes.ts";
@@ -14,8 +14,8 @@ import { ignoredOptions } from "./unused.ts";
 export type ConfigurationDiagnostic = Diagnostic<ProblemCode | EventCode>;
 
 /**
- * Each depth includes the one before, and costs more. `options`: for every command. `definitions`: for one that
- * defines a resource, a device or an alert. `all`: for a whole configuration.
+ * How much is checked. Each depth includes the previous one, and costs more. `options` is for every command,
+ * `definitions` for a command that defines a resource, a device or an alert, and `all` for a whole configuration.
  */
 export type Depth = "options" | "definitions" | "all";
 
@@ -26,7 +26,7 @@ export function placedText(diagnostic: Diagnostic<string>, format: Format): stri
   return diagnostic.path === UNPLACED.path ? diagnostic.text : format(diagnostic);
 }
 
-/** `planEpochMs`: when the next plan would be made. */
+/** Lists the errors and warnings of a CIB. `planEpochMs`: when the scheduler would make its next plan. */
 export async function configurationDiagnostics(
   cib: Element,
   moment: Moment,
@@ -45,7 +45,8 @@ export async function configurationDiagnostics(
   const findings = [...validated, ...mistakesIn(cib, moment), ...(await missingGrants(cib)), ...options];
   if (depth === "definitions" || isPartialView(cib)) return findings;
 
-  // The scheduler is large. It finds some of the mistakes in operations too, and its code is the released one.
+  // The scheduler is large, so it is loaded only here. It finds some of the same problems in operations. Its diagnostic
+  // then wins, because that is the code that earlier releases report.
   const scheduled = (await import("./scheduler-problems.ts")).schedulerProblems(cib, validated, planEpochMs);
   const paths = new Set(scheduled.map(({ path }) => path));
   return [...findings.filter(({ code, path }) => code !== "operation" || !paths.has(path)), ...scheduled];

@@ -1,4 +1,5 @@
-// Names the grants that well-known agents lack, if their resources may run on a remote node.
+// Warns of resources that may run on a remote node, and whose well-known agent lacks a grant: the permission to write
+// cluster properties or other nodes' attributes from there.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { grantCommand } from "../../../model/cib/remote-grants.ts";
@@ -15,7 +16,7 @@ export async function missingGrants(cib: Element): Promise<Diagnostic[]> {
   const lacking = primitiveIds(resources).filter((id) => grantCommand(cib, id) !== undefined);
   if (lacking.length === 0) return [];
 
-  // The scheduler is large.
+  // This module needs the scheduler, which is large, so it is loaded only here.
   const { resourcesAllowedOn } = await import("../../../node/remote/placement.ts");
   return lacking
     .filter((id) => nodes.some((node) => resourcesAllowedOn(cib, node).has(id)))

@@ -1,5 +1,5 @@
-// Applies the rules by which single commands refuse their input to a whole configuration. There they are warnings, so
-// that a file stays valid.
+// Checks a whole configuration against the rules by which single commands refuse their input. A violation is only a
+// warning here, so that an existing configuration file stays valid.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { ProblemCode } from "../../../kernel/error-codes.ts";
@@ -20,6 +20,7 @@ import { type Found, foundNamed, surveyCib } from "../../../model/validate/struc
 import { sameText } from "../../../model/values/text.ts";
 import { levelGap } from "../../../services/fence-coverage.ts";
 
+/** Returns the text of each violation in one element. */
 type Rule = (found: Found, cib: Element, moment: Moment) => string | readonly string[] | undefined;
 
 const RULES: readonly (readonly [element: string, ProblemCode, Rule])[] = [
@@ -41,7 +42,7 @@ export function mistakesIn(cib: Element, moment: Moment): Diagnostic[] {
   return problems.list();
 }
 
-/** A file may leave the nodes to the cluster. */
+/** A configuration file may list no nodes. Node names cannot be checked then. */
 function hasNodes(cib: Element): boolean {
   return allNodes(cib).length > 0;
 }
@@ -49,7 +50,7 @@ function hasNodes(cib: Element): boolean {
 function ineffectiveOperation({ element, parent }: Found, cib: Element, moment: Moment): string | undefined {
   const id = parent?.parent?.place.id ?? "";
   const resource = primitivesById(configurationAt(cib, moment)).get(id);
-  // The scheduler runs such a monitor, although no command writes one.
+  // The scheduler runs a monitor with role=Stopped, although no command writes one.
   if (resource === undefined || sameText(element.attributes["role"], "Stopped")) return undefined;
   return operationFault(element, { id, isPromotable: canBePromoted(topOf(resource)) });
 }
@@ -72,7 +73,10 @@ function unusableLevel({ element }: Found, cib: Element, moment: Moment): string
   return target && levelGap(cib, target, devices.split(","), moment)?.text;
 }
 
-/** The validation reports only names that resemble a known one, because agents and sites have options of their own. */
+/**
+ * Warns of unknown options that resemble no known name. The validation reports only those that look like typos, because
+ * agents and sites have options of their own.
+ */
 export function unknownOptions(cib: Element): Diagnostic[] {
   const problems = new Diagnostics();
   for (const { element, place, parent } of foundNamed(surveyCib(cib), "nvpair")) {

@@ -16,10 +16,13 @@ export const OF_STATE: ReadonlySet<EventCode> = new Set([
   "stopped-until-unfenced",
 ]);
 
-/** The validation and the check of the agents report these. */
+/** The codes that the validation or the check of the agents reports already. */
 const CHECKED_ELSEWHERE: ReadonlySet<EventCode> = new Set(["no-fence-device", "agent-not-promotable"]);
 
-/** All are warnings, because a cluster accepts such a configuration. `validated`: the result of `validateCib`. */
+/**
+ * Lists what the scheduler objects to. All are warnings, because a cluster accepts such a configuration. `validated`:
+ * the result of `validateCib`.
+ */
 export function schedulerProblems(
   cib: Element,
   validated: readonly Diagnostic[],
@@ -42,6 +45,7 @@ export function schedulerProblems(
   });
 }
 
+/** Warns of each node that the next plan fences, because a resource runs there without its ticket. */
 function ticketFences({ distrusted }: Cluster): PlanRemark[] {
   return [...distrusted].flatMap(([{ name }, cause]): PlanRemark[] => {
     if (cause.kind !== "ticket-lost") return [];
@@ -51,10 +55,13 @@ function ticketFences({ distrusted }: Cluster): PlanRemark[] {
   });
 }
 
-/** The reasons that a ticket or a mandatory location or colocation gives. */
+/** The codes of the scheduler's reasons that come from a ticket, a location or a colocation constraint. */
 const COMPELLING: ReadonlySet<string> = new Set(["ticket", "location-ban", "colocation", "anti-colocation"]);
 
-/** What the status shows as running against a constraint, which an earlier release or Pacemaker may have allowed. */
+/**
+ * Warns of each running instance that the next plan stops, moves or demotes for a mandatory constraint. Pacemaker or an
+ * earlier release may have let it run against that constraint.
+ */
 function enforcements(cluster: Cluster): PlanRemark[] {
   const { cib, options } = cluster.definitions;
   const goesDown = ({ operation }: { operation: string }) => operation === "stop" || operation === "demote";

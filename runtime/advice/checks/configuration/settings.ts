@@ -31,6 +31,7 @@ export function* settingProblems(cib: Element, moment: Moment, plugins: PluginsS
   ];
 }
 
+/** The clone options that each plugin in use needs, by plugin. */
 function cloneNeeds(plugins: PluginsStatus | undefined): ReadonlyMap<string, CloneMeta> {
   return new Map(plugins?.used.flatMap(({ plugin, cloneMeta }) => (cloneMeta ? [[plugin, cloneMeta]] : [])));
 }

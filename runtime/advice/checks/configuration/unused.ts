@@ -18,9 +18,7 @@ import { compareText, isTrue } from "../../../model/values/text.ts";
 
 type Option = readonly [name: string, value: string];
 
-/**
- * An operator may rely on these. The other properties without effect tune parts of Pacemaker that do not exist here.
- */
+/** The ignored properties on which an operator may rely. The others tune parts of Pacemaker that do not exist here. */
 const MISLEADING_PROPERTIES: ReadonlySet<string> = new Set([
   "crmd-transition-delay",
   "fencing-max-attempts",
@@ -51,7 +49,7 @@ export function harmlessSettings(configuration: Configuration): string[] {
   return [...properties.map(propertyText), ...ignoredMetaAttributes(configuration)];
 }
 
-/** `settingsWithoutEffect` without the capacities, of which the validation warns. */
+/** `settingsWithoutEffect` without the capacities, because the validation warns of those. */
 export const ignoredOptions = cachedPerConfiguration((configuration): readonly string[] => [
   ...dormantProperties(configuration),
   ...ignoredAcls(configuration),
@@ -74,7 +72,7 @@ function ignoredAcls(configuration: Configuration): string[] {
   ];
 }
 
-/** As they are written: the schema upgrade renames and drops some. */
+/** The properties without effect, read from the configuration as written: the schema upgrade renames and drops some. */
 function ignoredProperties({ element, written = element, input }: Configuration): Option[] {
   const values = valuesOf(childNamed(written, "crm_config"), "cluster_property_set", input);
   const ignored = [...values].filter(([name, value]) => inertPart(INERT_PROPERTIES, name, value) !== undefined);
@@ -104,7 +102,7 @@ function ignoredMetaAttributes({ element }: Configuration): string[] {
   return [...owners].map(([setting, ids]) => `The option ${setting} has no effect. Remove it from ${named([...ids])}.`);
 }
 
-/** Whatever their rules say. An operation also has options as attributes. */
+/** The meta attributes of an element, whatever the rules of their sets say. Those of an <op> include its attributes. */
 function optionsOf(part: Element): Option[] {
   const pairs = childrenNamed(part, "meta_attributes").flatMap((set) => childrenNamed(set, "nvpair"));
   return [

@@ -6,23 +6,32 @@ import { FAULTS } from "../../table/failover.ts";
 
 /** Further simultaneous faults are only counted. */
 const MAX_NAMED = 3;
+/** The codes of the faults that planned work is expected to cause. */
 const EXPECTED = Object.entries(FAULTS).flatMap(([code, row]) => ("followsPlannedWork" in row ? code : []));
 
-/** These are read from the CIB, so they are never unseen. If one were kept, the next would not alert. */
+/**
+ * These faults are read from the CIB, so an assessment cannot overlook them. They are forgotten as soon as they are
+ * absent, or their next occurrence would raise no alert.
+ */
 const FROM_CIB = ["patch-halted", "maintenance-overdue"];
 
 export class Announcements {
-  /** For each fault, whether it was announced only as planned. Then it is announced again if it outlasts the work. */
+  /**
+   * The announced faults, by key. The value is true if the fault was announced only as a result of planned work. Such a
+   * fault is announced again if it outlasts the work.
+   */
   #announced: ReadonlyMap<string, boolean> = new Map();
 
   /**
-   * `isComplete`: every member has contributed. Otherwise a fault that is missing may only be unseen.
-   * Nor does the risk end while a fault waits for its confirmation.
+   * Returns the change to announce for a new assessment, if any. `isComplete`: every member has contributed to it.
+   * Otherwise an absent fault may only have been overlooked, and is kept. The same holds while a fault is unconfirmed.
    */
   next(readiness: Readiness, isComplete: boolean, hasPlannedWork = false): RiskChange | undefined {
     const { isCurrent, faults, unconfirmed = [], text } = readiness;
     if (!isCurrent) return undefined;
+
     const before = this.#announced;
+    // A fault that was already announced as unplanned stays so.
     const isPlanned = (fault: Fault) =>
       hasPlannedWork && EXPECTED.includes(fault.code) && before.get(keyOf(fault)) !== false;
     const present = faults.map((fault) => [keyOf(fault), isPlanned(fault)] as const);
@@ -45,7 +54,7 @@ export class Announcements {
   }
 }
 
-/** Without the text, which may quote a measurement. */
+/** Identifies a fault without its text, which may quote a changing measurement. */
 function keyOf({ code, node = "" }: Pick<Fault, "code" | "node">): string {
   return `${code} ${node}`;
 }

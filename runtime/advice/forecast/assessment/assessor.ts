@@ -1,8 +1,8 @@
-// Keeps the assessment current, on one node of the view. It works only while the cluster is quiet, and gives up at the
-// next change, so no failover waits for it.
+// Keeps the readiness assessment current. It runs on the coordinator. It works only while the cluster is quiet, and
+// gives up at the next change, so no failover waits for it.
 //
-// The members are polled for what only they know. While that and the CIB stay the same, the result is published again
-// without planning. Nothing is stored.
+// Each round polls the members for what only they know, such as the readings of their fence devices. While their
+// answers and the CIB stay the same, the last result is published again without planning. Nothing is stored.
 
 import type { Timers } from "../../../kernel/driver.ts";
 import { isLarge } from "../../../model/capacity.ts";
@@ -16,12 +16,13 @@ import type { Snapshot } from "../predict.ts";
 import { NOT_ASSESSED } from "../readiness.ts";
 import { aged, type ClusterState } from "./board.ts";
 
+/** How long the cluster must be unchanged before a round begins. */
 export const QUIET_MS = 1_000;
 export const LARGE_QUIET_MS = 30_000;
 export const POLL_MS = 10_000;
 /** The responses grow with the square of the number of members. */
 const POLL_MS_PER_MEMBER = 1_000;
-/** A publication outlasts this many polls. */
+/** A published result is valid for this many poll intervals. */
 const VALID_POLLS = 3;
 /** A date rule can change a plan without any change of the CIB. */
 const DATE_RULES_MS = 300_000;
@@ -33,6 +34,7 @@ export interface AssessorDeps {
   readonly isResponsible: () => boolean;
   /** Whether actions of a transition are running. */
   readonly isBusy: () => boolean;
+  /** The view and the CIB version for which a result is published. */
   readonly basis: () => Basis;
   readonly snapshot: () => Promise<Snapshot | undefined>;
   readonly assess: (snapshot: Snapshot, signal: AbortSignal) => Promise<Readiness>;
@@ -46,7 +48,7 @@ export class Assessor {
   readonly #deps: AssessorDeps;
   /** Ends the wait for a round, or the round. */
   #cancel: () => void = () => undefined;
-  /** The result for the present CIB and view, and what else it depends on. */
+  /** The result for the present CIB and view. `key` stands for its other inputs (`keyOf`). */
   #last: { readonly key: string; readonly readiness: Readiness } | undefined;
   /** The last round is over, and the next is a mere poll. */
   #isIdle = false;
@@ -85,7 +87,7 @@ export class Assessor {
     this.#takeWaiters()();
   }
 
-  /** The result releases them. */
+  /** Removes the present waiters, and returns a function that resolves their promises. */
   #takeWaiters(): () => void {
     const waiters = this.#waiters.splice(0);
     return () => {
@@ -133,7 +135,7 @@ export class Assessor {
     if (this.#last?.key !== key) {
       if (this.#last !== undefined) publish({ basis: basis(), validForMs, readiness: NOT_ASSESSED }, snapshot);
       onWithdrawn();
-      // If it throws, this stays until the next change, instead of failing again at every poll.
+      // If `assess` throws, this placeholder stays until the next change, so that it does not throw at every poll.
       this.#last = { key, readiness: NOT_ASSESSED };
       const readiness = await assess(snapshot, signal);
       if (signal.aborted) return;
@@ -151,7 +153,7 @@ function keyOf({ report, observations = [], board }: Snapshot, nowMs: number): s
   const hasDateRule = subtree(configSection(report.cib, "constraints")).some(({ name }) => name === "date_expression");
   const period = hasDateRule ? Math.floor(nowMs / DATE_RULES_MS) : 0;
   const members = observations.map(({ clockAheadMs, ageMs: _, ...rest }) => [rest, isSkewed(clockAheadMs)]);
-  // A turn becomes overdue without any change.
+  // A node's turn in `systole patch` can become overdue without any change of the CIB.
   const patch = patchFailure(report.cib, report.epochMs);
   return JSON.stringify([period, patch, members, board, report.arbiter?.votes], (name, value: unknown) =>
     name === "tookMs" ? undefined : value,

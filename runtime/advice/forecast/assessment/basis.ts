@@ -9,14 +9,16 @@ import { PREFLIGHT_ATTRIBUTE } from "../../../model/records/preflight.ts";
 import { REPORT_PREFIX, VETOES_ATTRIBUTE } from "../../../model/records/resource-report.ts";
 import { reportedFailover } from "../../../protocol/failover-report.ts";
 
-/** Equal on all members. */
+/** Identifies the view and its quorum. The key is equal on all members. */
 export function viewKey(standing: QuorumState | undefined): string {
   if (standing === undefined) return "";
   const { view, established, quorate, primary } = standing;
   return [view.id.number, view.id.proposer, established, quorate, primary].join(" ");
 }
 
-/** False if they differ only in the measurements of agents, which change all the time. */
+/**
+ * False if two CIBs differ only in attributes that decide nothing, such as the ever-changing measurements of agents.
+ */
 export function differsForAssessment(before: Element, after: Element): boolean {
   if (childNamed(before, "configuration") !== childNamed(after, "configuration")) return true;
 
@@ -31,6 +33,7 @@ function differs(before: Element | undefined, after: Element, cib: Element): boo
   return essenceOf(before, cib) !== essenceOf(after, cib);
 }
 
+/** The parts of a <node_state>, apart from its history, on which the assessment depends. */
 function essenceOf(state: Element, cib: Element): string {
   const pairs = childNamed(state, "transient_attributes")?.children.flatMap(({ children }) => children) ?? [];
   const values = pairs.flatMap((pair) => {

@@ -1,5 +1,6 @@
-// The latest assessment on one node. Each node decides for itself whether that is still current, so a lost or slow
-// assessor leaves no stale verdict. The faults stay until the next assessment.
+// Holds the latest readiness assessment that this node has received. Each node decides for itself whether that is still
+// current, so no stale verdict remains if the assessing node is lost or slow. The faults stay until the next
+// assessment.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { compareVersions, versionOf } from "../../../kernel/cib/version.ts";
@@ -23,7 +24,7 @@ export class ReadinessBoard {
   readonly #nowMs: () => number;
   #cib: Element;
   #view: string;
-  /** Of the last change that matters. */
+  /** The CIB version of the last change that has outdated the assessment. */
   #since: CibVersion;
   #latest: (Publication & { readonly receivedMs: number }) | undefined;
   #faults: readonly Fault[] = [];
@@ -68,7 +69,7 @@ export class ReadinessBoard {
     return added.length > 0;
   }
 
-  /** Of the last assessment, even if that is outdated. */
+  /** The faults of the last assessment, even if it is outdated. */
   get faults(): readonly Fault[] {
     return this.#faults;
   }

@@ -1,7 +1,8 @@
-// Holds a missing file and a failing failover back from the faults until they are confirmed, so that an edit that
-// reaches the nodes one after the other, or a replica that restarts, pages nobody.
+// Delays two kinds of faults until they are confirmed: a missing file, and a failover that would fail. Otherwise an
+// edit that reaches the nodes one after the other, or a replica that restarts, would page somebody.
 //
-// Time alone confirms nothing, because the lists of the nodes differ in age. All nodes must have looked again.
+// Time alone confirms nothing, because the nodes' lists of files differ in age. A fault is confirmed if it is still
+// there after ROLLOUT_MS and a renewal, in which all nodes list their files again.
 
 import { FAILOVER_FAILS, MISSING_FILE } from "../../../model/status/fault-codes.ts";
 import type { Fault, Readiness } from "../../../model/status/readiness-schema.ts";
@@ -10,7 +11,7 @@ import { faultKey } from "../readiness.ts";
 /** How long an edit may take to reach all nodes. */
 export const ROLLOUT_MS = 60_000;
 
-/** For a fault that has become due during a poll. */
+/** The delay before the next poll, if a fault has become due during the last one. */
 const OVERDUE_POLL_MS = 1_000;
 
 const HELD_BACK: ReadonlySet<string> = new Set([MISSING_FILE, FAILOVER_FAILS]);
@@ -18,7 +19,7 @@ const HELD_BACK: ReadonlySet<string> = new Set([MISSING_FILE, FAILOVER_FAILS]);
 export class Confirmations {
   readonly #nowMs: () => number;
   readonly #renew: () => Promise<unknown>;
-  /** For each unconfirmed fault: from when a renewal confirms it. */
+  /** For each unconfirmed fault, the earliest time at which a renewal confirms it. */
   #dueMs: ReadonlyMap<string, number> = new Map();
   /** When the last finished renewal began. */
   #renewedMs = Number.NEGATIVE_INFINITY;
@@ -45,7 +46,10 @@ export class Confirmations {
     this.#renewedMs = Math.max(this.#renewedMs, nowMs);
   }
 
-  /** `published`: the faults of the last assessment, which an earlier coordinator may have confirmed. */
+  /**
+   * Moves the faults that still need confirmation to `unconfirmed`. `published`: the faults of the last assessment.
+   * They count as confirmed, perhaps by an earlier coordinator.
+   */
   sorted(readiness: Readiness, published: readonly Fault[]): Readiness {
     if (!readiness.isCurrent) return readiness;
 
@@ -54,7 +58,7 @@ export class Confirmations {
     const dueMs = (fault: Fault): number => this.#dueMs.get(faultKey(fault)) ?? this.#nowMs() + ROLLOUT_MS;
     this.#dueMs = new Map(suspects.map((fault) => [faultKey(fault), dueMs(fault)]));
 
-    // A failover that still fails when the last fault ends does not wait, because the risk has never ended.
+    // If all published faults end while a failover still fails, that fault is not delayed: the risk has never ended.
     const waiting = suspects.filter((fault) => dueMs(fault) > this.#renewedMs);
     const isLastEnding = published.length > 0 && waiting.length === readiness.faults.length;
     const unconfirmed = waiting.filter(({ code }) => !isLastEnding || code !== FAILOVER_FAILS);

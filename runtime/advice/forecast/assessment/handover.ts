@@ -1,5 +1,5 @@
-// Asks each member once for the faults that it knows. Faults are not stored, so a node that restarts would otherwise
-// forget them, and as the coordinator end them on all nodes.
+// Asks each member once for the faults of the readiness assessment that it knows. Faults are kept only in memory. A
+// node that restarts would otherwise forget them, and if it became the coordinator, it would clear them on all nodes.
 
 import type { NodeId, View } from "../../../kernel/membership/view.ts";
 import { FEATURES } from "../../../kernel/release.ts";
@@ -41,13 +41,16 @@ export class Handover {
     await Promise.all(added.map(([id, question]) => this.#ask(id, question)));
   }
 
-  /** Call before an assessment. It asks those again that have not responded. */
+  /** Call before an assessment. It asks the members again that have not responded. */
   async complete(): Promise<void> {
     const open = [...this.#questions].filter(([, { isAnswered }]) => !isAnswered);
     await Promise.all(open.map(([id, question]) => this.#ask(id, question)));
   }
 
-  /** Whether the member may know faults that this node lacks. An assessment would erase them there. */
+  /**
+   * Whether the member may know faults that this node lacks. An assessment must not be sent to it yet, or it would
+   * erase them.
+   */
   isAwaited(member: NodeId): boolean {
     return this.#questions.get(member)?.isAnswered === false;
   }

@@ -1,6 +1,6 @@
-// Keeps the faults that an assessment could not look for. A fault ends when an examination finds it gone, or when the
-// configuration no longer asks for its failover: the service or device is deleted or disabled, or the node is removed
-// or banned.
+// Carries over the faults of the last readiness assessment that the new one could not look for, as when their node is
+// offline. A fault ends only when an examination finds it gone, or when the configuration stops asking for that
+// failover: the service or device is deleted or disabled, or the node is removed or banned.
 
 import { configurationAt } from "../../../model/cib/configuration.ts";
 import { type Moment, momentAt } from "../../../model/cib/moment.ts";
@@ -33,14 +33,16 @@ import { connectedRemotes, fencedRemotes } from "../remote-nodes.ts";
 import { membersOf } from "../survivors.ts";
 import { isBusy, type NodeLoss, type WhatIfReport } from "../types.ts";
 
-/** A fault names its resources, devices and further nodes only in its text, or in its command. */
+/**
+ * What a fault is about. A fault names its resources, devices and further nodes only in its text, or in its command.
+ */
 interface Subject {
   readonly node: string;
   readonly command: string;
   readonly isNamed: (name: string) => boolean;
 }
 
-/** Whether the assessment has missed a part of the subject. */
+/** Whether the assessment has failed to examine a part of the subject, so that the fault must be kept. */
 type Rule = (coverage: Coverage, subject: Subject) => boolean;
 
 const missesAnything: Rule = (coverage) => coverage.missesAnything();
@@ -64,7 +66,7 @@ const RULES: Readonly<Record<keyof typeof FAULTS | "patch-halted" | "disk-low", 
   replication: (coverage, subject) => coverage.missesPlacement(subject, REPLICA_DOUBTS),
   "failover-fails": (coverage, subject) => coverage.missesLoss(subject),
   "disk-low": (coverage, subject) => coverage.missesNode(subject),
-  // Every view tells the vote, and the CIB the other two.
+  // These are always examined: every view has the vote of the quorum device, and the CIB shows the other two.
   "quorum-device": missesNothing,
   "patch-halted": missesNothing,
   "maintenance-overdue": missesNothing,
@@ -74,7 +76,7 @@ const RULES_BY_CODE: ReadonlyMap<string, Rule> = new Map(Object.entries(RULES));
 
 const REPLICA_DOUBTS = ["candidates-unknown", "replica-unready"];
 
-/** Those of `snapshot.knownFaults` that are not among `found` only because nothing has looked for them. */
+/** The faults of `snapshot.knownFaults` that are absent from `found` only because nothing has looked for them. */
 export function unexaminedFaults(snapshot: Snapshot, predicted: WhatIfReport, found: readonly Fault[]): Fault[] {
   const keys = new Set(found.map(faultKey));
   const missing = snapshot.knownFaults?.filter((fault) => !keys.has(faultKey(fault))) ?? [];
@@ -84,7 +86,7 @@ export function unexaminedFaults(snapshot: Snapshot, predicted: WhatIfReport, fo
   return missing.filter((fault) => coverage.misses(fault));
 }
 
-/** What one assessment has examined. */
+/** What one assessment has examined. Each `misses…` method tells whether the subject of a fault was left out. */
 class Coverage {
   readonly #snapshot: Snapshot;
   readonly #predicted: WhatIfReport;
@@ -145,7 +147,10 @@ class Coverage {
   /** Only the checks of its node tell whether a recorded failure still holds. */
   missesDrill({ node, isNamed }: Subject): boolean {
     const primitives = recordsIn(this.#snapshot.report.cib)
-      .filter(({ id, results }) => isNamed(id) && results.some((one) => one.node === node && one.failure !== undefined))
+      .filter(
+        ({ id, results }) =>
+          isNamed(id) && results.some((result) => result.node === node && result.failure !== undefined),
+      )
       .flatMap((record) => record.primitives);
     return this.missesCheck({ node, command: "", isNamed: (id) => primitives.includes(id) });
   }
@@ -170,7 +175,7 @@ class Coverage {
     const isRead = (device: string, reader: string): boolean => {
       const reading = statuses?.find(({ id }) => id === device)?.readings.find(({ from }) => from === reader);
       const rating = reading ? rateReading(reading, mustBeOn(input, device, member ?? { name: node })) : "skipped";
-      // A level that fails is no fault if an earlier one works.
+      // A failing level is no fault if an earlier level works, so then any reading counts.
       return rating === "works" || (rating !== "skipped" && loss.fencing.code === "ready");
     };
     return devices.some((device) =>
@@ -191,7 +196,10 @@ class Coverage {
     return this.#nodes.includes(node) && !this.#online.includes(node);
   }
 
-  /** A primary is asked only about running replicas, and not in maintenance. A new refusal stands after a minute. */
+  /**
+   * A primary is asked for its veto only about running replicas, and not in maintenance. A new refusal becomes a fault
+   * only after a minute, so the old fault is kept until then.
+   */
   missesVeto(subject: Subject): boolean {
     const { cib } = this.#snapshot.report;
     const { node } = subject;
@@ -207,7 +215,10 @@ class Coverage {
     });
   }
 
-  /** The scheduler gives these reasons only if all nodes are there and may act. `doubts`: codes that leave it open. */
+  /**
+   * For faults of capacity and replication. The scheduler finds those only if all nodes are online and may act.
+   * `doubts`: the codes of the doubts that leave the question open although the loss is survived.
+   */
   missesPlacement(subject: Subject, doubts: readonly string[] = []): boolean {
     if (this.#namedServices(subject).length === 0) return false;
 
@@ -220,8 +231,8 @@ class Coverage {
   }
 
   /**
-   * A loss shows no defect if it is fatal anyway, because of an outage, a standby or maintenance. Nor is it blamed for a
-   * service that is down already.
+   * The prediction of a loss cannot show a defect if the loss is fatal anyway, because of an outage, a standby or
+   * maintenance. Nor can it for a service that is down already.
    */
   missesLoss(subject: Subject): boolean {
     const loss = this.#lossOf(subject.node);
@@ -240,7 +251,7 @@ class Coverage {
     return this.#predicted.losses.find((loss) => loss.node === node);
   }
 
-  /** Those that may run on some node. */
+  /** The services that the fault names, and that may run on some node. */
   #namedServices({ isNamed }: Subject): ConfiguredResource[] {
     const named = this.#services.filter(({ id }) => isNamed(id));
     return named.filter((resource) => this.#nodes.some((node) => this.#data.mayRun(resource, node)));
@@ -251,7 +262,7 @@ class Coverage {
     return this.#namedServices(subject).filter((resource) => this.#data.mayRun(resource, subject.node));
   }
 
-  /** Of each named member. Undefined if it is offline or silent. */
+  /** The observation of each member that the fault names. It is undefined for a member that is offline or silent. */
   #observationsOf({ isNamed }: Subject) {
     const { report, observations = [] } = this.#snapshot;
     const named = report.nodes.filter(({ name }) => isNamed(name));
@@ -267,7 +278,10 @@ class Coverage {
     return this.#online.includes(node) && isChecked(preflightOf(this.#snapshot.report.cib, id, node, this.#moment));
   }
 
-  /** A finding needs the surveys of two nodes: this one and another, with the service active on one of them. */
+  /**
+   * Whether a comparison lacks one of its two surveys (lists of data paths or files). It needs that of `node` and that
+   * of another node, and the service must be active on one of the two.
+   */
   #lacksPair(resource: ConfiguredResource, node: string, subject: "data" | "files"): boolean {
     const others = this.#nodes.filter((other) => other !== node && this.#data.mayRun(resource, other));
     if (others.length === 0) return false;
@@ -278,6 +292,7 @@ class Coverage {
       return subject === "files" ? survey?.files !== undefined : (survey?.data.length ?? 0) > 0;
     };
     const isListed = [node, ...others].some(lists);
+    // Whether the node's check is current, and has listed what the other nodes list.
     const hasLooked = (name: string): boolean => {
       if (!this.#hasChecked(resource, name)) return false;
       // Where the service runs, the result of the check is published before the survey.

@@ -43,7 +43,10 @@ function groupRecord(id: string, members: readonly ServiceRecord[], configured: 
   };
 }
 
-/** A member that is disabled when it has already stopped leaves no mark, so the configuration has to tell. */
+/**
+ * Whether a member's outage counts for its group. It does not if the member was disabled and the group runs without it.
+ * Disabling a member that has already stopped leaves no entry in the record, so the configuration has to tell.
+ */
 function counts(outage: Outage, member: ServiceRecord, configured: Configured): boolean {
   if (outage.incident !== undefined) return true;
   return !outage.isLeftOut && !(outage.end === undefined && isLeftOut(configured, member.id));
@@ -57,7 +60,7 @@ function endOf({ endEpochMs = Number.POSITIVE_INFINITY }: Outage): number {
   return endEpochMs;
 }
 
-/** Makes one of the outages that overlap. Oldest first. */
+/** Merges the outages that overlap. The result is sorted oldest first. */
 function merged(outages: readonly Outage[]): Outage[] {
   const runs: { readonly first: Outage; last: Outage; readonly parts: Outage[] }[] = [];
   for (const outage of outages.toSorted(byBeginning)) {
@@ -72,7 +75,7 @@ function merged(outages: readonly Outage[]): Outage[] {
   return runs.map(({ first, last, parts }) => joined(first, last, parts));
 }
 
-/** It has the cause of the first part, and the end of the last. */
+/** Joins overlapping parts into one outage, with the cause of the first part and the end of the last. */
 function joined({ lastGoodEpochMs, incident, fromNode }: Outage, last: Outage, parts: readonly Outage[]): Outage {
   const untilEpochMs = parts.reduce((latest, part) => Math.max(latest, part.lastDownEpochMs ?? part.downEpochMs), 0);
   const certain = parts.map(({ downEpochMs, lastDownEpochMs = untilEpochMs }) => ({

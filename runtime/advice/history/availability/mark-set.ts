@@ -1,4 +1,5 @@
-// One node's copy of the availability record: a bounded set of marks. Its content depends only on the marks that were
+// One node's copy of the availability record: a bounded set of marks. A mark is one observation, such as that an
+// instance went down (model/records/availability/marks.ts). The content of the set depends only on which marks were
 // added, not on their order.
 
 import { instanceKey, type Mark } from "../../../model/records/availability/marks.ts";
@@ -44,7 +45,7 @@ export class MarkSet {
     this.#limit = limit;
   }
 
-  /** Returns those that are new, oldest first. */
+  /** Adds marks, and returns those that are new, oldest first. */
   add(marks: readonly Mark[]): Mark[] {
     const order = timeOrder();
     const isSame = (mark: Mark, other: Mark | undefined): boolean => other !== undefined && order(mark, other) === 0;
@@ -65,12 +66,15 @@ export class MarkSet {
     return added;
   }
 
-  /** Includes marks that are about to be dropped. The list grows in place, and is replaced when marks are dropped. */
+  /**
+   * All marks, oldest first. Includes marks that are about to be dropped. The list grows in place, and is replaced when
+   * marks are dropped.
+   */
   get sorted(): readonly Mark[] {
     return this.#marks;
   }
 
-  /** The same object until a mark is added. */
+  /** The marks that are kept. It is the same object until a mark is added. */
   get retained(): Retained {
     return this.#retained ?? this.#retain();
   }
@@ -127,7 +131,10 @@ function lowerBound(sorted: readonly Mark[], mark: Mark, order: Order): number {
   return low;
 }
 
-/** Thousands of marks can have the same time, so an order caches their keys. The set does not: they are too large. */
+/**
+ * A total order of marks: by time, then by kind, then by content. Thousands of marks can have the same time, so each
+ * order caches their keys while it is used. The keys are too large for the set to keep.
+ */
 function timeOrder(): Order {
   const keys = new Map<Mark, string>();
   const cachedKey = (mark: Mark): string => {
@@ -142,7 +149,7 @@ function timeOrder(): Order {
     (cachedKey(first) < cachedKey(second) ? -1 : Number(cachedKey(first) > cachedKey(second)));
 }
 
-/** A parsed object has no spare fields, and shares short strings with the others. */
+/** Copies a mark to save memory: a parsed object has no spare fields, and shares short strings with the others. */
 function compact(mark: Mark): Mark {
   return JSON.parse(JSON.stringify(mark));
 }

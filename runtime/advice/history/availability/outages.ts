@@ -1,4 +1,5 @@
-// Follows which instances serve, and keeps the outages of each service: the times in which none does.
+// Derives the outages of each service, the periods in which no instance serves, while replay.ts reads the marks of the
+// availability record.
 
 import { given } from "../../../kernel/objects.ts";
 import { instanceKey, type MarkOf } from "../../../model/records/availability/marks.ts";
@@ -9,8 +10,8 @@ export interface Ending {
   readonly lastGoodEpochMs: number;
   readonly downEpochMs: number;
   /**
-   * Undefined if it was planned. Called only if the service goes down, so that a stop without an outage opens no
-   * incident.
+   * Returns the id of the incident that caused it, or undefined if it was planned. It is called only if the service
+   * goes down, so that a stop without an outage opens no incident.
    */
   readonly incident: () => string | undefined;
   /** The instance is only presumed down, because its node was lost. */
@@ -19,10 +20,11 @@ export interface Ending {
 
 interface Service extends ServiceRecord {
   readonly outages: Outage[];
-  /** The latest over all instances that have ended. */
+  /** The latest time at which any of its ended instances was known to serve. */
   lastGoodEpochMs: number;
 }
 
+/** An instance that counts as down only because its node was lost. */
 interface Presumption {
   readonly node: string;
   /** How many outages the service had before. The later ones rest on this presumption. */
@@ -33,7 +35,7 @@ interface Presumption {
 
 export class Outages {
   readonly #services = new Map<string, Service>();
-  /** The nodes on which each service serves. Without those that are down, of which a long record has thousands. */
+  /** The nodes on which each service serves. Services that are down have no entry: a long record has thousands. */
   readonly #nodes = new Map<string, Set<string>>();
   /** The instances on lost nodes, until more is known of them. */
   readonly #presumed = new Map<string, Presumption>();
@@ -68,12 +70,13 @@ export class Outages {
     return this.#presumed.has(instanceKey(resource, node));
   }
 
+  /** The outage of the service that has not ended, if any. */
   open(resource: string): Outage | undefined {
     const last = this.#services.get(resource)?.outages.at(-1);
     return last?.end === undefined ? last : undefined;
   }
 
-  /** Returns the outage that has ended. */
+  /** An instance serves. Returns the outage that this ends, if any. */
   up(mark: MarkOf<"up">): Outage | undefined {
     const { resource, node, epochMs, earliestEpochMs, isFound } = mark;
     const { outages } = this.#register(mark);
@@ -89,7 +92,8 @@ export class Outages {
       outage.toNode = node;
     }
 
-    // It has kept running. The upper bounds stay, because clients may not have reached it.
+    // If an instance that was presumed down has kept running, the outages since then have no certain downtime. Their
+    // upper bounds stay, because clients may not have reached it.
     for (const doubtful of outages.slice(refuted?.earlierOutages ?? outages.length))
       doubtful.downEpochMs = doubtful.lastDownEpochMs ?? doubtful.downEpochMs;
     return outage;
@@ -112,6 +116,7 @@ export class Outages {
     if (hasServed) service.lastGoodEpochMs = Math.max(service.lastGoodEpochMs, ending.lastGoodEpochMs);
     if (this.#nodes.has(resource)) return;
 
+    // No instance is left. An unplanned outage simply goes on, and so does a planned one unless a fault has occurred.
     const before = this.open(resource);
     if (before?.incident !== undefined) return;
     const incident = ending.incident();
@@ -127,7 +132,7 @@ export class Outages {
     presumption.outage = outage;
   }
 
-  /** Nothing has run on the node since this time. */
+  /** Confirms that the instances on a lost node have been down since this time at the latest. */
   confirmNode(node: string, epochMs: number): void {
     for (const [key, presumed] of this.#presumed) if (presumed.node === node) this.#confirm(key, epochMs);
   }
@@ -141,7 +146,7 @@ export class Outages {
     }
   }
 
-  /** The rest of an unplanned outage is planned. */
+  /** The service was disabled, so the rest of its unplanned outage counts as planned. */
   disable({ resource, epochMs, isLeftOut }: MarkOf<"disabled">): void {
     const outage = this.open(resource);
     if (outage?.incident === undefined) return;

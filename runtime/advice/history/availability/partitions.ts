@@ -1,5 +1,5 @@
-// Both sides of a partition record the other as lost. This decides which side counts: the one that kept quorum, or that
-// won the fence race.
+// Both sides of a partition write into the availability record that the other is lost. This decides which side counts:
+// the one that kept quorum, or that won the fence race.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import type { Mark, MarkOf } from "../../../model/records/availability/marks.ts";
@@ -9,12 +9,12 @@ const SAME_PARTITION_MS = 30_000;
 
 type Lost = MarkOf<"lost">;
 
-/** Such a mark can overrule an earlier loss, or be overruled. */
+/** Whether the mark can overrule an earlier loss, or be overruled. */
 export function isAboutPartitions(mark: Mark): mark is MarkOf<"lost" | "joined" | "fence"> {
   return mark.kind === "lost" || mark.kind === "joined" || mark.kind === "fence";
 }
 
-/** `marks`: oldest first. */
+/** Drops the losses that the losing side of a partition has recorded. `marks`: oldest first. */
 export function withoutOverruledLosses(marks: readonly Mark[]): Mark[] {
   const ofNodes = marks.filter(isAboutPartitions);
   const about = groupBy(ofNodes, ({ node }) => node);
@@ -22,7 +22,7 @@ export function withoutOverruledLosses(marks: readonly Mark[]): Mark[] {
 
   return marks.flatMap((mark): Mark | [] => {
     if (mark.kind !== "lost") return mark;
-    // A view has no quorum until its arbiter has voted, so the same loss may be recorded again with it.
+    // A view has no quorum until its arbiter has voted, so the same loss may be recorded again with quorum.
     const isQuorate = aboutNode(mark.node).some((other) => isSameLoss(mark, other) && other.isQuorate);
     const loss = isQuorate ? { ...mark, isQuorate } : mark;
     const counter = overruling(loss, aboutNode(mark.node), aboutNode(mark.by));
@@ -37,7 +37,8 @@ function isSameLoss({ by, earliestEpochMs }: Lost, other: Mark): other is Lost {
 }
 
 /**
- * The mark which shows that the node that was said to be lost went on with quorum, and had lost the witness instead.
+ * The mark that overrules `loss`, if any. It shows that the supposedly lost node went on with quorum, and had itself
+ * lost the witness (`loss.by`).
  */
 function overruling(loss: Lost, aboutNode: readonly Mark[], aboutWitness: readonly Mark[]): Lost | undefined {
   const byNode = aboutWitness.filter((mark) => "by" in mark && mark.by === loss.node);
@@ -55,6 +56,7 @@ function overruling(loss: Lost, aboutNode: readonly Mark[], aboutWitness: readon
   if (healedMs < loss.earliestEpochMs) return undefined;
   if (!loss.isQuorate) return counter;
 
+  // Both sides had quorum, as two nodes do. The side that was fenced first has lost.
   const fencedMs = (marks: readonly Mark[]): number =>
     marks.find((mark) => mark.kind === "fence" && !mark.isFailed && mark.epochMs >= counter.earliestEpochMs)?.epochMs ??
     Number.POSITIVE_INFINITY;

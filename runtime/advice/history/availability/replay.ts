@@ -1,5 +1,6 @@
-// Reads the marks in the order of their times, and sorts them into outages and incidents. A fault opens an incident of
-// its own unless it is a consequence of an earlier one.
+// Replays the marks of the availability record (model/records/availability/marks.ts) in the order of their times, and
+// sorts them into outages and incidents. A fault, such as a failed operation or a lost node, opens a new incident
+// unless it is a consequence of an earlier fault.
 
 import { instanceKey, type Mark, type MarkOf } from "../../../model/records/availability/marks.ts";
 import type { GrowingIncident, RecordedFault } from "../../../model/records/availability/record.ts";
@@ -13,7 +14,7 @@ import { type Ending, Outages } from "./outages.ts";
 export const SAME_FAULT_MS = 2_000;
 /** The longest pause between two steps of one reaction. */
 const NEXT_STEP_MS = 5_000;
-/** The same while a service is down: a fence or a promotion may take this long before the next step. */
+/** The longest pause while a service is down: a fence or a promotion may take this long before the next step. */
 const REACTION_MS = 90_000;
 
 const OPERATION_NAMES: Readonly<Record<string, string>> = {
@@ -50,7 +51,7 @@ export class Replay {
   readonly absences = new Map<string, Absence>();
   /** The latest incident in which each resource has failed. */
   readonly #failures = new Map<string, GrowingIncident>();
-  /** By instance. */
+  /** By the key of the instance. */
   readonly #recoveries = new Map<string, Recovery>();
   /** The newest incident that has taken each service down. */
   readonly #newest = new Map<string, GrowingIncident>();
@@ -62,16 +63,16 @@ export class Replay {
   readonly #evictions = new Map<string, GrowingIncident>();
   /** The resources that each incident has taken down. */
   readonly #affected = new Map<GrowingIncident, Set<string>>();
-  /** Those of `#affected` that have not been found to be back. */
+  /** The resources of `#affected` that have not been found to be back. */
   readonly #unrecovered = new Map<GrowingIncident, Set<string>>();
   /** When each resource last began to serve, and the incident whose outage that ended. */
   readonly #starts = new Map<string, { readonly epochMs: number; readonly incident: GrowingIncident | undefined }>();
   /** The planned stops of enabled services that have not started again yet, as in a move. */
   readonly #moves = new Map<string, MarkOf<"down">>();
-  /** The latest incident that blocked writes have opened. */
+  /** The latest incident that began with a primary that ran, but did not serve. */
   #blockage: GrowingIncident | undefined;
   #latest: GrowingIncident | undefined;
-  /** Some node ran until then, and would have recorded a loss. */
+  /** Until this time some node is known to have run, and would have recorded a loss. */
   #watchedEpochMs = 0;
 
   read(mark: Mark): void {
@@ -97,7 +98,7 @@ export class Replay {
     return incident;
   }
 
-  /** An id has whole seconds. Another fault of the same subject in that second takes the next one. */
+  /** An id names a subject and a second. If a fault of another kind has taken that id, the next second is used. */
   #newId(fault: RecordedFault): string {
     for (let epochMs = fault.epochMs; ; epochMs += 1_000) {
       const id = incidentId({ ...fault, epochMs });
@@ -105,12 +106,14 @@ export class Replay {
     }
   }
 
+  /** Notes that the incident was still going on at this time. */
   #touch(incident: GrowingIncident | undefined, { epochMs }: { readonly epochMs: number }): void {
     if (incident === undefined) return;
     incident.lastEpochMs = Math.max(incident.lastEpochMs, epochMs);
     this.#latest = incident;
   }
 
+  /** Notes that the incident has taken the resource down, and returns the incident's id. */
   #blame(incident: GrowingIncident, resource: string): string {
     for (const resources of [this.#affected, this.#unrecovered])
       resources.set(incident, (resources.get(incident) ?? new Set<string>()).add(resource));
@@ -118,7 +121,7 @@ export class Replay {
     return incident.id;
   }
 
-  /** A newer incident has taken the service down since, so this one explains none of its further failures. */
+  /** Whether a newer incident has taken the service down since. Then this one explains none of its further failures. */
   #isSuperseded(incident: GrowingIncident, resource: string): boolean {
     return (this.#ranks.get(this.#newest.get(resource)) ?? 0) > (this.#ranks.get(incident) ?? 0);
   }
@@ -160,7 +163,8 @@ export class Replay {
     if (mark.isFound) return;
     this.#starts.set(mark.resource, { epochMs: mark.epochMs, incident });
 
-    // A start belongs to the outage that it ends. An instance of a clone may end none, and follows its own failure.
+    // A start belongs to the incident whose outage it ends. The start of a clone instance may end no outage. Then it
+    // belongs to the incident in which that instance has failed.
     const key = instanceKey(mark.resource, mark.node);
     const recovery = this.#recoveries.get(key);
     const cause = outage === undefined && recovery?.startEpochMs === undefined ? recovery?.incident : incident;
@@ -194,7 +198,7 @@ export class Replay {
       };
       this.outages.down(mark, { ...ending, incident });
     } else if (this.#openIncident(resource) !== undefined || this.outages.isPresumed(resource, node)) {
-      // It was presumed down with its node, and this is the node's own account.
+      // It was presumed down with its node, and this mark is the node's own report of the stop.
       this.outages.down(mark, { ...ending, incident: () => undefined });
     }
   }
@@ -212,7 +216,10 @@ export class Replay {
     return incident;
   }
 
-  /** The incident for which the instance was being restarted, or had been started without lasting. */
+  /**
+   * The incident whose recovery this failure belongs to: the instance was being restarted for it, or had been started
+   * for it and did not last.
+   */
   #failedRecovery(mark: MarkOf<"down">): GrowingIncident | undefined {
     const { resource, node, operation = "monitor", epochMs, earliestEpochMs } = mark;
     const recovery = this.#recoveries.get(instanceKey(resource, node));
@@ -223,7 +230,8 @@ export class Replay {
     if (operation !== "monitor")
       return startEpochMs === undefined && earliestEpochMs - incident.lastEpochMs < REACTION_MS ? incident : undefined;
 
-    // No monitor has seen the start last, however late this one comes.
+    // The start has not lasted unless a monitor passed at least SAME_FAULT_MS after it, however late the failure is
+    // noticed.
     const hasLasted = startEpochMs === undefined || earliestEpochMs - startEpochMs >= SAME_FAULT_MS;
     return !hasLasted && epochMs - incident.lastEpochMs < REACTION_MS ? incident : undefined;
   }
@@ -231,10 +239,12 @@ export class Replay {
   /** The incident from which the failure of an instance follows, although its service is not down. */
   #causeOfFailure(mark: MarkOf<"down">): GrowingIncident | undefined {
     const { resource, node, operation = "monitor", epochMs, earliestEpochMs } = mark;
+    // Its node was lost a short time ago, and is neither fenced nor back.
     const absence = this.absences.get(node);
     if (absence?.incident.unaccounted.includes(node) && epochMs - absence.noticedEpochMs < REACTION_MS)
       return absence.incident;
 
+    // It has failed before, and this failure follows at once.
     const last = this.#failures.get(resource);
     const lastEpochMs = last?.lastEpochMs ?? 0;
     if (operation !== "monitor") return earliestEpochMs - lastEpochMs < NEXT_STEP_MS ? last : undefined;
@@ -246,7 +256,10 @@ export class Replay {
     return isMissed && epochMs - blockage.epochMs < REACTION_MS ? this.#blockage : undefined;
   }
 
-  /** A resource fails with what it depends on, and the monitor of either may be the first to notice. */
+  /**
+   * The incident of a prerequisite, or of a dependent resource, to which this failure belongs. A resource fails
+   * together with what it depends on, and the monitor of either may be the first to notice.
+   */
   #incidentOfDependency(mark: MarkOf<"down">): GrowingIncident | undefined {
     const { resource, node, prerequisites = [] } = mark;
     const sinceEpochMs = Math.max(mark.earliestEpochMs, mark.epochMs - REACTION_MS);
@@ -273,7 +286,10 @@ export class Replay {
     return incident && this.#affected.get(incident)?.has(resource) ? incident : undefined;
   }
 
-  /** Commits hang from the loss of a replica on, although monitors may pass until the primary notices it. */
+  /**
+   * Handles an instance that runs but does not serve, such as a primary whose commits wait for a lost replica. The
+   * outage then begins with the loss of that replica, although monitors may pass until the primary notices it.
+   */
   #blocked(mark: MarkOf<"down">): void {
     const { resource, node, text, epochMs, earliestEpochMs } = mark;
     const losses = [...this.absences.values()].filter(({ isOver }) => !isOver).map(({ incident }) => incident);
@@ -283,10 +299,11 @@ export class Replay {
     const replica = mark.isPromotable ? this.#firstCurrent(resource, recent) : undefined;
     const lastGoodEpochMs = Math.min(earliestEpochMs, replica?.faults[0]?.earliestEpochMs ?? epochMs);
 
-    // A new primary that waits for its first replica has not served yet, so this has the cause of its start.
+    // A new primary that waits for its first replica has not served yet. The wait has the same cause as its start.
     const start = this.#starts.get(resource);
     const isFirstMonitor = start !== undefined && earliestEpochMs <= start.epochMs;
     const known = this.#openIncident(resource) ?? replica ?? (isFirstMonitor ? start.incident : undefined);
+    // No incident explains the blockage, and the instance has not served yet: the outage counts as planned.
     if (known === undefined && !mark.isOverdue && (isFirstMonitor || !this.outages.serves(resource, node))) {
       this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => undefined });
       return;
@@ -298,7 +315,7 @@ export class Replay {
     this.outages.down(mark, { lastGoodEpochMs, downEpochMs: epochMs, incident: () => this.#blame(incident, resource) });
   }
 
-  /** Undefined if the stop was planned. */
+  /** The incident that has caused a stop. Undefined if the stop was planned. */
   #causeOfStop(mark: MarkOf<"down">): GrowingIncident | undefined {
     const { resource, node, cause, text, epochMs, earliestEpochMs, triggerEpochMs = 0 } = mark;
     if (cause === "disabled") return undefined;
@@ -326,7 +343,10 @@ export class Replay {
 
   // --- nodes ---
 
-  /** A service that is on its way to another node cannot start there now. */
+  /**
+   * Records a loss of quorum. A service in the middle of a planned move cannot start again, so the rest of its outage
+   * belongs to this incident.
+   */
   #loseQuorum(side: string, mark: Mark, known: GrowingIncident | undefined): GrowingIncident {
     const { epochMs } = mark;
     const incident = this.#add(quorumFault(side, mark), known);
@@ -359,14 +379,17 @@ export class Replay {
       return;
     }
 
+    // `isKnown`: this absence is on record already. `together`: another node fell silent at the same time.
     const isKnown = known !== undefined && !known.isOver && known.offEpochMs === undefined;
     const together = [...this.absences.values()].find(({ incident: { faults } }) =>
-      faults.some((one) => one.kind === "node-lost" && Math.abs(one.earliestEpochMs - earliestEpochMs) < SAME_FAULT_MS),
+      faults.some(
+        (other) => other.kind === "node-lost" && Math.abs(other.earliestEpochMs - earliestEpochMs) < SAME_FAULT_MS,
+      ),
     );
     const fault = { kind: "node-lost", epochMs, earliestEpochMs, title: `${node} was lost`, text, node } as const;
     // A primary may miss its replica before the cluster misses that node.
     const blockage = (this.#blockage?.faults[0]?.epochMs ?? 0) > earliestEpochMs ? this.#blockage : undefined;
-    // The services of a node that has lost its network may fail before that, too.
+    // The services of a node that has lost its network may fail before the node is missed, too.
     const [first] = this.#latest?.faults ?? [];
     const isSymptom = first?.resource !== undefined && first.node === node && first.epochMs > earliestEpochMs;
     const symptom = blockage ?? (isSymptom ? this.#latest : undefined);
@@ -386,6 +409,7 @@ export class Replay {
     // A node that has restarted is a member again before it is fenced for its absence.
     const isCurrent =
       last !== undefined && (!last.isOver || last.incident.lastEpochMs > earliestEpochMs - NEXT_STEP_MS);
+    // `isSame`: the fence is for the absence on record. `isUnseen`: it is for a loss that no node has recorded.
     const isSame = isCurrent && (cause === "lost" || (!last.isOver && last.offEpochMs === undefined));
     const isUnseen = !isSame && cause === "lost";
     const earlier = isSame ? last.incident : cause === "failure" ? this.#reacting(earliestEpochMs) : undefined;
@@ -409,7 +433,9 @@ export class Replay {
     const incident = isSame ? last.incident : this.#add(fault, isUnseen ? this.#restartIncident(fault) : earlier);
     // The node fell silent because it was being fenced.
     if (isSame && cause !== "lost" && last.noticedEpochMs >= earliestEpochMs)
-      incident.faults = incident.faults.map((one) => (one.kind === "node-lost" && one.node === node ? fault : one));
+      incident.faults = incident.faults.map((other) =>
+        other.kind === "node-lost" && other.node === node ? fault : other,
+      );
 
     this.#touch(incident, mark);
     this.#account(node);
@@ -442,6 +468,7 @@ export class Replay {
     this.#account(node);
   }
 
+  /** Notes that the state of a lost node is known again: it was fenced, or has returned. */
   #account(node: string): void {
     const incident = this.absences.get(node)?.incident;
     if (incident !== undefined) incident.unaccounted = incident.unaccounted.filter((other) => other !== node);

@@ -1,5 +1,6 @@
-// Keeps the replay of a set of marks up to date. A node asks for it after every change, and replaying a full record
-// each time would leave megabytes of garbage. So the replay continues where it was, unless a new mark alters the past.
+// Keeps the replay (replay.ts) of the availability record's marks up to date. A node asks for it after every change,
+// and replaying a full record each time would leave megabytes of garbage. So the replay continues where it was, unless
+// a new mark alters the past.
 
 import type { Mark } from "../../../model/records/availability/marks.ts";
 import type { AvailabilityRecord } from "../../../model/records/availability/record.ts";
@@ -11,13 +12,13 @@ import { unseenLosses } from "./unseen-losses.ts";
 
 interface Progress {
   readonly replay: Replay;
-  /** The list of the set, of which the replay has been given `count` marks, up to `last`. */
+  /** The sorted marks of the set. The replay has been given the first `count` of them, which end with `last`. */
   readonly marks: readonly Mark[];
   readonly count: number;
   readonly last: Mark | undefined;
-  /** Those that it has yet to read. */
+  /** The given marks that the replay has yet to read. */
   readonly unread: Mark[];
-  /** The record shares its objects with the replay, which therefore cannot continue once that is requested. */
+  /** Set once the record is requested. The replay cannot continue then, because the record shares its objects. */
   isSealed?: true;
   record?: AvailabilityRecord;
 }
@@ -30,12 +31,12 @@ export class Replayer {
     this.#set = set;
   }
 
-  /** Later marks do not change the result. */
+  /** The outages and incidents so far. Later marks do not change the returned object. */
   get record(): AvailabilityRecord {
     return runToCompletion(this.readRecord());
   }
 
-  /** The record as it is at the first step. */
+  /** Computes `record` in steps. Marks that arrive after the first step are not included. */
   *readRecord(): Steps<AvailabilityRecord> {
     const { sinceEpochMs = 0 } = this.#set.retained;
     const progress = this.#takeNewMarks();
@@ -73,13 +74,13 @@ export class Replayer {
     return unseenLosses(faults, marks, startedEpochMs);
   }
 
-  /** Otherwise the next question may replay the whole record at once. */
+  /** Whether the replay has read all marks. If not, the next query may replay the whole record at once. */
   get isCurrent(): boolean {
     const { marks, count, unread } = this.#progress ?? {};
     return marks === this.#set.sorted && count === marks.length && unread?.length === 0;
   }
 
-  /** Reads the marks that the set has now. Questions and new marks may come between the steps. */
+  /** Reads the marks that the set has now. Queries and new marks may come between the steps. */
   *readAhead(): Steps<void> {
     yield* readUnread(this.#takeNewMarks());
   }

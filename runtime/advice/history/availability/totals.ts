@@ -1,4 +1,4 @@
-// Sums up the record: the downtime and availability of each service over a period.
+// Sums up the availability record: the downtime and availability of each service over a period.
 
 import type { AvailabilityRecord, Outage, ServiceRecord } from "../../../model/records/availability/record.ts";
 
@@ -25,7 +25,7 @@ export interface ServiceAvailability {
   readonly unplanned: DurationRange & { readonly outages: number };
   /** The share of the observed time without unplanned downtime, from 0 to 1. */
   readonly availability: { readonly min: number; readonly max: number };
-  /** Those that reach into the period, oldest first. */
+  /** The outages that reach into the period, oldest first. */
   readonly outages: readonly Outage[];
 }
 
@@ -52,7 +52,7 @@ function serviceAvailability({ id, role, outages: all }: ServiceRecord, period: 
   const outages = all.filter((outage) => downtimeIn(outage, period).maxMs > 0);
   const total = (isPlanned: boolean) => {
     const parts = outages.filter(({ incident }) => (incident === undefined) === isPlanned);
-    const sum = (bound: keyof DurationRange) => parts.reduce((ms, one) => ms + downtimeIn(one, period)[bound], 0);
+    const sum = (bound: keyof DurationRange) => parts.reduce((ms, outage) => ms + downtimeIn(outage, period)[bound], 0);
     return { minMs: sum("minMs"), maxMs: sum("maxMs"), outages: parts.length };
   };
 
@@ -69,7 +69,9 @@ function serviceAvailability({ id, role, outages: all }: ServiceRecord, period: 
 export function recordSince(record: AvailabilityRecord, epochMs: number): AvailabilityRecord {
   const fromMs = Math.max(epochMs, record.sinceEpochMs);
   const lasts = ({ endEpochMs = fromMs }: Outage): boolean => endEpochMs >= fromMs;
-  const causes = new Set(record.services.flatMap(({ outages }) => outages.filter(lasts).map((one) => one.incident)));
+  const causes = new Set(
+    record.services.flatMap(({ outages }) => outages.filter(lasts).map((outage) => outage.incident)),
+  );
   const incidents = record.incidents.filter(({ id, lastEpochMs }) => lastEpochMs >= fromMs || causes.has(id));
 
   const ids = new Set<string | undefined>(incidents.map(({ id }) => id));

@@ -1,5 +1,6 @@
-// A group is one service. An incident whose members are all back has therefore not recovered while the group has been
-// down ever since, for a member whose outage belongs to another incident.
+// Corrects the outcome of incidents that have affected members of a group. A group serves only while all its members
+// do. So an incident has not recovered, even if its own resources are back, while another incident has kept a member of
+// their group down ever since.
 
 import { groupBy } from "../../../kernel/objects.ts";
 import { groupIdOf } from "../../../model/records/availability/groups.ts";
@@ -12,7 +13,7 @@ interface Member {
   readonly group: string;
   readonly incident: Incident;
   readonly resource: AffectedResource;
-  /** Of its last period. Now, if that lasts. */
+  /** The end of the member's last outage, or the present time if that outage lasts. */
   readonly endEpochMs: number;
 }
 

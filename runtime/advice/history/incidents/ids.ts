@@ -25,11 +25,14 @@ export function parseIncidentId(id: string): { readonly epochMs: number; readonl
   return epochSeconds === undefined ? undefined : { epochMs: epochSeconds * 1_000, subject };
 }
 
-/** An id stays valid when a node returns and its account reveals an earlier cause. */
+/**
+ * Finds an incident by its id, or else by a fault that matches the id. So an old id stays valid when a node returns and
+ * its events reveal an earlier cause, which gives the incident a new id.
+ */
 export function findIncident(incidents: readonly Incident[], id: string): Incident | undefined {
   const wanted = parseIncidentId(id);
   if (wanted === undefined) return undefined;
   const isMeant = (fault: Fault): boolean =>
     subjectOf(fault) === wanted.subject && Math.abs(fault.epochMs - wanted.epochMs) <= TOLERANCE_MS;
-  return incidents.find((one) => one.id === id) ?? incidents.find(({ faults }) => faults.some(isMeant));
+  return incidents.find((incident) => incident.id === id) ?? incidents.find(({ faults }) => faults.some(isMeant));
 }

@@ -1,5 +1,5 @@
-// Presents the incidents of the availability record. The current status decides nothing but whether the cluster is
-// still reacting, and which resources form a group.
+// Builds what `systole incident` shows from the incidents of the availability record. The current status decides
+// nothing but whether the cluster is still reacting, and which resources form a group.
 
 import { given, groupBy } from "../../../kernel/objects.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -21,7 +21,7 @@ import type { AffectedResource, Downtime, HistoryEvent, Incident, Period, Step }
 
 /** With a service down, the cluster counts as reacting for this long after its last step. */
 const NEXT_STEP_MS = 5_000;
-/** The recovery of a replica leaves no mark. Its steps are looked for this long after the fault. */
+/** The recovery of a replica leaves no entry in the record, so its steps are searched for this long after the fault. */
 const AFTERMATH_MS = 30_000;
 
 type Status = Pick<ClusterStatus, "epochMs" | "fencingHistory" | "maintenance" | "nodes" | "quorum" | "resources">;
@@ -74,9 +74,14 @@ function incidentOf(
   const resources = [...groupBy(affected, ({ service }) => service)]
     .map(([service, entries]) => resourceOf(service, entries, present.epochMs))
     .sort(bySeverity);
-  const involved = new Set([...resources.map((one) => one.id), ...faults.flatMap(({ resource }) => resource ?? [])]);
+  const involved = new Set([
+    ...resources.map((entry) => entry.id),
+    ...faults.flatMap(({ resource }) => resource ?? []),
+  ]);
 
   const isDown = resources.some(({ outcome }) => outcome === "down");
+  // Steps are searched until now if a service is still down, and else until the last recovery or the end of the
+  // aftermath.
   const aftermathEpochMs = Math.min(lastEpochMs + AFTERMATH_MS, next?.faults[0]?.epochMs ?? present.epochMs);
   const untilEpochMs = isDown ? present.epochMs : resources.length > 0 ? lastEpochMs : aftermathEpochMs;
   const found = present.steps.of({ faults, resources: involved, untilEpochMs });
@@ -89,7 +94,8 @@ function incidentOf(
     (last, step) => (step.outcome === "pending" ? last : Math.max(last, endOf(step))),
     lastEpochMs,
   );
-  const isBusy = untilEpochMs === present.epochMs && [...involved].some((one) => present.busy.has(baseId(one)));
+  const isBusy =
+    untilEpochMs === present.epochMs && [...involved].some((resource) => present.busy.has(baseId(resource)));
   const isUnsettled = isDown
     ? present.epochMs - lastStepEpochMs < NEXT_STEP_MS
     : resources.some((resource) => mayFailAgain(resource, recorded, present.epochMs));
@@ -100,8 +106,8 @@ function incidentOf(
   const certain = affected.map(({ outage }) => certainPeriod(outage, present.epochMs));
   const steps = withWaits(isOpen ? found : found.map(withoutPending), certain, present.epochMs);
   const all = [...faults.map(({ epochMs }) => ({ startEpochMs: epochMs })), ...steps, ...periods];
-  const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), lastEpochMs);
-  const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : lastEpochMs);
+  const startEpochMs = all.reduce((first, period) => Math.min(first, period.startEpochMs), lastEpochMs);
+  const endMs = all.reduce((last, period) => Math.max(last, endOf(period)), isOpen ? present.epochMs : lastEpochMs);
   const isUnseen = faults.some(({ kind }) => kind === "node-restarted");
 
   return {
@@ -122,7 +128,9 @@ function incidentOf(
   };
 }
 
-/** In a crash loop, a start proves nothing until it has outlasted the one before. */
+/**
+ * Whether a restarted resource is in a crash loop, and has not yet run for longer than it did before its last failure.
+ */
 function mayFailAgain(
   { id, outages = [] }: AffectedResource,
   { faults }: RecordedIncident,

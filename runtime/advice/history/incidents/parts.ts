@@ -43,8 +43,8 @@ export function titleOf(faults: readonly Fault[]): string {
 }
 
 /**
- * Without them, a short start would be "the longest step" of an outage that was spent waiting for a retry or an
- * operator.
+ * Adds a `wait` step for each part of an outage in which no step ran. Otherwise a short start would be "the longest
+ * step" of an outage that was spent waiting for a retry or an operator.
  */
 export function withWaits(steps: readonly Step[], outages: readonly Period[], nowEpochMs?: number): Step[] {
   const waits = without(outages, steps)

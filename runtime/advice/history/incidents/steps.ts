@@ -54,7 +54,7 @@ function fenceStep({ target: node, state, epochMs, durationMs, cause }: FencingR
   return { kind: "fence", title, node, startEpochMs: epochMs, durationMs: tookMs, outcome: state };
 }
 
-/** An operation without a result is pending until its node departs. */
+/** The step of each operation in the events. An operation without a result is pending until its node departs. */
 function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): Step[] {
   const steps: Step[] = [];
   const begun = new Map<string, Step>();
@@ -64,8 +64,8 @@ function operationSteps(events: readonly HistoryEvent[], nowEpochMs: number): St
 
     const [, operation = "", result] = /^(.*?)(?:-(done|failed))?$/.exec(code) ?? [];
     const [kind, verb] = (eventKind === "operation" && OPERATIONS.get(operation)) || [];
-    // Probes have the severity `info`.
     if (kind === undefined || node === undefined || resource === undefined) continue;
+    // Probes have the severity `info`.
     if (kind === "detection" && severity === "info") continue;
 
     const title = `${verb} ${resource} on ${node}`;

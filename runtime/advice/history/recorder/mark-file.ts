@@ -1,5 +1,5 @@
-// The availability record on disk: one mark in each line of JSON. It is written beside the node's work, and nothing
-// waits for it.
+// The availability record on disk, with one mark (observation) in each line of JSON. It is written in the background,
+// and no other work of the node waits for it.
 
 import { open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
-// Keeps the availability record of a running node: connects the witness, the replica and the file to the node's host.
+// Keeps the availability record of a running node. It connects three parts to the node's host: the witness, which turns
+// what the node observes into marks; the replica, which exchanges marks with the members; and the file.
 
 import { uptime } from "node:os";
 import { MAX_MARK_TEXT, type Mark } from "../../../model/records/availability/marks.ts";
@@ -36,7 +37,10 @@ export interface RecorderDeps {
   readonly hasShutDown: (sinceEpochMs: number, untilEpochMs: number) => Promise<boolean>;
 }
 
-/** It outlasts the restarts of its observer, to account for the gaps between them. */
+/**
+ * Outlives the restarts of its observer (docs/internals/observers.md), so that it can account for the gaps between
+ * them.
+ */
 export class Recorder {
   readonly #deps: RecorderDeps;
   #started: Mark | undefined;
@@ -60,6 +64,7 @@ export class Recorder {
     const stored = await file.load();
 
     let cancelRest: (() => void) | undefined;
+    // Compares the record with what this node knows, once no mark has come for REST_MS.
     const reconcileAtRest = (): void => {
       cancelRest?.();
       cancelRest = scope.timers.after(REST_MS, async () => {
@@ -126,7 +131,10 @@ export class Recorder {
     return { read: () => this.#read(replica) };
   }
 
-  /** Services that end after `stop --keep-services` are an outage, but their node has left cleanly. */
+  /**
+   * Announces a loss that no node has seen, unless it is this node's and followed a clean stop. Services that end after
+   * `stop --keep-services` are an outage, but their node was not lost.
+   */
   async #announceLoss(node: string, marks: readonly Mark[]): Promise<void> {
     const { config, host, hasShutDown } = this.#deps;
     const [previous, current] = marks.filter((mark) => mark.kind === "started" && mark.node === node).slice(-2);
@@ -158,12 +166,14 @@ function identityOf(config: NodeConfig, started: Mark) {
   };
 }
 
-/** It is cut after the redaction, which must see each secret whole. */
+/** Redacts the text of a mark, and only then truncates it, because the redaction must see each secret whole. */
 function redacted(mark: Mark, { secrets }: RecorderDeps): Mark {
   return "text" in mark ? { ...mark, text: secrets.redact(mark.text).slice(0, MAX_MARK_TEXT) } : mark;
 }
 
-/** After a reboot it has the time of the boot, since when no service has run. */
+/**
+ * The mark for this start of the node. After a reboot it has the time of the boot, because no service has run since.
+ */
 function startedMark(stored: readonly Mark[], { config, lastEventEpochMs }: RecorderDeps): Mark {
   const node = config.self.name;
   const boot = containerBootId();

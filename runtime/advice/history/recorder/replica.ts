@@ -10,7 +10,7 @@ import { Replayer } from "../availability/replayer.ts";
 
 /** The first mark is sent at once. Those that follow within this time are sent together. */
 const BATCH_MS = 100;
-/** A failover goes first. */
+/** Delays the comparison after a change of the view, so that a failover goes first. */
 const COMPARE_AFTER_MS = 1_000;
 
 export interface ReplicaDeps {
@@ -42,7 +42,7 @@ export class Replica {
     return this.#marks.retained.marks;
   }
 
-  /** This copy has the marks of every member that responds. */
+  /** Whether this copy has the marks of every member that responds. */
   get isCompared(): boolean {
     return this.#uncompared.size === 0;
   }
@@ -90,7 +90,10 @@ export class Replica {
     });
   }
 
-  /** The channel loses a message only with a change of the view, after which the peer compares too. */
+  /**
+   * Sends marks or a digest. Only a digest is retried: the channel loses a message only with a change of the view, and
+   * the peer then compares the copies anyway.
+   */
   async #exchange(peer: NodeId, params: RpcParams<"marks">): Promise<void> {
     const response = await this.#deps.call(peer, params);
     if (response !== undefined) this.#merge(response.marks);

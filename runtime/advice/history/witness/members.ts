@@ -1,4 +1,5 @@
-// Turns what a node sees of the others into marks: losses, returns and fences.
+// Turns what a node sees of the other members into marks (entries) of the availability record: losses, returns and
+// fences.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { NodeId, ViewMember } from "../../../kernel/membership/view.ts";
@@ -36,7 +37,7 @@ export class MemberWitness {
   #members: readonly ViewMember[] | undefined;
   /** The `departed` events since the last established view, by node. */
   readonly #departures = new Map<string, ClusterEvent>();
-  /** Of the current view, as long as it has no quorum. */
+  /** The losses of the current view, while it has no quorum. They are recorded again if it gets quorum. */
   #withoutQuorum: MarkOf<"lost">[] = [];
   readonly #fences = new WeakSet<FenceRecord>();
   /** Nodes whose last fence has failed. The retries are not recorded. */
@@ -55,13 +56,15 @@ export class MemberWitness {
     const before = this.#members ?? [];
     this.#members = view.members;
     const isIn = (members: readonly ViewMember[], { id, incarnation }: ViewMember): boolean =>
-      members.some((one) => one.id === id && one.incarnation === incarnation);
+      members.some((member) => member.id === id && member.incarnation === incarnation);
     const gone = before.filter((member) => !isIn(view.members, member));
     const come = view.members.filter((member) => !isIn(before, member));
     if (gone.length + come.length > 0) this.#withoutQuorum = [];
 
     const hasLeft = ({ id, incarnation }: ViewMember): boolean =>
-      view.departures.some((one) => one.id === id && one.incarnation === incarnation && one.cause === "left");
+      view.departures.some(
+        (departure) => departure.id === id && departure.incarnation === incarnation && departure.cause === "left",
+      );
     const losses = gone.filter((member) => !hasLeft(member)).flatMap(({ id }) => this.#lossOf(id, epochMs) ?? []);
     const lost = losses.map(({ id, ...loss }) => ({
       ...loss,
@@ -76,7 +79,9 @@ export class MemberWitness {
     return [...marks, ...come.flatMap(({ id }) => this.#joined(id, epochMs))];
   }
 
-  /** All members have the same fencing history, and so write the same marks. */
+  /**
+   * The marks for the fences that have ended. All members have the same fencing history, so they write the same marks.
+   */
   fencesChanged(history: readonly FenceRecord[]): Mark[] {
     return history.flatMap((record): Mark | [] => {
       const { target: node, action, state, cause, durationMs = 0, text = "" } = record;
@@ -126,7 +131,7 @@ export class MemberWitness {
   }
 }
 
-/** Of the monitors on a node. 0 without any. */
+/** The shortest interval of the monitors on a node, or 0 if it has none. */
 export function shortestIntervalMs(cib: Element, id: NodeId | string): number {
   const entries = historiesOf(nodeState(cib, `${id}`)).flatMap(({ children }) => children);
   const intervals = entries.map(({ attributes }) => Number(attributes["interval"])).filter((ms) => ms > 0);

@@ -1,4 +1,5 @@
-// Marks about remote and guest nodes. They keep no record, so members read their losses and histories from the CIB.
+// Derives the marks (entries) of the availability record about remote and guest nodes. These nodes keep no record, so a
+// member reads their losses and operation histories from the CIB.
 
 import { childNamed, childrenNamed, type Element } from "../../../kernel/cib/element.ts";
 import { given, memoize } from "../../../kernel/objects.ts";
@@ -88,7 +89,7 @@ export function withLostGuests(mark: MarkOf<"lost">, cib: Element): Mark[] {
   if (guests.length === 0) return [mark];
 
   const state = childrenNamed(childNamed(cib, "status"), "node_state").find(
-    (one) => one.attributes["uname"] === mark.node,
+    (candidate) => candidate.attributes["uname"] === mark.node,
   );
   const active = new Set(activeResources(cib, state?.attributes["id"] ?? ""));
   const lost = guests.filter(({ name, host = "" }) => active.has(host) && name !== mark.node && isConnected(cib, name));
@@ -148,8 +149,8 @@ export class RemoteHistories {
 }
 
 /**
- * It counts only if neither a loss nor a fence has ended the node's services, as after a reboot that was shorter than
- * the timeout.
+ * The mark for a connected node that is found fenced. It takes effect only if neither a loss nor a fence has ended the
+ * node's services in the record, as after a reboot that was shorter than the timeout.
  */
 function offMark(cib: Element, node: string, epochMs: number): Mark {
   const earliestEpochMs = Math.max(0, epochMs - silenceTimeoutMs(cib, node));

@@ -1,5 +1,5 @@
-// What an operation shows about an instance: from its result on this node, or from the history of a member that keeps
-// no record itself.
+// A sighting is what one operation shows about an instance: its role, and whether it has failed. witness.ts derives it
+// from a result on this node, or from an operation history in the CIB, as for a remote node.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { OCF, withoutDegradation } from "../../../model/cib/ocf-codes.ts";
@@ -31,7 +31,8 @@ const ROLE_AFTER: Readonly<Record<string, Sighting["role"]>> = {
 };
 
 /**
- * Undefined for an operation that leaves the role alone. A live migration ends its source with the stop that follows.
+ * The role of an instance after a successful operation. Undefined if the operation leaves the role alone. The source of
+ * a live migration loses its role only with the stop that follows.
  */
 function roleAfter(operation: string, rc: number): Sighting["role"] | undefined {
   if (operation !== "monitor") return ROLE_AFTER[operation];
@@ -73,7 +74,7 @@ export function monitoredRole(input: PluginOutcome): Sighting["role"] {
   return outcome.state === "promoted" ? "promoted" : outcome.state === "running" ? "started" : "none";
 }
 
-/** By the latest operation of an <lrm_resource>, which has just been committed. */
+/** The sighting for the latest operation of an <lrm_resource>, which has just been committed. */
 export function recordedSighting(history: Element, node: string, epochMs: number): Sighting | undefined {
   const callId = ({ attributes }: Element): number => Number(attributes["call-id"] ?? 0);
   const [latest] = history.children
@@ -91,7 +92,7 @@ export function recordedSighting(history: Element, node: string, epochMs: number
   if (role === undefined) return undefined;
 
   const failure = hasFailed ? `${operation} of ${resource} on ${node} failed${reason && ` (${reason})`}` : undefined;
-  // The monitor before this one has passed.
+  // The failure may be as old as the previous monitor, which has passed.
   const startEpochMs = Math.round(epochMs - Number(latest.attributes["exec-time"] ?? 0) - Number(interval ?? 0));
   return {
     resource,

@@ -1,8 +1,9 @@
-// Turns what a node observes into marks of the availability record. Only a change yields one, so an idle cluster writes
-// nothing.
+// Turns what a node observes into marks, the entries of the availability record. Only a change yields a mark, so an
+// idle cluster writes nothing.
 //
-// Each node speaks for its own instances. The member with the lowest id also speaks for remote nodes, and for the
-// configuration.
+// Each node writes the marks for its own instances. The member with the lowest id, the speaker, also writes those for
+// remote nodes, and for services that the configuration has disabled. An instance is blocked if it runs, but its agent
+// reports that it does not serve.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import type { NodeId } from "../../../kernel/membership/view.ts";
@@ -56,7 +57,7 @@ interface Instance {
   readonly node: string;
   /** It has the role that clients need. */
   hasRole: boolean;
-  /** What the record was last told. */
+  /** Whether the last mark about the instance says that it serves. */
   serves: boolean;
   /** The start of the last operation or monitor that found it serving. */
   goodEpochMs: number | undefined;
@@ -84,7 +85,10 @@ export class Witness {
   readonly #failedBackends = new Map<Instance, string>();
   /** Blockages that were recorded as planned, until the work is seen to touch their resource. */
   readonly #doubtful = new Set<MarkOf<"down">>();
-  /** What served at the start. Reading the record for each first result would delay the start of many resources. */
+  /**
+   * The instances that served at the start. Reading the record at each first result would delay the start of many
+   * resources.
+   */
   readonly #initial: ReadonlySet<string>;
   #state: ClusterState;
   #lastCallId = 0;
@@ -116,7 +120,7 @@ export class Witness {
     return [...ofNodes, ...ofFences, ...this.#remoteNodes(epochMs), ...this.#corrections(epochMs)];
   }
 
-  /** Of this node. A result that is sent again counts once. */
+  /** Takes the result of an operation on this node. A result that is sent again counts once. */
   result(result: OperationResult): Mark[] {
     if (result.callId <= this.#lastCallId) return [];
     this.#lastCallId = result.callId;
@@ -172,19 +176,20 @@ export class Witness {
 
   /**
    * Corrects the record where it differs from what this node knows. Call when the record and the configuration have
-   * come to rest.
+   * stopped changing.
    */
   reconcile(epochMs: number): Mark[] {
     if (this.#state.standing?.established !== true) return [];
     const { record } = this.#config;
     this.#forgetDeleted();
 
-    // The others have counted a member as lost, and its services have run on.
+    // The other members have counted this node as lost, but its services have kept running.
     const found = [...this.#instances.values()]
       .filter(({ resource, node, serves }) => serves && node === this.#config.name && !record.serves(resource, node))
       .filter(({ node }) => record.lostEpochMs(node) < epochMs)
       .map((instance) => this.#up(instance, epochMs, { isFound: true }));
 
+    // The speaker ends the unplanned outages of services that have been disabled or deleted.
     const dropped = this.#isSpeaker ? record.failedServices.filter((id) => !isWanted(this.#configured, id)) : [];
     const times = { earliestEpochMs: epochMs, epochMs };
     return [
@@ -193,7 +198,10 @@ export class Witness {
     ];
   }
 
-  /** The nodes that went down unseen, which it adds to the known ones. Call when the record has the marks of the members. */
+  /**
+   * Returns the nodes that went down unseen and are not in `knownLosses`, and adds them to it. Call when the record has
+   * the marks of the members.
+   */
   newUnseenLosses(knownLosses: Set<string>, epochMs: number): string[] {
     if (!runsServices(this.#state.standing)) return [];
     const { record, startedEpochMs } = this.#config;
@@ -266,13 +274,16 @@ export class Witness {
     });
   }
 
-  /** Of other nodes. */
+  /** Forgets the instances of these nodes, but never those of this node. */
   #forget(isMeant: (node: string) => boolean): void {
     for (const [key, { node }] of this.#instances)
       if (node !== this.#config.name && isMeant(node)) this.#instances.delete(key);
   }
 
-  /** Keeps instances that serve in the initial record: recreated from it, they would count as down a second time. */
+  /**
+   * Forgets the idle instances of deleted resources. Those in `#initial` are kept: recreated from that set, they would
+   * count as down a second time.
+   */
   #forgetDeleted(): void {
     const { primitives } = this.#configured;
     for (const [key, { resource, hasRole, serves }] of this.#instances) {
@@ -297,7 +308,7 @@ export class Witness {
     return marks.flatMap((mark) => (mark.kind === "lost" ? withLostGuests(mark, this.#state.cib) : mark));
   }
 
-  /** `serves`: what the record says of an instance that is new here. */
+  /** Finds or creates the state of an instance. `serves`: what the record says of it, if it is new here. */
   #instance({ resource, node }: Sighting, serves: boolean): Instance {
     const key = instanceKey(resource, node);
     const instance = this.#instances.get(key) ?? { resource, node, hasRole: serves, serves, goodEpochMs: undefined };
@@ -305,6 +316,7 @@ export class Witness {
     return instance;
   }
 
+  /** Updates the instance by a sighting, and returns the marks for what has changed. */
   #see(sighting: Sighting, instance: Instance): Mark[] {
     const { resource, node, operation, role, failure, isDevice, startEpochMs, epochMs } = sighting;
     const hadRole = instance.hasRole;
@@ -356,7 +368,10 @@ export class Witness {
     return [addresses.length === 0 ? mark : { ...mark, addresses: addresses.map(({ resource }) => resource) }];
   }
 
-  /** Not of a promotable clone, which is itself down without its primary. */
+  /**
+   * The virtual IPs that are colocated with this clone instance. None for a promotable clone, which counts as down
+   * itself when it has no primary.
+   */
   #addressesOf({ resource, node }: Pick<Instance, "resource" | "node">): Instance[] {
     if (this.#isPromotable(resource)) return [];
     return followersOfClone(this.#state.cib, baseId(resource))
@@ -367,7 +382,7 @@ export class Witness {
       .slice(0, MAX_ADDRESSES);
   }
 
-  /** The colocation may have been deleted since the failure. */
+  /** Whether the clone instance behind this virtual IP has failed, and the colocation that ties them still exists. */
   #lacksBackend(address: Instance): boolean {
     const resource = this.#failedBackends.get(address);
     return resource !== undefined && this.#addressesOf({ resource, node: address.node }).includes(address);
@@ -375,6 +390,7 @@ export class Witness {
 
   /** Why an instance that served has lost its role without a failed operation. */
   #causeOf({ resource, node, operation, isProbe, startEpochMs }: Sighting, { goodEpochMs }: Instance): Cause {
+    // The first probe after a start of the node finds that the instance has ended in the meantime.
     if (isProbe && goodEpochMs === undefined)
       return { cause: "restarted", text: "", earliestEpochMs: this.#config.lastRunEpochMs };
     if (operation === "monitor") {
@@ -412,6 +428,7 @@ export class Witness {
     return isLeftOut(this.#configured, resource) ? { isLeftOut: true } : {};
   }
 
+  /** Whether an instance in this role serves clients. An instance of a promotable clone must be promoted. */
   #suffices(resource: string, role: Sighting["role"]): boolean {
     return role === "promoted" || (role === "started" && !this.#isPromotable(resource));
   }
@@ -432,7 +449,10 @@ export class Witness {
     return { kind: "up", ...this.#about(instance), epochMs, earliestEpochMs: epochMs, ...details };
   }
 
-  /** Commits that wait for a replica which is being restarted are planned downtime, as a stop would be. */
+  /**
+   * Records a blockage. It is planned downtime if planned work explains it, as when commits wait for a replica that is
+   * being restarted.
+   */
   #block(instance: Instance, text: string, earliestEpochMs: number, epochMs: number): MarkOf<"down"> {
     const mark = this.#down(instance, epochMs, { cause: "blocked", text, earliestEpochMs });
     instance.isExcused = this.work.expectsOutage(instance.resource, epochMs);
@@ -440,7 +460,10 @@ export class Witness {
     return instance.isExcused ? { ...mark, cause: "requested", triggerEpochMs: earliestEpochMs } : mark;
   }
 
-  /** If the work has left the resource alone, the true mark is added, just before the one that it overrides. */
+  /**
+   * Corrects the blockages that were recorded as planned, if the planned work has left their resource alone. Marks
+   * never change, so the true mark is added 1 ms before the one that it overrides.
+   */
   #corrections(epochMs: number): Mark[] {
     return [...this.#doubtful].flatMap((mark) => {
       const isConfirmed = this.work.isCatchingUp(baseId(mark.resource), epochMs);

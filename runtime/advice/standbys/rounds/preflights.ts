@@ -1,10 +1,11 @@
-// Runs the preflight of the resources that could be placed on this node and do not run here, surveys their data
-// paths and files whether they run or not, and publishes the results. Where one runs, its restart check goes with
-// the survey. Each round also looks for stray copies (stray-checks.ts).
+// Checks in rounds whether each resource could start on this node, and publishes the results in a node attribute, for
+// the readiness assessment. A resource that does not run here gets a preflight check, and one that runs gets a restart
+// check. Both get a survey: a list of their data paths and files. Each round also looks for stray copies of services
+// (stray-checks.ts).
 //
 // A check is no operation, so it cannot queue ahead of one or count as a failure. If it overlaps with one, its result
-// is discarded: it may have seen the service's own port in use. An agent with a hung check gets no other, because
-// several would get its process restarted.
+// is discarded: it may have seen the service's own port in use. An agent with a hung check gets no further check,
+// because several hung ones would get its process restarted.
 
 import { childNamed, type Element, element } from "../../../kernel/cib/element.ts";
 import type { QuorumState } from "../../../kernel/messages.ts";
@@ -52,12 +53,18 @@ import { StrayChecks, type StrayDeps } from "./stray-checks.ts";
 const STEP_DELAY_MS = 250;
 /** A step reads all histories of the node, so with many resources there are fewer steps. */
 const STEP_DELAY_MS_PER_RESOURCE = 0.2;
-/** After a change of the configuration it reads all resources too. This applies while such changes keep coming. */
+/**
+ * After a change of the configuration, a step reads all resources too. This delay applies while such changes keep
+ * coming.
+ */
 const BURST_DELAY_MS_PER_RESOURCE = 2;
 export const ROUND_MS = 60_000;
 /** With many resources, the rounds are further apart. */
 const ROUND_MS_PER_RESOURCE = 300;
-/** For a resource whose agent is idle: the start of its process costs far more than the check. */
+/**
+ * A resource whose agent is idle is checked only in every fifth round: starting its process costs far more than the
+ * check.
+ */
 export const IDLE_ROUNDS = 5;
 const CONCURRENT_CHECKS = 2;
 /** Checks wait for the node's operations, but not for ever: a start may take hours. */
@@ -108,7 +115,7 @@ interface Publication {
   isOutdated: boolean;
 }
 
-/** Programs put times and pids into their messages. Those alone are no change. */
+/** Compares two results without their numbers, because programs put times and pids into their messages. */
 function isSame(one: Preflight | undefined, other: Preflight): boolean {
   const masked = (result: Preflight | undefined) => JSON.stringify(result ?? null).replace(/\d+/g, "0");
   return masked(one) === masked(other);
@@ -135,7 +142,7 @@ export class Preflights {
   readonly #strayChecks: StrayChecks;
   #strays: readonly Stray[] = [];
   #entries = new Map<string, Entry>();
-  /** Those of file system resources. */
+  /** The entries of the file system resources. */
   #mounts: readonly Entry[] = [];
   #presences: ReadonlyMap<string, Presence> = new Map();
   readonly #due = new Set<string>();
@@ -144,11 +151,11 @@ export class Preflights {
   readonly #waiters = new Set<() => void>();
   #configuration: Configuration | undefined;
   #configurationReadMs = Number.NEGATIVE_INFINITY;
-  /** Those of `#configuration`. Nothing is published before they are known. */
+  /** The names of the secret parameters in `#configuration`. Nothing is published before they are known. */
   #secretNames: ReadonlySet<string> | undefined;
   /** The parts of the CIB from which the targets were read. */
   #targetSources: readonly unknown[] = [];
-  /** The same for the presences. */
+  /** The <lrm> from which the presences were read. */
   #histories: Element | undefined;
   #published: Publication = { text: null, atMs: Number.NEGATIVE_INFINITY, isOutdated: false };
   /** All members understand the details of a survey. */
@@ -191,7 +198,7 @@ export class Preflights {
     });
   }
 
-  /** Of the oldest result or list of files. The result of a resource that runs here is always current. */
+  /** The age of the oldest result or list of files. The result of a resource that runs here is always current. */
   get ageMs(): number {
     const nowMs = this.#deps.timers.nowMs();
     let oldestMs = nowMs;
@@ -215,11 +222,12 @@ export class Preflights {
     });
   }
 
+  /** Whether a light round may skip the entry: it has no known problem, and its agent is idle. */
   #mayWait({ result, target }: Entry): boolean {
     return (result === READY || result?.state === "unknown") && this.#deps.plugins.isIdle(identityOf(target));
   }
 
-  /** Problems go first: somebody may be waiting to see a repair. */
+  /** Makes the checks of a round due. Failed checks go first: somebody may be waiting to see a repair. */
   #startRound(scope: StrayScope): void {
     this.#targetSources = [];
     this.#readCib();
@@ -258,7 +266,10 @@ export class Preflights {
     return !stopping && standing !== undefined;
   }
 
-  /** Neither an operation nor the publication of results causes the targets to be read again. */
+  /**
+   * Updates the entries from the CIB. Neither an operation nor the publication of results causes the targets to be read
+   * again.
+   */
   #readCib(): void {
     const { host, self, moment } = this.#deps;
     const state = nodeState(host.cib, `${self.id}`);
@@ -337,7 +348,7 @@ export class Preflights {
 
   #updatePresence(id: string, entry: Entry): void {
     const presence = this.#presences.get(id);
-    // Without a probe it may be running here, so it waits for that, or for the next round.
+    // A resource without a probe may be running here, so its check waits for the probe, or for the next round.
     const keepsRunning = isRunning(presence) && isRunning(entry.presence);
     if (presence !== undefined && entry.presence !== presence && !keepsRunning) {
       this.#due.add(id);
@@ -378,6 +389,7 @@ export class Preflights {
     const pending = this.#pending();
     const nowMs = this.#deps.timers.nowMs();
     this.#yieldingSinceMs = pending.size === 0 ? undefined : (this.#yieldingSinceMs ?? nowMs);
+    // The checks yield to pending operations for up to MAX_YIELD_MS, unless somebody waits for a refresh.
     const isYielding = this.#waiters.size === 0 && nowMs < (this.#yieldingSinceMs ?? -Infinity) + MAX_YIELD_MS;
 
     for (const id of this.#due) {
@@ -410,7 +422,7 @@ export class Preflights {
     this.#checking.add(id);
     const finding = await plugins.preflight({ ...call, meta, ...(isRunning(entry.presence) && { isRunning: true }) });
     const plan = entry.isSurveyed ? undefined : entry.plan;
-    // An operation may be about to change the mounts.
+    // While an operation is pending, the mounts may change, so the survey has to be repeated.
     entry.isSurveyed ||= this.#pending().size === 0;
     if (plan !== undefined) await this.#survey(entry, plan);
     this.#checking.delete(id);
@@ -427,7 +439,7 @@ export class Preflights {
     this.#proceed(pending.size > 0 || host.cib !== cib);
   }
 
-  /** During a transition, one check after the other would take the CPU time that it needs. */
+  /** Goes on with the next check. During a transition it pauses first, to leave the CPU to that transition. */
   #proceed(isBusy: boolean): void {
     if (isBusy && this.#waiters.size === 0) this.changed();
     else this.#step();
@@ -452,7 +464,9 @@ export class Preflights {
       : redacted;
   }
 
-  /** Those that did not run here throughout the check. An unpromoted instance, as of DRBD, supplies nothing yet. */
+  /**
+   * The prerequisites that did not run here throughout the check. An unpromoted instance, as of DRBD, counts as absent.
+   */
   *#absentPrerequisites(id: string, before: ReadonlyMap<string, Presence>): Generator<Definition> {
     const { host, self, moment } = this.#deps;
     const primitives = primitivesById(configurationAt(host.cib, moment()));

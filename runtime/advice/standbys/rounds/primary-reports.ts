@@ -18,7 +18,10 @@ const POLL_INTERVAL_MS = 20;
 
 export type PrimaryReportDeps = VetoDeps & { readonly host: { readonly agents: Pick<AgentLink, "recheck"> } };
 
-/** Returns a function that resolves when each has been monitored again and its report is in the CIB, or times out. */
+/**
+ * Returns a function that has each primary monitored again. It resolves when their reports are in the CIB, or at a
+ * timeout.
+ */
 export function watchPrimaryReports(scope: ObserverScope, deps: PrimaryReportDeps): () => Promise<void> {
   const { nowMs } = scope.timers;
   /** When the last monitor began that found each resource promoted. */
@@ -55,7 +58,9 @@ export function watchPrimaryReports(scope: ObserverScope, deps: PrimaryReportDep
   };
 }
 
-/** Not those in maintenance, where no monitor runs. */
+/**
+ * The promoted instances on this node that publish a report. Those in maintenance are left out: no monitor runs there.
+ */
 function reportingPrimaries({ self, host: { cib }, moment }: PrimaryReportDeps): string[] {
   const reporting = [...presencesIn(nodeState(cib, `${self.id}`))]
     .filter(([id, presence]) => presence === "promoted" && transientAttribute(cib, `${self.id}`, reportAttribute(id)))

@@ -1,5 +1,5 @@
-// The preflight checks of a remote node. Its owner decides when they run and publishes the results, as for itself; the
-// daemon performs single checks.
+// The preflight checks of a remote node. Its owner, the member that holds its connection, decides when they run and
+// publishes the results, as it does for itself. The remote node's daemon performs the single checks.
 
 import { remoteNodes } from "../../../model/cib/remote-nodes.ts";
 import { baseId } from "../../../model/cib/resources.ts";
@@ -10,7 +10,7 @@ import { errorText } from "../../../os/errors.ts";
 import { momentNow } from "../../../os/time-zone.ts";
 import { type PreflightDeps, Preflights } from "./preflights.ts";
 
-/** Only for a daemon that has gone silent: it ends each check by the agent's own timeout. */
+/** Matters only if the daemon has gone silent. Otherwise the daemon ends each check at the agent's own timeout. */
 const CHECK_TIMEOUT_MS = 300_000;
 
 export interface RemotePreflightDeps
@@ -31,7 +31,7 @@ export function openPreflights(node: CheckedNode, deps: RemotePreflightDeps): Pr
   if (remoteNodes(host.cib).get(name)?.kind === "bundle") return undefined;
 
   const preflight: PreflightDeps["plugins"]["preflight"] = async (call) => {
-    // The parameters may hold passwords.
+    // The parameters may hold passwords, so they are sent only to a node that may run the resource.
     if (!resourcesAllowedOn(host.cib, name).has(call.resource.id)) return unknown("It may not run on this node.");
 
     // A daemon of 0.3.0 refuses the first request.

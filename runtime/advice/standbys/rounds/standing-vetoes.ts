@@ -23,11 +23,16 @@ import { transientAttribute } from "../../../services/attributes/edits.ts";
 import { YIELD_AFTER_MS } from "../../../services/executor/requests.ts";
 import type { Veto } from "../vetoes.ts";
 
-/** Between two questions. A refusal that lasts as long is standing. */
+/**
+ * The interval between two questions about one switchover. A refusal that lasts this long is "standing", and a fault.
+ */
 export const INTERVAL_MS = 60_000;
-/** Lets the notifications of a new primary or replica go first, and shows a repair soon. */
+/**
+ * The delay before the first question, so that the notifications of a new primary or replica go first. It is also the
+ * interval after a refusal, so that a repair shows soon.
+ */
 export const RETRY_MS = 10_000;
-/** For the search for due questions, however many primaries are monitored. */
+/** The least time between two searches for due questions, however many primaries are monitored. */
 const THROTTLE_MS = 5_000;
 const MAX_REASON_CHARACTERS = 500;
 
@@ -63,7 +68,7 @@ export class StandingVetoes {
     this.#signal = signal;
   }
 
-  /** Call after a monitor, when the next one is furthest away. */
+  /** Asks the questions that are due. Call after a monitor, when the next monitor is furthest away. */
   async askDue(): Promise<void> {
     if (this.#nowMs() - this.#roundMs >= THROTTLE_MS) await this.#share(this.#nowMs());
   }
@@ -78,6 +83,7 @@ export class StandingVetoes {
     if ([...this.#questions.values()].some(({ refusal }) => refusal !== undefined)) this.#update();
   }
 
+  /** Starts a round of questions, or joins the round that is running. */
   #share(dueByMs: number): Promise<void> {
     this.#round ??= this.#askEach(dueByMs).finally(() => {
       this.#round = undefined;
@@ -96,7 +102,10 @@ export class StandingVetoes {
     }
   }
 
-  /** A new reason counts once the agent has repeated it word for word, which it does not do with a measurement. */
+  /**
+   * Asks one question. A new reason counts only if the agent repeats it word for word, which excludes a reason that
+   * quotes a changing measurement.
+   */
   async #renew(question: Question): Promise<void> {
     const reason = await this.#reasonOf(question);
     const known = question.refusal?.reason === reason ? question.refusal : undefined;
@@ -107,14 +116,14 @@ export class StandingVetoes {
     question.dueMs = lastMs + (isConfirmed ? RETRY_MS : INTERVAL_MS);
   }
 
-  /** Without an answer, the last one stands. */
+  /** The agent's reason for a refusal, or undefined if it consents. Without an answer, the last reason stands. */
   async #reasonOf({ resource, target, refusal }: Question): Promise<string | undefined> {
     const request = { id: randomUUID(), resource, meta: { target, preview: "true" }, timeoutMs: YIELD_AFTER_MS };
     const outcome = await this.#deps.host.agents.request({ ...request, verb: "veto" });
     if (outcome.outcome === "done") return undefined;
     if (outcome.code !== "agent-refused") return refusal?.reason;
 
-    // Every reader sees attributes.
+    // The reason goes into a node attribute, which every reader sees.
     return oneLine(redactPasswordsInValue(withoutOutput(outcome.reason)), MAX_REASON_CHARACTERS);
   }
 
@@ -143,7 +152,10 @@ export class StandingVetoes {
   }
 }
 
-/** Only plugins have a veto, and what is unmanaged or in maintenance does not fail over. */
+/**
+ * The switchovers from the primaries on this node to their ready replicas. Only plugins have a veto, and a resource
+ * that is unmanaged or in maintenance does not fail over.
+ */
 function possibleSwitchovers({ self, host: { cib }, moment }: VetoDeps): Switchover[] {
   const primitives = primitivesById(configurationAt(cib, moment()));
   const nodes = nodeStates(cib).map((state) => ({ state, presences: presencesIn(state) }));

@@ -1,4 +1,5 @@
-// The part of a round of preflights that asks whether the resources that are stopped on a node run there nevertheless.
+// Finds stray copies: resources that the cluster has stopped on a node, but that run there nevertheless. It is a part
+// of each round of preflight checks (preflights.ts).
 //
 // A copy counts only if it is seen twice, and no member had an operation of its resource in progress meanwhile. A check
 // without an answer neither raises nor ends a report.
@@ -31,7 +32,9 @@ import type { NodeKey } from "../../../services/operation.ts";
 const CONCURRENT_CHECKS = 2;
 /** A program that only tests the service's configuration can look like a copy for a moment. */
 const CONFIRM_MS = 500;
-/** A response is incomplete if that member's CIB is a moment ahead. */
+/**
+ * How often the members are asked for their pending operations. A response is incomplete if that member's CIB is ahead.
+ */
 const PENDING_ATTEMPTS = 3;
 
 export interface StrayDeps {
@@ -62,14 +65,17 @@ function isSame(one: Subject, other: Subject | undefined): boolean {
   return other !== undefined && keyOf(one) === keyOf(other);
 }
 
-/** A passive plugin only observes, so it has no service that anything else could start. */
+/**
+ * Whether a round of this scope asks the resource's agent. A passive plugin is never asked: it only observes, so it has
+ * no service that anything else could start.
+ */
 function isAsked(definition: Definition, scope: StrayScope): boolean {
   const resource = identityOf(definition);
   if (isNative(resource)) return definition.traits.passive !== true;
   return scope === "scripts" || resource.class === "systemd" || resource.class === "service";
 }
 
-/** The disks, units and addresses that it occupies. */
+/** The disks, units and addresses that a resource occupies. */
 function claimsOf(definition: Definition): string[] {
   const { traits, parameters } = definition;
   const addresses = traitValues(traits, "addressParameter", parameters).flatMap((list) => list.split(/\s+/));
@@ -130,7 +136,7 @@ export class StrayChecks {
 
     for (const instance of [...this.#suspects, ...histories.keys()]) {
       const scopes = [scope, this.#due.get(instance), this.#suspects.has(instance) && "full"];
-      this.#due.set(instance, STRAY_SCOPES.findLast((one) => scopes.includes(one)) ?? scope);
+      this.#due.set(instance, STRAY_SCOPES.findLast((candidate) => scopes.includes(candidate)) ?? scope);
     }
   }
 
@@ -153,7 +159,8 @@ export class StrayChecks {
 
   #historiesById(): ReadonlyMap<string, Element> {
     const list = historiesOf(this.#nodeState);
-    if (this.#histories?.list !== list) this.#histories = { list, byId: new Map(list.map((one) => [idOf(one), one])) };
+    if (this.#histories?.list !== list)
+      this.#histories = { list, byId: new Map(list.map((history) => [idOf(history), history])) };
     return this.#histories.byId;
   }
 

@@ -1,5 +1,5 @@
-// Sorts the evidence into episodes: each has a fault, the faults that followed before the cluster was idle again, and
-// the cluster's reaction.
+// Sorts the events of all nodes (evidence.ts) into episodes, from which incidents.ts makes incidents. An episode has a
+// first fault, the faults that followed before the cluster was idle again, and the cluster's reaction.
 
 import { baseId } from "../../../../model/cib/resources.ts";
 import type { RecoveryCode } from "../../../../model/records/availability/recovery-codes.ts";
@@ -9,7 +9,7 @@ import type { Evidence } from "./evidence.ts";
 
 /** A fault this soon after a recovery belongs to it. It also keeps ids unique, which have whole seconds. */
 const RELAPSE_MS = 2_000;
-/** Ends an episode whose `recovery-ended` is unavailable. */
+/** An episode whose `recovery-ended` event is unavailable ends after this time without events. */
 const QUIET_MS = 30_000;
 /** The same while an operation or a fence is outstanding: longer than any usual timeout. */
 const PENDING_QUIET_MS = 3_600_000;
@@ -34,7 +34,7 @@ export interface Loss {
   offMs?: number;
   /** An operator asked for its fence. */
   isRequested?: boolean;
-  /** Its resources are on record. */
+  /** The coordinator's list of the resources that the loss took down is available. */
   isAssessed: boolean;
 }
 
@@ -77,7 +77,7 @@ export function episodesOf(evidence: readonly Evidence[], needPrimary: ReadonlyS
   return sorter.episodes;
 }
 
-/** The coordinator may still have been working on it at that time. */
+/** Whether the coordinator may still have been working on the episode at that time. */
 export function isReacting({ isIdle, lastMs, pending }: Episode, epochMs: number): boolean {
   return !isIdle && epochMs - lastMs < (pending.size > 0 ? PENDING_QUIET_MS : QUIET_MS);
 }
@@ -92,9 +92,9 @@ function finish(step: OpenStep | undefined, outcome: Step["outcome"], epochMs: n
   if (outcome !== "unknown") step.durationMs = Math.max(0, epochMs - step.startEpochMs);
 }
 
-/** The step that a result belongs to. Its end may have been given up by the other side of a partition. */
+/** Reopens the step that a result belongs to, if the other side of a partition has given up on its end. */
 function resumed({ steps }: Episode, title: string): OpenStep | undefined {
-  const step = steps.findLast((one) => one.title === title);
+  const step = steps.findLast((candidate) => candidate.title === title);
   if (step?.outcome !== "unknown") return undefined;
   step.outcome = "pending";
   return step;
@@ -102,11 +102,11 @@ function resumed({ steps }: Episode, title: string): OpenStep | undefined {
 
 class Sorter {
   readonly episodes: Episode[] = [];
-  /** The latest of each node. */
+  /** The latest loss of each node. */
   readonly #losses = new Map<string, Loss>();
-  /** Those without an end, by resource. */
+  /** The outages without an end, by resource. */
   readonly #outages = new Map<string, Outage>();
-  /** Quorum that nodes took with them when they left cleanly. It is a fault only if a resource stops for it. */
+  /** A loss of quorum because nodes have left cleanly. It counts as a fault only if a resource stops for it. */
   #quorumLoss: Evidence | undefined;
 
   /** The nodes whose events are available. */
@@ -132,10 +132,10 @@ class Sorter {
     else if (code === "node-online" || code === "node-restarted") this.#returned(node, event.epochMs);
   }
 
-  /** From now on the coordinator's events are unavailable, so what is under way may end unseen. */
+  /** Handles a new coordinator whose events are unavailable: what is under way may end without a record. */
   #gap({ epochMs, by }: Evidence): void {
     for (const outage of this.#outages.values()) outage.isDoubtful = true;
-    for (const episode of this.episodes.filter((one) => isReacting(one, epochMs))) {
+    for (const episode of this.episodes.filter((other) => isReacting(other, epochMs))) {
       for (const step of episode.pending.values()) finish(step, "unknown", epochMs);
       episode.pending.clear();
       episode.hasGap = true;
@@ -190,7 +190,7 @@ class Sorter {
       // The fence came first, and is the reason for the departure.
       if (silenceMs !== undefined) loss.sinceMs = Math.max(loss.sinceMs, heardMs);
     } else if (loss?.offMs !== undefined && silenceMs !== undefined && heardMs <= loss.offMs) {
-      // It had restarted and joined while its fence failed, and the fence has now ended that.
+      // The node had restarted and joined again while its fence was failing. The fence has now ended that run.
       loss.episode.lastMs = epochMs;
     } else if (loss?.state === "lost" && heardMs < Math.min(epochMs, loss.departedMs ?? 0)) {
       // Another side of the same partition has recorded this loss.
@@ -219,7 +219,7 @@ class Sorter {
     const loss = known?.state === "lost" ? known : this.#lose(node, fault);
     const { faults, steps } = loss.episode;
     // A node that ends itself, or a coordinator that gets itself fenced, looks lost to the others.
-    const at = faults.findLastIndex((one) => one.kind === "node-lost" && one.node === node);
+    const at = faults.findLastIndex((other) => other.kind === "node-lost" && other.node === node);
     const lost = loss.departedMs === undefined ? undefined : faults[at];
     if (lost !== undefined && cause !== undefined && !LOSS_CAUSES.has(cause.code))
       faults[at] = { ...fault, epochMs: lost.epochMs };
@@ -235,11 +235,11 @@ class Sorter {
     if (loss?.state !== "lost") return;
     const { episode, fence } = loss;
     if (code === "fence-failed") {
-      // Otherwise it is a failure to power on.
+      // Without a pending fence, the event is about a failure to power the node on.
       if (fence?.outcome !== "pending") return;
       finish(fence, "failed", epochMs);
       episode.lastMs = epochMs;
-      if (!episode.faults.some((one) => one.kind === "fence-failed" && one.node === node))
+      if (!episode.faults.some((fault) => fault.kind === "fence-failed" && fault.node === node))
         episode.faults.push({ kind: "fence-failed", epochMs, title: `Fencing of ${node} failed`, text, node });
       // An operator's request is not retried, and the member goes on.
       if (loss.departedMs === undefined && loss.isRequested) this.#returned(node, epochMs);
@@ -299,7 +299,7 @@ class Sorter {
 
     const outage = this.#outageOf(resource, epochMs);
     const title = `${verb} ${resource} on ${node}`;
-    const isAwaited = (one: Episode): boolean => result !== undefined && one.pending.has(title);
+    const isAwaited = (candidate: Episode): boolean => result !== undefined && candidate.pending.has(title);
     const isOpen = (last: Episode): boolean => isReacting(last, epochMs) || last.noQuorum !== undefined;
     let episode = this.episodes.findLast(isAwaited) ?? outage?.episode ?? this.episodes.slice(-1).find(isOpen);
     if (result === "failed") {
@@ -355,11 +355,12 @@ class Sorter {
   }
 
   /**
-   * The event of an operation says how long ago the outage began. That of a lost node does not: it began with the loss.
+   * Begins the outages of these resources. After a failed operation, the event says how long ago they began. After the
+   * loss of a node it does not: they began with the loss.
    */
   #down({ epochMs, node, durationMs }: Evidence, resources: readonly string[], lostRole: Outage["role"]): void {
     const loss = durationMs === undefined ? this.#losses.get(node ?? "") : undefined;
-    // It is about a later loss of that node, whose own record follows.
+    // The event is about a later loss of that node, whose own events follow.
     if (loss?.state === "off" && loss.episode.isIdle && epochMs - loss.episode.lastMs >= RELAPSE_MS) return;
     const episode =
       loss?.episode ??
@@ -383,8 +384,8 @@ class Sorter {
   }
 
   /**
-   * An outage that an earlier coordinator saw begin. Without its record, only the part since the first known step
-   * counts.
+   * Records an outage of which only the end is known, because it began under an earlier coordinator. Only the part
+   * since the first known step counts.
    */
   #restored({ epochMs, node }: Evidence, resource: string): void {
     const episode = this.#current(epochMs);

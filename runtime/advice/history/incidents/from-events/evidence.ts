@@ -1,7 +1,8 @@
-// Reduces the merged history of all nodes to one account of what happened.
+// Reduces the merged event history of all nodes to one consistent sequence, from which episodes.ts derives incidents.
 //
-// Every member records a loss, and both sides of a partition record the other as lost. A node that returns brings its
-// side along, so the history contradicts itself. The side that kept quorum, or that won the fence race, counts.
+// Every member records a loss, and both sides of a partition record the other as lost. A node that returns brings the
+// events of its side along, so the history contradicts itself. The side that kept quorum, or that won the fence race,
+// counts.
 
 import { given } from "../../../../kernel/objects.ts";
 import type { FencingRecord } from "../../../../model/status/schema.ts";
@@ -28,18 +29,18 @@ interface Term {
   endMs?: number;
   readonly events: Evidence[];
   readonly departures: Evidence[];
-  /** When it last had quorum before this term. */
+  /** When the node last had quorum before this term. */
   readonly quorateBeforeMs: number;
-  /** It is the node's first, or follows one with quorum. */
+  /** The term is the node's first, or follows a term with quorum. */
   readonly isFresh: boolean;
   /** The node has started, and was waiting for the others when this term began. */
   readonly isForming: boolean;
   coordinator?: string | undefined;
-  /** When it last reported quorum in this term. */
+  /** When the node last reported quorum in this term. */
   quorateMs?: number;
 }
 
-/** Oldest first. */
+/** The events that count, oldest first. */
 export function evidenceOf(events: readonly HistoryEvent[], fences: readonly FencingRecord[]): Evidence[] {
   const recorded = events.flatMap((event) => (event.recordedBy ?? []).map((by): Evidence => ({ ...event, by })));
   const terms = termsOf(recorded);
@@ -78,18 +79,27 @@ function termsOf(events: readonly Evidence[]): Term[] {
   return terms;
 }
 
-/** Only a node that has started lacks quorum without having seen a departure. */
+/**
+ * Whether the node has just started, and waits for the others. Only then does it lack quorum without having seen a
+ * departure.
+ */
 function isWaiting({ coordinator, quorateMs, isFresh, isForming, events }: Term): boolean {
   if (coordinator === undefined || quorateMs !== undefined) return false;
   return isForming || (isFresh && !events.some(({ code }) => code === "departed"));
 }
 
-/** Starting nodes find each other one link at a time, so a view can lack a member of the one before. */
+/**
+ * The departures that are no losses: starting nodes find each other one link at a time, so a view can lack a member of
+ * the previous view.
+ */
 function formingDepartures({ isForming, departures }: Term): Evidence[] {
   return isForming ? departures : [];
 }
 
-/** A term without an established view: the history begins within it, or its node ended. */
+/**
+ * Whether a term without an established view has ended before the next event: the history began within that term, or
+ * its node has exited.
+ */
 function isOver({ events }: Term, next: HistoryEvent): boolean {
   const [first] = events;
   const isChange = first?.code === "departed" || first?.code === "view";
@@ -108,7 +118,10 @@ function saysLost({ departures }: Term, node: string): boolean {
   return departures.some((departure) => departure.node === node);
 }
 
-/** It had no quorum, and a partition with quorum had lost it. A frozen node notices that only when it resumes. */
+/**
+ * Whether the term had no quorum, while a partition with quorum had lost its node. A frozen node notices that only when
+ * it resumes.
+ */
 function isOutvoted(term: Term, changes: readonly Term[]): boolean {
   if (term.quorateMs !== undefined || (term.coordinator === undefined && term.departures.length === 0)) return false;
   return changes.some(
@@ -120,14 +133,16 @@ function isOutvoted(term: Term, changes: readonly Term[]): boolean {
   );
 }
 
-/** Both halves had quorum and lost each other, as in a two-node cluster, and this one was fenced first. */
+/**
+ * Whether both halves had quorum and lost each other, as in a two-node cluster, and this term's node was fenced first.
+ */
 function lostFenceRace(term: Term, changes: readonly Term[], fenced: readonly Evidence[]): boolean {
   if (term.departures.length === 0) return false;
   return changes.some((other) => {
     const isMutual = saysLost(other, term.by) && saysLost(term, other.by);
     if (!isMutual || Math.abs(other.startMs - term.startMs) > SAME_PARTITION_MS) return false;
     const firstFenceMs = (node: string, { startMs, endMs = Number.POSITIVE_INFINITY }: Term): number => {
-      const times = fenced.filter((one) => one.node === node).map(({ epochMs }) => epochMs);
+      const times = fenced.filter((fence) => fence.node === node).map(({ epochMs }) => epochMs);
       return Math.min(...times.filter((epochMs) => epochMs >= startMs && epochMs <= endMs));
     };
     return firstFenceMs(term.by, other) < firstFenceMs(other.by, term);
@@ -135,15 +150,15 @@ function lostFenceRace(term: Term, changes: readonly Term[], fenced: readonly Ev
 }
 
 /**
- * Keeps one record of each departure: the coordinator's if it is available, because the rest of the incident has the
- * times of its clock.
+ * The departures to drop, so that one record of each remains. The coordinator's record is kept if it is available,
+ * because the other times of the incident come from its clock.
  */
 function repeatedDepartures(changes: readonly Term[]): Evidence[] {
-  const own = changes.filter(({ by, coordinator }) => by === coordinator);
-  const kept = own.flatMap(({ departures }) => departures);
+  const leading = changes.filter(({ by, coordinator }) => by === coordinator);
+  const kept = leading.flatMap(({ departures }) => departures);
   const repeated: Evidence[] = [];
   const matched = new Map<Evidence, Set<string>>();
-  for (const departure of changes.filter((term) => !own.includes(term)).flatMap(({ departures }) => departures)) {
+  for (const departure of changes.filter((term) => !leading.includes(term)).flatMap(({ departures }) => departures)) {
     const distanceMs = (other: Evidence): number => Math.abs(other.epochMs - departure.epochMs);
     const [same] = kept
       .filter((other) => other.node === departure.node && other.by !== departure.by)
@@ -158,14 +173,16 @@ function repeatedDepartures(changes: readonly Term[]): Evidence[] {
   return repeated;
 }
 
-/** A partition has no quorum until the arbiter has voted. */
+/**
+ * The `no-quorum` events that quorum follows in the same term. A partition has no quorum until the arbiter has voted.
+ */
 function passingQuorumLosses({ events, quorateMs = Number.NEGATIVE_INFINITY }: Term): Evidence[] {
   return events.filter(({ code, epochMs }) => code === "no-quorum" && epochMs <= quorateMs);
 }
 
 /**
- * Every node keeps the fencing history, so it has the fences of a coordinator whose events are unavailable. It also has
- * their causes.
+ * Adds the fences and their causes from the fencing history. Every node keeps that, so it also has the fences of a
+ * coordinator whose events are unavailable.
  */
 function withFenceHistory(events: readonly Evidence[], fences: readonly FencingRecord[]): Evidence[] {
   const recorded = events.filter(({ kind }) => kind === "fence");
@@ -173,7 +190,9 @@ function withFenceHistory(events: readonly Evidence[], fences: readonly FencingR
   for (const { target: node, action, state, epochMs, durationMs, text = "", cause } of fences) {
     if (action === "on") continue;
     const find = (code: string, atMs: number): Evidence | undefined =>
-      recorded.find((one) => one.code === code && one.node === node && Math.abs(one.epochMs - atMs) <= SAME_FENCE_MS);
+      recorded.find(
+        (event) => event.code === code && event.node === node && Math.abs(event.epochMs - atMs) <= SAME_FENCE_MS,
+      );
     const common = { kind: "fence", node, severity: "warning", by: "" } as const;
     const begin = find("fence-begins", epochMs);
     if (begin !== undefined) begin.cause = cause;

@@ -36,7 +36,7 @@ export function incidentsOf({ events, sinceEpochMs, status }: History): Incident
     epochMs: status.epochMs,
     isQuorate: status.quorum.quorate,
     unclean: new Set(status.nodes.filter(needsFence).map(({ name }) => name)),
-    primitives: new Map(status.resources.flatMap(primitivesOf).map((one) => [one.id, one])),
+    primitives: new Map(status.resources.flatMap(primitivesOf).map((primitive) => [primitive.id, primitive])),
   };
   const promotable = status.resources.filter(({ kind }) => kind === "promotable").flatMap(primitivesOf);
   const needPrimary = new Set(promotable.filter(({ keptUnpromoted }) => !keptUnpromoted).map(({ id }) => id));
@@ -81,8 +81,8 @@ function incidentOf(episode: Episode, present: Present): Incident | undefined {
   );
 
   const all: readonly Period[] = [{ startEpochMs: cause.epochMs }, ...steps, ...periods];
-  const startEpochMs = all.reduce((first, one) => Math.min(first, one.startEpochMs), cause.epochMs);
-  const endMs = all.reduce((last, one) => Math.max(last, endOf(one)), isOpen ? present.epochMs : 0);
+  const startEpochMs = all.reduce((first, period) => Math.min(first, period.startEpochMs), cause.epochMs);
+  const endMs = all.reduce((last, period) => Math.max(last, endOf(period)), isOpen ? present.epochMs : 0);
 
   return {
     id: incidentId(cause),
@@ -134,11 +134,11 @@ function presentOutcome({ resource, role }: Outage, { primitives }: Present): Af
   // The resources inside a bundle are not in the status, so absence does not prove a deletion.
   if (now === undefined) return "unknown";
   const runs = now.activities.some(
-    (one) =>
-      !one.failed &&
-      one.unclean !== true &&
-      (resource === now.id || one.instance === resource) &&
-      (role === "promoted" ? one.role === "Promoted" : one.role !== "Stopped"),
+    (activity) =>
+      !activity.failed &&
+      activity.unclean !== true &&
+      (resource === now.id || activity.instance === resource) &&
+      (role === "promoted" ? activity.role === "Promoted" : activity.role !== "Stopped"),
   );
   return runs ? "unknown" : now.disabled ? "disabled" : "down";
 }
