@@ -12,7 +12,10 @@ import type { MethodAccess, Role } from "../protocol/control/method.ts";
 import { validateParams } from "../protocol/control/request-line.ts";
 import { API, type ApiMethod } from "../protocol/control/schema.ts";
 
-/** The group of each role, if that group exists. `booth` may read, and call crm_ticket (booth-access.ts). */
+/**
+ * The group of each role, if that group exists. `booth` is the user of the ticket manager booth. It may read, and call
+ * crm_ticket (booth-access.ts).
+ */
 export type Access = { readonly [Name in Role]?: Group } & { readonly booth?: User };
 
 export interface Caller {
@@ -27,7 +30,7 @@ export interface Caller {
 /** The user of this process. */
 export const OWNER: Caller = { role: "change", uid: process.getuid?.() ?? 0, user: thisUser() };
 
-/** The caller for handlers that are to redact their responses. */
+/** The same caller as read-only, so that handlers redact their responses. */
 export function withoutSecrets(caller: Caller): Caller {
   return caller.role === "change" ? { ...caller, role: "readOnly", seesOutput: true } : caller;
 }
@@ -43,8 +46,8 @@ export function socketGroups({ readOnly, change, booth }: Access): Group[] {
 }
 
 /**
- * Clients that share connections and time. It decides no permission. `agents`: whatever a node has started, including
- * services.
+ * A class of clients that share connection slots and CPU time. It decides no permission. `agents`: any process that a
+ * node has started, including services.
  */
 export type Pool = "agents" | "operators" | "booth" | "readers";
 
@@ -105,7 +108,9 @@ function cachedUserName(uid: number): Promise<string> {
   return name;
 }
 
-/** A quick call runs within the node or not at all, so it can touch nothing but tickets. */
+/**
+ * Whether this is a `quick` call of crm_ticket. That runs within the node or not at all, so it can touch only tickets.
+ */
 function isQuickTicketCall(method: ApiMethod, params: unknown): boolean {
   if (method !== "cluster-tool") return false;
   const { name, quick } = validateParams(method, params);

@@ -16,7 +16,10 @@ import { nowMs } from "../os/clock.ts";
 import { orThrow, refused } from "../os/errors.ts";
 import { takeTurn } from "./turns.ts";
 
-/** The change that has won may wait for a lost member, and so for the next view. */
+/**
+ * How long a conflicting change is retried. The change that has won may be waiting for a lost member, until the next
+ * view.
+ */
 const CONFLICT_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 100;
 /** Few enough to be committed singly, if the batch is refused. */
@@ -55,7 +58,7 @@ export class AgentChanges {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, MAX_BATCH);
       const left = batch.length > 1 ? await this.#commitTogether(batch) : batch;
-      await Promise.all(left.map((one) => this.#commitAlone(one).then(one.resolve, one.reject)));
+      await Promise.all(left.map((change) => this.#commitAlone(change).then(change.resolve, change.reject)));
     }
     this.#isCommitting = false;
   }
@@ -68,11 +71,11 @@ export class AgentChanges {
     const base = this.#host.cib;
     const plans = new Map<Waiting, EditPlan>();
     let working = base;
-    for (const one of batch) {
+    for (const change of batch) {
       await takeTurn("agents");
-      const tried = tryEdit(one.edit, working);
+      const tried = tryEdit(change.edit, working);
       if (tried === undefined) continue;
-      plans.set(one, tried.plan);
+      plans.set(change, tried.plan);
       working = tried.cib;
     }
 
@@ -84,7 +87,7 @@ export class AgentChanges {
       if (outcome?.outcome === "unknown") reject(refused("refused", outcome.reason));
       else resolve();
     }
-    return batch.filter((one) => !plans.has(one));
+    return batch.filter((change) => !plans.has(change));
   }
 
   /** Computes the change again while other writers change the same elements, so that none overwrites another. */
@@ -110,7 +113,10 @@ export class AgentChanges {
   }
 }
 
-/** Undefined for a change that fails, and for one of the status: a ticket has rules of its own. */
+/**
+ * Applies an edit for a batch. Undefined if it fails, or if it changes the status, as a ticket does. Such a change is
+ * committed singly.
+ */
 function tryEdit(edit: Edit, cib: Element): { readonly plan: EditPlan; readonly cib: Element } | undefined {
   try {
     const plan = orThrow(edit(cib));

@@ -50,7 +50,7 @@ export async function forwardAgentRequest(
 ): Promise<RequestOutcome> {
   const remote = findRemote?.(node);
   const id = remote?.owner ?? config.nodes.find(({ name }) => name.toLowerCase() === node.toLowerCase())?.id;
-  const member = host.standing?.view.members.find((one) => one.id === id);
+  const member = host.standing?.view.members.find((candidate) => candidate.id === id);
   if (member === undefined) return { outcome: "refused", code: "not-member", reason: `${node} is not online.` };
 
   // Never retried: an action need not be idempotent.

@@ -12,10 +12,13 @@ const TIMEOUT_MS = 5_000;
 /** A node serves no more recipients. */
 const MAX_ALERTS = 64;
 
-/** Below the ids of queued deliveries and of tests. */
+/** The ids count down from here, so that they collide neither with queued deliveries nor with test alerts. */
 let lastCallId = -1_000_000;
 
-/** Only warnings: the program may be installed later, or on the other nodes. The status reports those in use. */
+/**
+ * The results are only warnings: a program may be installed later, or on the other nodes. The status reports those in
+ * use.
+ */
 export async function alertProgramProblems(
   plugins: Pick<PluginHost, "call">,
   configuration: Element,

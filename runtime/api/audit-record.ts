@@ -5,7 +5,7 @@ import { isRecord } from "../kernel/objects.ts";
 import type { Caller } from "./access.ts";
 
 export interface CallRecord extends Caller {
-  /** On whose behalf the user says it acts, such as who invoked sudo. The node cannot verify it. */
+  /** On whose behalf the caller claims to act, such as the user who invoked sudo. The node cannot verify it. */
   readonly for?: string;
   /** The method name. */
   readonly call: string;

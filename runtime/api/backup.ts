@@ -77,7 +77,10 @@ export async function exportKeys(
   return { clusterKey, nodeFile, secrets };
 }
 
-/** A key change is final from its phase `use` on, even if this node has not switched yet. */
+/**
+ * The cluster key to back up. A key change is final from its phase `use` on, so the new key counts from then, even if
+ * this node has not switched yet.
+ */
 function lastingKey({ config, host }: BackupDeps): Uint8Array {
   const { key, otherKey } = new KeyFiles(config.keyFile).read();
   const { change } = keyStateOf(host.cib);

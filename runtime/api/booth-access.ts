@@ -1,5 +1,5 @@
-// Opens the control socket to booth's user as soon as the configuration uses tickets. booth ignores a failed
-// crm_ticket, so a refusal would go unnoticed.
+// Opens the control socket to booth's user as soon as the configuration uses tickets. booth is the ticket manager of
+// multi-site clusters. It ignores a failed crm_ticket, so a refusal would go unnoticed.
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { configSection } from "../model/cib/sections.ts";
@@ -14,13 +14,17 @@ import type { ApiServer } from "./server.ts";
 /** booth's default `site-user`. */
 const BOOTH_USER = "hacluster";
 
-/** Looked up before the socket opens, so that a restarted node never refuses booth. */
+/**
+ * booth's user, if the configuration uses tickets. It is looked up before the socket opens, so that a restarted node
+ * never refuses booth.
+ */
 export async function boothAtStart(cib: Element): Promise<User | undefined> {
   return usesTickets(cib) && nativeProblem() === undefined ? await findUser(BOOTH_USER) : undefined;
 }
 
 /**
- * Returns a function that ends the watch. The user is looked up at each change of the configuration, until it exists.
+ * Admits booth once the configuration uses tickets. Its user is looked up at each change of the configuration, until it
+ * exists. Returns a function that ends the watch.
  */
 export function watchForBooth(
   host: Pick<NodeHost, "cib" | "events">,
@@ -61,8 +65,8 @@ export function watchForBooth(
 }
 
 /**
- * booth's changes run within the node, like those of an agent, even if no agent has started it. Its user may not make
- * them from a process.
+ * Marks a call by booth as that of an agent, even if no agent has started booth. Only then does its change run within
+ * the node. From a separate process, its read-only user could not make it.
  */
 export function withBoothAsAgent(call: ApiParams<"cluster-tool">, { role }: Caller): ApiParams<"cluster-tool"> {
   return role === "change" ? call : { resource: Buffer.from("booth").toString("hex"), ...call };

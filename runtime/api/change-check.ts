@@ -24,7 +24,7 @@ export interface ChangeCheckDeps {
 
 export class ChangeCheck {
   readonly #deps: ChangeCheckDeps;
-  /** These requests may still commit, so a retry must not be refused. */
+  /** The ids of the requests that have passed. They may still commit, so a retry must not be refused. */
   readonly #admitted = new Set<string>();
 
   constructor(deps: ChangeCheckDeps) {
@@ -34,18 +34,22 @@ export class ChangeCheck {
   /** The refusal, or undefined if the change may go to the coordinator. */
   async refusal({ id, edits, base, tolerates }: ChangeRequest): Promise<ChangeOutcome | undefined> {
     if (!edits.some(mayAffectAgents) || this.#admitted.has(id)) return undefined;
+
     const { host } = this.#deps;
     const { adminEpoch, epoch } = versionOf(host.cib);
     // The coordinator refuses it as stale, so the client rebuilds it and retries.
     if (tolerates === undefined && base?.adminEpoch === adminEpoch && base.epoch < epoch) return undefined;
+
     const problems = await this.#blockingProblems(host.cib, edits);
     const [first] = problems;
+    // A request that is committed already is not refused when it is repeated.
     if (first !== undefined && !host.stored.recentRequests.some((request) => request.id === id)) {
       const texts = problems
         .slice(0, MAX_REPORTED_PROBLEMS)
         .map(({ id, element, text }) => `${id ?? element}: ${text}`);
       return { outcome: "refused", code: first.code, reason: texts.join(" ").slice(0, MESSAGE_LIMITS.textCharacters) };
     }
+
     this.#admitted.add(id);
     const [oldest = id] = this.#admitted;
     if (this.#admitted.size > MAX_ADMITTED_IDS) this.#admitted.delete(oldest);
@@ -58,8 +62,10 @@ export class ChangeCheck {
     // The coordinator refuses invalid edits.
     const after = edited.ok ? childNamed(edited.cib, "configuration") : undefined;
     if (before === undefined || after === undefined) return [];
+
     const existingIds = agentFingerprints(before, after);
     if ([...agentFingerprints(after, before)].every(([id, print]) => existingIds.get(id) === print)) return [];
+
     const scope = { isTargeted: !edits.some(({ edit }) => edit === "replace-configuration"), existingIds };
     const blocking = (await this.#deps.findProblems(after)).filter((problem) => isBlocking(problem, scope));
     return blocking.length === 0 ? [] : introduced(blocking, await this.#deps.findProblems(before));

@@ -1,9 +1,9 @@
 // Narrows responses to what the client's release can parse.
 //
-// A client states its feature level in its requests. One that does not is from level 4 or 1, and the two send the same
-// bytes. Programs get level 4 responses, so that none loses a member that it reads. The `systole` command of level 1
-// rejects those, so a `systole` command gets level 1 responses until it uses a newer method. The command of level 4
-// does that before it needs a newer member.
+// A client states its feature level, the number for what its release can do, in its requests. A client that states none
+// has level 1 or 4, and the requests of those two look the same. Other programs get level 4 responses, so that none
+// loses a member that it reads. The `systole` command of level 1 would reject those, so a `systole` command gets level
+// 1 responses until it uses a newer method. The command of level 4 does so before it needs a newer member.
 
 import { readFile } from "node:fs/promises";
 import { basename } from "node:path";
@@ -59,7 +59,10 @@ export class ClientLevel {
   }
 }
 
-/** A process can make the read of its command line hang. One at a time leaves the other I/O threads to the store. */
+/**
+ * A process can make the read of its command line hang. Reading only one at a time leaves the other I/O threads to the
+ * store.
+ */
 const oneAtATime = concurrencyLimit(1);
 let waiting = 0;
 

@@ -1,5 +1,5 @@
-// The connections of one pool on the control socket (access.ts). Each pool has its own slots and memory, so its clients
-// can take nothing from another.
+// The connections of one pool of clients on the control socket, such as the agents or the operators (access.ts). Each
+// pool has its own slots and memory, so its clients can take nothing from another.
 //
 // A client that finds no slot waits for one, and never displaces another. Only a client that stalls in the middle of a
 // request or response loses its slot.
@@ -41,7 +41,7 @@ export class ClientSlots<Member extends SlotHolder> {
   /** In order of arrival, each with its timeout. */
   readonly #waiting = new Map<Member, NodeJS.Timeout>();
   readonly #servedByOwner = new Map<number, number>();
-  /** Those with a long incomplete request, and whether it is held. */
+  /** The clients with a long incomplete request. The value is true while its reading is suspended. */
   readonly #longSenders = new Map<Member, boolean>();
   /** Each client's progress at the last stall check. */
   #before = new Map<Member, string>();
@@ -53,7 +53,7 @@ export class ClientSlots<Member extends SlotHolder> {
     this.#timer = setInterval(() => setImmediate(() => this.evictStalled()), STALL_MS).unref();
   }
 
-  /** The waiting ones first, so that none is admitted while all are being closed. */
+  /** All clients. The waiting ones come first, so that none is admitted while all are being closed. */
   get members(): Member[] {
     return [...this.#waiting.keys(), ...this.#served];
   }
@@ -114,7 +114,9 @@ export class ClientSlots<Member extends SlotHolder> {
     this.#holdLongRequests();
   }
 
-  /** The longest request always proceeds, so one completes and frees its memory. */
+  /**
+   * Above the memory limit, suspends all long requests but the longest, which can then complete and free its memory.
+   */
   #holdLongRequests(): void {
     const senders = [...this.#longSenders.keys()].sort((a, b) => b.unfinishedBytes - a.unfinishedBytes);
     const isFull = senders.reduce((sum, { unfinishedBytes }) => sum + unfinishedBytes, 0) > UNFINISHED_LIMIT_BYTES;

@@ -1,4 +1,5 @@
-// Handler of `cluster-tool`: runs a quick call of one of Pacemaker's tools within the node.
+// Handler of `cluster-tool`: runs a call of one of Pacemaker's tools, such as crm_attribute. A cheap call runs within
+// the node, because agents make such calls in every monitor. Any other call needs a process of its own.
 
 import { randomUUID } from "node:crypto";
 import { recordedWho } from "../client/caller.ts";
@@ -31,7 +32,7 @@ const SMALL_CIB_ELEMENTS = 4_000;
 const PROCESS_TIMEOUT_MS = 60_000;
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024;
 
-/** Each is a whole Node.js, so a burst of calls waits instead of exhausting the memory. */
+/** Each process is a whole Node.js, so a burst of calls waits instead of exhausting the memory. */
 const processes = concurrencyLimit(16);
 
 interface ToolDeps extends Pick<ApiHandlers, "status" | "request" | "plugin-list"> {
@@ -60,7 +61,7 @@ export async function runClusterTool(
   const { name, quick = false } = params;
   const args = params.words.map(fromHex);
   const resource = params.resource === undefined ? undefined : fromHex(params.resource);
-  // Earlier releases offered this method to agents only.
+  // A call without `quick` counts as that of an agent, because earlier releases offered this method only to agents.
   const isAgent = resource !== undefined || !quick;
 
   const tool = await loadTool(name);
@@ -108,7 +109,10 @@ export function hasAtMost(root: Element, limit: number): boolean {
   return true;
 }
 
-/** An agent's change skips the vetoes, which would wait for that agent, and is accepted while the node stops. */
+/**
+ * The CIB as a tool within the node reads and changes it. An agent's change skips the vetoes, which would wait for that
+ * same agent, and is accepted while the node stops.
+ */
 function nodeStore({ host, config, agentChanges }: ToolDeps, agent: string | undefined): CibStore {
   return {
     isLive: true,
@@ -159,7 +163,7 @@ function localNode({ host, config, status, request }: ToolDeps, { caller, agent 
   };
 }
 
-/** For callers that cannot start the program themselves. */
+/** Runs the tool as a child of the node, for callers that cannot start the program themselves. */
 async function runInProcess(
   args: readonly string[],
   resource: string | undefined,

@@ -54,7 +54,7 @@ function devicesOf(
   }));
 }
 
-/** A single mismatch decides. */
+/** Whether a device would switch the node's own machine. A single reader that sees another machine decides. */
 function verdict(same: readonly (boolean | undefined)[]): "same" | "other" | undefined {
   if (same.includes(false)) return "other";
   return same.includes(true) ? "same" : undefined;

@@ -1,6 +1,6 @@
 // Invitations of members: while a token is valid, a new machine receives the key and the configuration, and is added to
-// the roster. The secret stays on the node that issued the token. The log names the one valid invitation, so a newer
-// one or a new key revokes it everywhere.
+// the roster. The secret stays on the node that issued the token. The replicated configuration names the one valid
+// invitation, so a newer one or a new key revokes it everywhere.
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { Compile } from "typebox/schema";
@@ -41,7 +41,7 @@ export interface InvitationsDeps extends MembersDeps {
   readonly joinServer: JoinServer;
 }
 
-/** `id` identifies it in the log; `who` issued it. */
+/** `id` identifies the invitation in the replicated configuration. `who` has issued it. */
 interface Invitation {
   readonly id: string;
   readonly who: string;
@@ -65,7 +65,7 @@ export class Invitations {
     return this.#enqueue(() => this.#open(request));
   }
 
-  /** Shuts the node's machine out, and issues a token for the next one. */
+  /** Shuts the node's present machine out, and issues a token for its replacement. */
   replace({ node, ...request }: ApiParams<"member-replace">): Promise<ApiResult<"member-replace">> {
     return this.#enqueue(async () => {
       refuseOtherBackend(this.#deps.config);
@@ -114,14 +114,14 @@ export class Invitations {
   async #admit({ node, links }: JoinRequest, from: string, invitation: Invitation): Promise<JoinResponse> {
     const { config } = this.#deps;
     const wanted = config.self.links.length;
-    const own = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
-    if (own.length !== wanted) {
+    const newLinks = links.length === 0 && wanted === 1 ? [{ address: from }] : links;
+    if (newLinks.length !== wanted) {
       const example = config.self.links.map(({ address }) => address).join(" and ");
       const text = `The nodes of ${config.cluster} have ${wanted} addresses each (this one: ${example}). Give those of the new machine in the same order, each with --address.`;
       throw new SystoleError("members-refused", text);
     }
     const { id, who, replaces } = invitation;
-    const joining = { name: replaces ?? node, links: own };
+    const joining = { name: replaces ?? node, links: newLinks };
     if (replaces === undefined) await addMember(this.#deps, { who, node: joining }, id);
     else await this.#takeOver(joining, invitation);
 
@@ -147,7 +147,10 @@ export class Invitations {
   }
 }
 
-/** One of two nodes that has no quorum can get it from the operator only. */
+/**
+ * Refuses a replacement on one of two nodes without quorum. Only the operator can give it quorum, so the error says
+ * how.
+ */
 function refuseLoneSurvivor(deps: MembersDeps, { id, name }: NodeEntry): void {
   const { standing } = deps.host;
   if (standing?.established !== true || standing.primary || clusterNodes(deps).length !== 2) return;

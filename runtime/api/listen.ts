@@ -52,7 +52,7 @@ export async function listenForGroups(
   return (wanted) => open(at.path, wanted);
 }
 
-/** A file has one group; further groups go into its ACL. */
+/** Opens the socket to the groups. A file has only one group, so the others go into its ACL. */
 function share(path: string, [first, ...others]: readonly Group[], warn: (text: string) => void): void {
   if (first === undefined) return;
   try {

@@ -58,7 +58,7 @@ export function refused(text: string): SystoleError {
   return new SystoleError("members-refused", text);
 }
 
-/** Fails fast where waiting cannot help. */
+/** Fails at once if this node has no quorum, because waiting cannot help then. */
 function refuseWithoutQuorum(deps: MembersDeps): void {
   const { standing } = deps.host;
   if (standing?.established !== true) return;
@@ -109,7 +109,7 @@ export function existingNode(deps: MembersDeps, name: string, intent: Intent = "
   const refusal = memberOnlyText(deps.host.cib, name, intent);
   if (refusal !== undefined) throw refused(`Nothing was changed: ${refusal}`);
 
-  const names = clusterNodes(deps).map((one) => one.name);
+  const names = clusterNodes(deps).map((entry) => entry.name);
   throw refused(
     `There is no node ${name}, so nothing was changed.${didYouMean(name, names)} The nodes: ${names.join(", ")}.`,
   );
@@ -172,7 +172,9 @@ export async function addMember(
   const present = clusterNodes(deps);
   const known = nodeNamed(deps, node.name);
   if (known === undefined) {
-    const taken = present.find((other) => endpointsOf(other).some((one) => endpointsOf({ links }).includes(one)));
+    const taken = present.find((other) =>
+      endpointsOf(other).some((endpoint) => endpointsOf({ links }).includes(endpoint)),
+    );
     if (taken !== undefined)
       throw refused(`${taken.name} has this address already, so nothing was changed. Give ${node.name} another one.`);
     // The coordinator chooses the id; any free one does for the check.
@@ -199,13 +201,17 @@ export async function removeMember(
   const { host, config } = deps;
   if (name === config.self.name) throw refused(`${name} is this node. Run the command on another one.`);
   const node = existingNode(deps, name, "remove");
-  const others = clusterNodes(deps).filter((one) => one !== node);
+
+  const others = clusterNodes(deps).filter((entry) => entry !== node);
   if (!memberIds(deps).includes(node.id)) await checkList(deps, others);
   await commit(deps, who, { command: "remove", node: name });
+
   const hasVote = () => committedVoters(host.cib)?.has(node.id) === true;
   const isRemoved = () => nodeNamed(deps, name) === undefined;
+  // For a running node, the coordinator may remove only the vote. The node itself must then be stopped first.
   await waitUntil(() => isRemoved() || (memberIds(deps).includes(node.id) && !hasVote()));
   if (isRemoved()) return waitUntilWritten(deps, node.id);
+
   if (hasVote()) throw refused(`The vote of ${name} still counts. "systole status" may say why. Try again.`);
   await waitUntilWritten(deps, node.id);
   const why = `${name} runs, and without its vote the others would have no quorum. So only its vote was removed`;
@@ -242,8 +248,9 @@ export async function changeAddresses(
   const stranded = roster ? strandedNodes(roster, onlineIds, members) : [];
   const isVerified = () => stranded.length > 0 || online.every(isDone);
   if (!(await waitUntil(isVerified, VERIFY_TIMEOUT_MS + config.detectionTimeoutMs))) {
+    // Repeating the request returns the reason why it is pending. Requesting the old addresses withdraws it.
     const cause = await request(wanted);
-    const failed = before.filter((node) => !wanted.some((one) => one.id === node.id && isDone(one)));
+    const failed = before.filter((node) => !wanted.some((entry) => entry.id === node.id && isDone(entry)));
     await request(failed);
     const kept = `The address of ${failed.map(({ name }) => name).join(", ")} stays as it was`;
     if (failed.length > 0)
@@ -260,7 +267,7 @@ export async function changeAddresses(
   return { nodes: names(clusterNodes(deps)), absent: names(absent), pending: names(pending), awaited: names(awaited) };
 }
 
-/** Refuses at once what needs no datagram to be found wrong. */
+/** Refuses the addresses that are known to be wrong without sending a packet to them. */
 async function checkAddresses(deps: MembersDeps, wanted: NodeList): Promise<void> {
   refuseOtherBackend(deps.config);
   refuseWithoutQuorum(deps);
@@ -269,7 +276,8 @@ async function checkAddresses(deps: MembersDeps, wanted: NodeList): Promise<void
 
   const roster = rosterOf(deps.host.cib);
   const pendingLinks = wanted.map(({ id, links }) => ({ node: id, links }));
-  const unusable = roster && pendingLinks.map((one) => whyUnusable({ ...roster, pendingLinks }, one)).find(Boolean);
+  const unusable =
+    roster && pendingLinks.map((change) => whyUnusable({ ...roster, pendingLinks }, change)).find(Boolean);
   if (unusable !== undefined) throw refused(`${unusable} Nothing was changed.`);
 
   const problem = await runOnMembers(deps, { what: "addresses", nodes: mergeLists(wanted, clusterNodes(deps)) });
@@ -285,12 +293,16 @@ export async function changeKey(
   const generated = newKey();
   const fingerprint = providedFingerprint ?? keyFingerprint(generated);
   const key = providedFingerprint === undefined ? Buffer.from(generated).toString("hex") : undefined;
+
   const before = keyStateOf(host.cib);
   await commit(deps, who, { command: "change-key", fingerprint, generated: key !== undefined });
   await waitUntil(() => isUnderWay(before.change) || keyStateOf(host.cib) !== before);
+
+  // Every member must accept the new key before it is used. If one fails to, the change is dropped.
   const problem = await runOnMembers(deps, { what: "key", step: "learn", fingerprint, ...given({ key }) });
   if (problem !== undefined) await commit(deps, who, { command: "drop-key", fingerprint });
   await waitUntil(() => !isUnderWay(keyStateOf(host.cib).change));
+
   const { change } = keyStateOf(host.cib);
   if (change?.fingerprint !== fingerprint)
     throw refused(`Another key change has followed this one. "systole events" shows how each has ended.`);

@@ -94,13 +94,13 @@ export function nodeApi(deps: NodeApiDeps): ApiHandlers {
     "backup-keys": async (request, caller) => (await import("./backup.ts")).exportKeys(deps, request, caller),
     availability: ({ sinceEpochMs }, caller) => availabilityFor(deps, sinceEpochMs, caller),
     membership: async (_, caller) => membershipOf(await handlers.status({}, caller)),
-    // Where ACLs apply to the caller, their gate answers.
+    // If ACLs apply to the caller, acl/gate.ts answers instead.
     "acl-check": () => ({}),
     "cib-check": async ({ configuration, plugins: candidates }, caller) => ({
-      // Reading a bundle starts a process.
+      // Only administrators may name candidate plugins, because reading a bundle starts a process.
       problems: [
         ...(await findProblems(deps, configuration, caller.role === "change" ? candidates : [])),
-        // The check tells which files exist.
+        // Only for administrators, because this check reveals which files exist.
         ...(caller.role === "change" ? await alertProgramProblems(deps.plugins, configuration, host.cib) : []),
         ...quorumProblems(deps, withChildren(deps.host.cib, [configuration])).map(
           ({ command: _, ...problem }) => problem,
@@ -290,7 +290,10 @@ async function findProblems(
   ];
 }
 
-/** `wanted`: the CIB whose fencing counts. A configuration that lacks the unfenced mode does not end it. */
+/**
+ * The problems of a two-node cluster's quorum rules. `wanted`: the CIB whose fencing settings count. The unfenced mode
+ * counts if either CIB has it, because applying a configuration without it does not end it.
+ */
 function quorumProblems({ host, config }: NodeApiDeps, wanted = host.cib) {
   const unfenced = isUnfenced(wanted) || isUnfenced(host.cib);
   const isFencingDisabled = !propertiesOf(wanted, momentNow()).fencingEnabled;
@@ -354,18 +357,18 @@ async function trialOnAllMembers(
 ): Promise<ApiResult<"plugin-prove">> {
   const others = collectTrials(host.rpc, trial);
   const remotes = collectRemoteTrials(host, trial);
-  const own = await plugins.trust.prove(trial);
+  const local = await plugins.trust.prove(trial);
   const results = await others;
   const ofMembers = config.nodes
     .filter(({ id }) => id !== config.self.id)
     .map(({ id, name }) => {
       const text = "it is not in the cluster now. When it joins, it tests the new version before it uses it.";
-      const { state = "absent" as const, text: result = text } = results.find((one) => one.id === id) ?? {};
+      const { state = "absent" as const, text: result = text } = results.find((entry) => entry.id === id) ?? {};
       return { node: name, state, text: result };
     });
   const nodes = [...ofMembers, ...(await remotes)];
-  const good = own.good && nodes.every(({ state }) => state === "proven" || state === "absent");
-  return { ...own, good, nodes };
+  const good = local.good && nodes.every(({ state }) => state === "proven" || state === "absent");
+  return { ...local, good, nodes };
 }
 
 function queryCib(cib: Element, section: "configuration" | "status" | undefined): ApiResult<"cib-query"> {

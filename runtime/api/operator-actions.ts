@@ -52,7 +52,10 @@ export function refuseWhenStopping({ stopping }: Pick<NodeHost, "stopping">): vo
     throw new SystoleError("stopping", "This node is stopping and accepts no new requests. Use another node.");
 }
 
-/** DRBD also calls its handlers while the node stops its resources. */
+/**
+ * Whether the change touches only the constraints of DRBD's fencing handlers. DRBD also calls those while the node
+ * stops its resources, so such a change is accepted then.
+ */
 function isDrbdFencing({ cib }: NodeHost, { edits }: ApiParams<"cib-change">["change"]): boolean {
   const edited = applyEdits(cib, edits);
   return edited.ok && changesOnlyDrbdFences(cib, edited.cib);

@@ -9,9 +9,11 @@ export function placementsOf(
   resource: string,
   all: readonly Placement[],
 ): ApiResult<"why">["placements"] | { readonly refused: string } {
-  const wanted = all.filter((one) => one.resource === resource || one.resource.startsWith(`${resource}:`));
+  const wanted = all.filter(
+    (placement) => placement.resource === resource || placement.resource.startsWith(`${resource}:`),
+  );
   if (wanted.length === 0) {
-    const names = all.map((one) => one.resource);
+    const names = all.map((placement) => placement.resource);
     return { refused: `There is no resource "${resource}".${didYouMean(resource, names)}` };
   }
   return wanted.map(({ resource, node, role, activeOn, causes }) => ({

@@ -1,5 +1,5 @@
-// Changes the quorum mode, and waits until it is in effect. The roster service decides and completes the change, even if
-// this node or the caller goes away.
+// Changes the quorum mode, and waits until it is in effect. The roster service decides and completes the change, even
+// if this node or the caller goes away.
 
 import { given } from "../kernel/objects.ts";
 import { modeOf } from "../kernel/quorum/effective.ts";
@@ -47,7 +47,7 @@ export async function changeMode(deps: ModeDeps, request: ApiParams<"quorum-mode
   if (obstacle !== undefined) throw refused(`Nothing was changed: ${obstacle}`);
   if (plan) return { absent: absentNodes(deps) };
 
-  // The token must not enter the log, so here the files go first.
+  // The arbiter's token must not enter the replicated log, so the nodes write it to their files before the commit.
   const unwritten = arbiter && (await runOnMembers(deps, { ...step, step: "write" }));
   if (unwritten !== undefined) throw refused(`${unwritten} Only some files name the arbiter now. Repeat the command.`);
   await commit(deps, who, { command: "mode", mode, ...given({ force }) });
@@ -71,7 +71,10 @@ async function awaitArbiter(deps: ModeDeps, who: string, previous: ReturnType<ty
   throw refused(`${failure} The mode is ${previous} again.`);
 }
 
-/** The register that has the vote may still be that of another server. */
+/**
+ * Whether the configured arbiter has the vote. After a change of the arbiter, the vote may still be with the register
+ * of the previous server.
+ */
 async function isArbiterReady({ host, config, plugins }: ModeDeps): Promise<boolean> {
   const quorum = quorumUnder(host.cib, config.quorum);
   if (quorum.mode !== "arbiter" || lacksArbiterVote(quorum) || config.arbiter === undefined) return false;

@@ -5,11 +5,11 @@ import { concurrencyLimit } from "../os/concurrency.ts";
 import { SystoleError } from "../os/errors.ts";
 import { API_LIMITS, type ApiMethod } from "../protocol/control/schema.ts";
 
-/** By method, so that requests that wait for a device or a peer do not hold up `status`. */
+/** The limit is per method, so that requests that wait for a device or a peer do not hold up `status`. */
 const RUNNING_PER_METHOD = 2;
 /** Requests below this size are bounded well enough by their number. */
 const SMALL_REQUEST_BYTES = 4 * 1024;
-/** Also counts the queued requests of clients that have disconnected. */
+/** The most requests that may be pending, including the queued ones of clients that have disconnected. */
 const MAX_HELD = (API_LIMITS.readers * API_LIMITS.requestsInFlight) / 2;
 /** A shorter step is followed by the next turn of the event loop, without a pause. */
 const SHORT_STEP_MS = 5;
@@ -60,20 +60,25 @@ export class ReadThrottle {
   }
 }
 
-/** A member with a new name costs many times what another value does. A configuration has a few hundred names. */
+/**
+ * The most distinct JSON keys in a request. A new key costs far more to parse than a value. A configuration has a few
+ * hundred.
+ */
 const MAX_NAMES = 10_000;
 
 /**
- * Parsing cannot be interrupted, and its time and memory follow the number of values and names, not the number of
- * bytes.
+ * Refuses a line with too many JSON values or keys. Parsing cannot be interrupted, and its time and memory follow their
+ * number, not the number of bytes.
  * @throws SystoleError `request-too-large`
  */
 export function checkValueLimit(line: string): void {
   if (line.length <= MAX_NAMES) return;
+
   const names = new Set<string>();
   let values = 0;
   let stringStart = 0;
   let stringEnd = 0;
+
   for (let at = 0; at < line.length; at += 1) {
     const character = line[at];
     if (character === '"') {

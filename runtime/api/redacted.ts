@@ -2,7 +2,7 @@
 
 import type { NodeReportFile } from "../protocol/peer/node-report.ts";
 
-/** In structured files, redacts only the exit reasons: a password that equals a name must not damage them. */
+/** In files other than the log, redacts only the exit reasons: a password that equals a name must not damage them. */
 export function redactedFile({ name, text }: NodeReportFile, redact: (text: string) => string): NodeReportFile {
   return { name, text: name === "log.txt" ? redact(text) : text.replace(/(?<= exit-reason=")[^"]*/g, redact) };
 }

@@ -1,6 +1,6 @@
-// Response shapes of feature levels 1 and 4. Those clients reject anything else, so the server narrows its responses to
-// these shapes. This records what was released: never add a member. Later clients ignore unknown members and need no
-// record.
+// The shapes of the control API's responses at feature levels 1 and 4. Clients of those releases reject anything else,
+// so the server narrows its responses to these shapes (client-level.ts). This records what was released: never add a
+// member. Later clients ignore unknown members and need no record.
 
 import { closed, either, oneOf, open, type Shape } from "../protocol/control/shape.ts";
 

@@ -41,7 +41,7 @@ export function secretHandlers(
   };
 }
 
-/** Gives a path that begins with `//`. */
+/** A parent that gives a diagnostic a path beginning with `//`. */
 const ANYWHERE: Place = { parent: undefined, name: "", id: undefined };
 
 /** The references in a <configuration> to secrets that the cluster does not have. */

@@ -159,7 +159,7 @@ interface Shared {
 class Client implements EventListener, SlotHolder {
   readonly owner: number;
   receivedBytes = 0;
-  /** `look-only` does not change it. */
+  /** The pool stays the same when `look-only` makes the connection read-only. */
   readonly #pool: Pool;
   readonly #socket: Socket;
   readonly #options: ApiServerOptions;
@@ -180,7 +180,7 @@ class Client implements EventListener, SlotHolder {
   #isClosing = false;
   /** Received while the client waits for a slot. */
   readonly #early: Buffer[] = [];
-  /** Chunks whose requests have not all been started. */
+  /** The number of received chunks whose requests have not all been started. */
   #undispatched = 0;
   #changedTimer: NodeJS.Timeout | undefined;
   #stopListening: () => void = () => {};
@@ -253,7 +253,9 @@ class Client implements EventListener, SlotHolder {
     this.#socket.once("close", () => clearTimeout(timer));
   }
 
-  /** A waiting client has given up, so its requests must not run. */
+  /**
+   * The client has closed its end. If it was still waiting for a slot, it has given up, so its requests must not run.
+   */
   #onClosing(): void {
     if (!this.#isAdmitted) {
       this.end();
@@ -311,6 +313,8 @@ class Client implements EventListener, SlotHolder {
 
   #updateFlow(): void {
     if (this.#ended) return;
+    // An admitted client waits for memory, or until its earlier requests have started. A waiting one may send only a
+    // little.
     const mustWait = this.#isAdmitted
       ? this.#isHeld || this.#undispatched > 0
       : this.receivedBytes > SHORT_REQUEST_BYTES;

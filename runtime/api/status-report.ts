@@ -85,7 +85,10 @@ export function statusOf(deps: StatusDeps, report: TransportReport): StatusRepor
   };
 }
 
-/** Tells an operator who has edited the file why that has not brought quorum. */
+/**
+ * The quorum state as the status shows it. If this node's file has other quorum settings than the cluster, the reason
+ * tells the operator why that has not brought quorum.
+ */
 function shownStanding(standing: QuorumState, { host, config }: StatusDeps): QuorumState {
   const wanted = quorumRequestOf(host.cib)?.wanted ?? config.quorum;
   if (standing.primary || isSameRules(config.quorum, wanted)) return recountVotes(standing, host.cib, config.quorum);

@@ -1,24 +1,26 @@
 // Spreads the work for clients with full access over turns of the event loop. Hundreds of calls can become ready at
-// once, and a main thread that serves them all without a break counts as hung.
+// once, and a main thread that serves them all without a break counts as hung. Each pool of clients (access.ts) has its
+// own queue.
 
 import { append } from "../kernel/objects.ts";
 import { SLICE_MS } from "../os/concurrency.ts";
 import type { Pool } from "./access.ts";
 
-/** No queue is empty. The first is served next. */
+/** The queue of each pool that has waiting callers. The first pool is served next. */
 const waiting = new Map<Pool, (() => void)[]>();
-/** Undefined until the first step of a turn. */
+/** The end of this turn's time slice. Undefined until the first step of a turn. */
 let sliceEndsMs: number | undefined;
 let isReleasing = false;
 let hasAccepted = false;
 let skippedSlices = 0;
 
-/** So many connections are accepted in about the time of a slice. */
+/** The most slices in a row that are skipped. Accepting so many connections takes about the time of one slice. */
 const MAX_SKIPPED_SLICES = 32;
 
 /**
- * Call for each new connection. Node.js accepts one in each turn, so the next slice is skipped. Otherwise a client
- * would wait in the kernel's queue, which all pools share, until those before it have been served.
+ * Call for each new connection. Node.js accepts one in each turn, so the next time slice is skipped to reach the next
+ * turn sooner. Otherwise a client would wait in the kernel's queue, which all pools share, until those before it have
+ * been served.
  */
 export function noteConnection(): void {
   hasAccepted = true;

@@ -1,5 +1,5 @@
-// `cib-change` under ACLs. The request is tied to the configuration on which it was judged, so the coordinator applies
-// it to no other.
+// Handles `cib-change` for a user whom ACLs limit. The request is tied to the version of the configuration on which it
+// was judged, so the coordinator applies it to no other.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import { isSameConfiguration } from "../../kernel/cib/precondition.ts";
@@ -9,7 +9,7 @@ import { validateConfiguration } from "../../model/validate.ts";
 import type { ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 import { denial, type Limited } from "./limited.ts";
 
-/** Their reasons quote nothing of the CIB. */
+/** The refusals whose reasons quote nothing of the CIB, so that any user may see them. */
 const GENERAL_REFUSALS: ReadonlySet<string> = new Set(["stale", "no-quorum", "unavailable", "busy"]);
 
 export async function limitedChange(
@@ -24,8 +24,8 @@ export async function limitedChange(
   if (!isSameConfiguration(base, current)) {
     if (compareVersions(base, current) > 0)
       return { outcome: "refused", code: "stale", reason: "This node does not have that version yet. Try again." };
-    // Only the coordinator knows whether this is the retry of a change that it has committed. Otherwise it answers
-    // "stale".
+    // The base is outdated, so the request goes on without its edits. Only the coordinator knows whether this is the
+    // retry of a change that it has committed. Otherwise it answers "stale".
     return await call("cib-change", { ...options, change: { ...change, edits: [] } });
   }
 
@@ -48,7 +48,7 @@ export async function limitedChange(
   return { ...outcome, reason: withheldReason(name, outcome.code) };
 }
 
-/** For a command with several steps, which must not begin if its last one would be refused. */
+/** Handles `acl-check`: tells why a change would be refused. A command with several steps asks before it begins. */
 export async function checkChange(
   { name, privileges, call }: Limited,
   { edits }: ApiParams<"acl-check">,

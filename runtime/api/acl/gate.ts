@@ -12,7 +12,7 @@ import type { ClusterEvent } from "../../services/messages.ts";
 import { type Caller, OWNER } from "../access.ts";
 import type { Call, HandledMethod } from "./limited.ts";
 
-/** The user of the console's service. It checks the tokens, and acts as their holders. */
+/** The user of the web console's service, which checks the tokens and acts as their holders. */
 const CONSOLE_USER = "systole-web";
 /** Groups rarely change, and a lookup starts a process. */
 const GROUP_CACHE_MS = 60_000;
@@ -32,7 +32,7 @@ export class AclGate {
   readonly #host: { readonly cib: Element };
   readonly #groups = new Map<string, { readonly groups: Promise<Groups>; readonly sinceMs: number }>();
   readonly #privileges = new WeakMap<Element, Map<string, Privileges>>();
-  /** One promise each for all events, so that they keep their order. */
+  /** All events await the same two promises, so that they keep their order. */
   #views: Promise<typeof import("./views.ts")> | undefined;
   #model: Promise<typeof import("../../model/acl/privileges.ts")> | undefined;
 
@@ -40,7 +40,7 @@ export class AclGate {
     this.#host = host;
   }
 
-  /** If not, nothing else of this class is needed. */
+  /** Whether ACLs apply to the connection. If not, no other method needs to be called. */
   appliesTo({ caller, actsAs }: Identity): boolean {
     if (isPrivileged(caller) && (actsAs === undefined || isExempt(actsAs))) return false;
     return isEnforced(this.#host.cib);
@@ -59,7 +59,7 @@ export class AclGate {
     const user = await this.#userOf(identity);
     if (user === undefined) return await call(method, params);
 
-    // Most clusters have no limited user.
+    // Loaded on demand, because most clusters have no limited user.
     const { callLimited } = await import("./policy.ts");
     const privileges = await this.#privilegesOf(user);
     const limited: Call = privileges.readsSecrets ? call : (name, checked) => call(name, checked, true);
@@ -75,9 +75,13 @@ export class AclGate {
     return showsEvent(await this.#privilegesOf(user), event);
   }
 
-  /** Undefined if the connection is exempt. Only a user who may do everything gets the rights of another. */
+  /**
+   * The user whose ACLs apply, or undefined if the connection is exempt. `act-as` takes effect only for the console,
+   * and for a caller who may do everything.
+   */
   async #userOf({ caller, groupIds, actsAs }: Identity): Promise<AclUser | undefined> {
     const name = nameOf(caller);
+    // The caller's own rights apply, unless the caller may act as another user.
     if (actsAs === undefined || !(isPrivileged(caller) || name === CONSOLE_USER)) {
       const own = { name, ...(await this.#groupsOf(groupIds.join(), async () => groupIds)) };
       if (actsAs === undefined || !(await this.#privilegesOf(own)).writesAll) return own;
@@ -96,7 +100,7 @@ export class AclGate {
 
     const groups = findIds().then(async (ids): Promise<Groups> => {
       const names = await findGroupNames(ids ?? []);
-      const found = names.filter((one) => one !== undefined);
+      const found = names.filter((name) => name !== undefined);
       return { groups: found, hasUnknownGroups: ids === undefined || found.length < names.length };
     });
     this.#groups.set(key, { groups, sinceMs: performance.now() });
@@ -112,7 +116,7 @@ export class AclGate {
     this.#privileges.set(cib, byUser);
 
     const key = JSON.stringify(user);
-    // Without its name, the denials for a user cannot be found.
+    // A user whose name is unknown gets no rights, because the denials for that user could not be found.
     const privileges = byUser.get(key) ?? new Privileges(cib, /^uid \d+$/.test(user.name) ? [] : rulesOf(cib, user));
     byUser.set(key, privileges);
     return privileges;

@@ -4,7 +4,7 @@ import type { Privileges } from "../../model/acl/privileges.ts";
 import { SystoleError } from "../../os/errors.ts";
 import type { ApiMethod, ApiParams, ApiResult } from "../../protocol/control/schema.ts";
 
-/** The others concern the connection, so the server handles them itself. */
+/** The methods that have a handler. The other three concern the connection, so the server answers them itself. */
 export type HandledMethod = Exclude<ApiMethod, "subscribe" | "look-only" | "act-as">;
 
 /** Runs a handler, without regard to ACLs. `isRedacted`: it answers as to a read-only caller. */
@@ -14,6 +14,7 @@ export type Call = <Method extends HandledMethod>(
   isRedacted?: boolean,
 ) => ApiResult<Method> | Promise<ApiResult<Method>>;
 
+/** A user whom ACLs limit. */
 export interface Limited {
   readonly name: string;
   readonly privileges: Privileges;

@@ -1,4 +1,5 @@
-// Enforces the `acl` of each method of the control API. A `custom` one without a policy here does not compile.
+// Enforces the `acl` rule of each method of the control API. A method whose rule is `custom` must have a policy here,
+// or the code does not compile.
 
 import { assert } from "../../kernel/assert.ts";
 import { childNamed } from "../../kernel/cib/element.ts";
@@ -56,7 +57,7 @@ const CUSTOM_POLICIES: { readonly [Method in CustomMethod]: Policy<Method> } = {
       return { events: events.filter((event) => showsEvent(privileges, event)), silent };
     },
   },
-  // As from a coordinator that does not tell: the status does without it.
+  // An empty result is also what a silent coordinator gives, so clients can do without it.
   activity: { ...READS_ALL, otherwise: async () => ({}) },
   "cib-check": {
     allows: (user, { plugins = [] }) => (plugins.length === 0 ? user.readsSomething : user.writesAll),

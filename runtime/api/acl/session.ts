@@ -30,7 +30,7 @@ export class AclSession {
     return this.#gate?.appliesTo(identity) ? this.#gate.call(identity, method, params, call) : call(method, params);
   }
 
-  /** For a new subscriber: those of the recent events that it may see. */
+  /** Makes the caller this connection's subscriber, and returns the recent events that it may see. */
   async visible(caller: Caller, events: readonly ClusterEvent[]): Promise<ClusterEvent[]> {
     this.#subscriber = caller;
     const shown: ClusterEvent[] = [];
@@ -42,7 +42,7 @@ export class AclSession {
     return this.#subscriber !== undefined && this.#gate?.appliesTo(this.#identityOf(this.#subscriber)) === true;
   }
 
-  /** Judged for each event, so that a revocation also reaches a subscriber. */
+  /** Calls `show` if the subscriber may see the event. Each event is judged anew, so that a revocation takes effect. */
   async ifVisible(event: ClusterEvent, show: () => unknown): Promise<void> {
     if (this.#subscriber === undefined) return;
     const identity = this.#identityOf(this.#subscriber);

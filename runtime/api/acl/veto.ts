@@ -1,5 +1,5 @@
-// Checks a change in place of a client that sees only a part of the CIB, and so can neither plan it nor read the reports
-// of agents.
+// Checks a change in place of a client that sees only a part of the CIB, and so can neither plan it nor read the
+// reports of agents.
 
 import { checkVetoes, isVeto } from "../../client/change/veto.ts";
 import type { MoveGoal } from "../../client/wait/goal.ts";
@@ -13,7 +13,10 @@ import { unstartableByText } from "../../protocol/older-texts.ts";
 import { transientAttribute } from "../../services/attributes/edits.ts";
 import type { Limited } from "./limited.ts";
 
-/** @throws SystoleError `not-allowed`: only an administrator can override a veto. */
+/**
+ * Asks the affected agents whether they veto the change.
+ * @throws SystoleError `not-allowed`: only an administrator can override a veto.
+ */
 export async function requireConsent({ name, privileges, call }: Limited, after: Element): Promise<void> {
   const promotion = addedPromotion(privileges.cib, after);
   const goal: MoveGoal | undefined = promotion && { ...promotion, kind: "moved", place: "promoted", promoted: true };

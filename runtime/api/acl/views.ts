@@ -31,7 +31,10 @@ export async function limitedStatus(
   return { ...visible, overview: await runInSlices(filterStatus(wholeStatus, visibleStatus, privileges)) };
 }
 
-/** It names each member that it passes on, so that a new one stays hidden. */
+/**
+ * The part of the report that the user may see. It lists each member that it passes on, so that a member that is added
+ * to the report stays hidden.
+ */
 function visibleReport(privileges: Privileges, report: StatusReport): StatusReport {
   const { cluster, node, epochMs, nodes, standing, quorum, pending, acceptsLoss, longestLagMs, stopping } = report;
   return {
@@ -61,7 +64,10 @@ function visibleReport(privileges: Privileges, report: StatusReport): StatusRepo
 
 type Pending = NonNullable<StatusReport["pending"]>;
 
-/** A wait must outlast hidden work, which may be what a visible resource waits for. */
+/**
+ * The pending operations that the user may see. Hidden work makes the list incomplete, so that a client keeps waiting:
+ * a visible resource may depend on that work.
+ */
 function visibleWork(privileges: Privileges, pending: Pending, { fencingHistory }: StatusReport): Pending {
   const resources = pending.resources.filter((id) => privileges.sees(id));
   const isFencing = fencingHistory.some(({ state }) => state === "pending");
@@ -74,7 +80,10 @@ interface EventSubject {
   readonly resources?: readonly string[];
 }
 
-/** Only events about resources that the user can read. Any other may quote anything. */
+/**
+ * Whether the user may see an event. It must be about resources that the user can read: any other event may quote
+ * anything.
+ */
 export function showsEvent(privileges: Privileges, { text, resource, resources = [] }: EventSubject): boolean {
   if (privileges.readsAll) return true;
 

@@ -1,8 +1,8 @@
 // Admits the machine of a remote or guest node with a token, and revokes its key. Nothing here can reach the cluster
 // key.
 //
-// The machine makes its key and starts its daemon first. Only when this member has reached that daemon does one change
-// store the key, spend the token and enable the connection. So a join that fails halfway changes nothing in the
+// The machine generates its own key and starts its daemon first. Only when this member has reached that daemon does one
+// change store the key, spend the token and enable the connection. So a join that fails halfway changes nothing in the
 // cluster, and causes no failure and no fence.
 
 import { randomBytes, randomUUID } from "node:crypto";
@@ -34,7 +34,7 @@ import { isConnected, isUnseen, ownerOf, remoteState } from "../../services/remo
 import { operatorEvent } from "../operator-actions.ts";
 import type { JoinServer, Offer } from "./server.ts";
 
-/** The connection is probed on every member before it starts. */
+/** How long a join waits for the node to come online. The connection is probed on every member before it starts. */
 const ONLINE_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 50;
 
@@ -168,7 +168,10 @@ export class RemoteInvitations {
   }
 }
 
-/** A guest's connection is implicit, and the scheduler leaves it out until there is a key. */
+/**
+ * Whether this is a remote node without a key, whose connection stays disabled until it has joined. A guest's
+ * connection is implicit, and the scheduler leaves it out until there is a key.
+ */
 function awaitsConnection(cib: Element, { name, kind }: RemoteNode): boolean {
   return kind === "remote" && !remoteKeyRecords(cib).has(name);
 }
@@ -188,13 +191,16 @@ function invitableNode(cib: Element, name: string): RemoteNode {
   throw new SystoleError("usage", `"${name}" cannot be the name of a node. Use ${rule}.`);
 }
 
-/** The log decides, so a revocation on any member counts. */
+/** The node of a valid invitation. The replicated configuration decides, so a revocation on any member counts. */
 function invitedNode(cib: Element, { id, node }: Invitation): RemoteNode {
   if (invitationOf(cib, node)?.id === id) return invitableNode(cib, node);
   throw refused("refused", `This token is used or revoked. Create a new one: systole remote invite ${node}`);
 }
 
-/** Without its key, nothing could stop what a node runs, and the loss of its connection would get it fenced. */
+/**
+ * Refuses to revoke a key unless the node is known to be down. Without the key, nothing could stop what the node runs,
+ * and the loss of its connection would get it fenced.
+ */
 function refuseUnlessDown(cib: Element, node: string): void {
   const { fencingEnabled, startupFencing } = propertiesOf(cib, lastWritten(cib));
   const state = remoteState(cib, node);

@@ -1,6 +1,6 @@
-// The TCP port on which invited machines call. It is open only while an invitation is, and all invitations share it, so
-// that one firewall rule is enough. A connection is bound to the invitation whose secret it has proved, and reaches no
-// other.
+// The TCP port on which invited machines call. It is open only while an invitation is valid, and all invitations share
+// it, so that one firewall rule is enough. A connection is bound to the invitation whose secret it has proved, and
+// reaches no other.
 
 import { once } from "node:events";
 import type { Server, TLSSocket } from "node:tls";
@@ -14,6 +14,7 @@ const REQUEST_TIMEOUT_MS = 30_000;
 /** Remote nodes join in parallel. */
 const MAX_CONNECTIONS = 64;
 
+/** An open invitation, as the server sees it. */
 export interface Offer {
   /** The PSK identity. */
   readonly identity: string;
@@ -71,7 +72,7 @@ export class JoinServer {
       return offer?.secret ?? null;
     };
     const server = createServer({ ...JOIN_TLS, pskCallback, handshakeTimeout: REQUEST_TIMEOUT_MS }, (socket) => {
-      // A resumed session has claimed none.
+      // A resumed TLS session has skipped `pskCallback`, so it has proved no secret.
       const offer = this.#claimed.get(socket);
       if (offer === undefined) socket.destroy();
       else serve(socket, offer);

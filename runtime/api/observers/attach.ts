@@ -1,5 +1,6 @@
-// Attaches the observers of a node's host, and gives the rest of the node their answers: each with what stands in for
-// it while its observer is disabled. See docs/internals/observers.md.
+// Attaches the observers of a node: the parts that only report, and that an internal error disables instead of ending
+// the node. The rest of the node queries them through the returned `Reporting`. Each query has a fallback, or fails,
+// while its observer is disabled. See docs/internals/observers.md.
 
 import { NOT_ASSESSED } from "../../advice/forecast/readiness.ts";
 import { recordSince } from "../../advice/history/availability/totals.ts";

@@ -1,5 +1,5 @@
-// Chooses the thread for the jobs of observers, by the planner's rule. A large cluster has one worker thread for them,
-// at ordinary priority. A small cluster has none: it would cost more than the jobs.
+// Chooses the thread for the jobs of observers (jobs.ts), by the same size limit as for the scheduler. A large cluster
+// has one worker thread for them, at ordinary priority. A small cluster has none: it would cost more than the jobs.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { isLarge } from "../../model/capacity.ts";
@@ -11,7 +11,10 @@ import { startOrdinaryWorker } from "../../os/threads.ts";
 import type { Job, JobName, JobResult } from "./jobs.ts";
 import type { JobRequest } from "./worker.ts";
 
-/** The main thread outranks the services, so it leaves them most of the time. */
+/**
+ * The share of the main thread that jobs may take. That thread has priority over the services, so it leaves them the
+ * rest.
+ */
 const MAIN_THREAD_SHARE = 0.25;
 /** Far above the longest job, because a busy machine may starve the thread. */
 const JOB_TIMEOUT_MS = 300_000;

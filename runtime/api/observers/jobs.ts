@@ -25,7 +25,7 @@ import { placementsOf } from "../placement-reasons.ts";
 /** No further loss is planned after this time. */
 const ASSESSMENT_BUDGET_MS = 30_000;
 
-/** A thread has its own copy. */
+/** A job gets the CIB as a separate argument, because the worker thread has its own copy. */
 type WithoutCib<Whole> = Omit<Whole, "cib">;
 
 const JOBS = {

@@ -1,4 +1,4 @@
-// Decides whether a standby or a maintenance may end by itself.
+// Decides whether a standby or a maintenance whose lifetime is over may end by itself (lifetimes.ts).
 //
 // A standby always may. In maintenance, an operator may have started or stopped anything, so each service is probed
 // first. These probes are not recorded: if only one node is in maintenance, the cluster would act on them at once.
@@ -44,7 +44,7 @@ interface Instance {
   readonly recorded: Presence;
 }
 
-/** Undefined if it is too early to tell. */
+/** Returns the edits that end the mode, or an objection. Undefined if it is too early to tell. */
 export async function checkEnd(
   lifetime: Lifetime,
   cib: Element,
@@ -54,7 +54,8 @@ export async function checkEnd(
   const { host, jobs } = deps;
   const { edits } = orThrow(modeEndEdits(cib, lifetime));
   if (lifetime.mode === "standby") return { edits };
-  // In a crash loop, a transition waits for the backoff nearly all the time.
+  // Wait only for running actions. In a crash loop, a transition exists nearly all the time, but only waits for a
+  // backoff.
   if (host.machine.transition !== undefined && host.machine.inFlight.length > 0) return undefined;
 
   const differences = await probeAll(instancesIn(cib, lifetime.node), deps);
@@ -68,13 +69,13 @@ export async function checkEnd(
 function instancesIn(cib: Element, onlyNode: string | undefined): Instance[] {
   const primitives = primitivesById(configurationAt(cib, momentNow()));
   const remotes = remoteNodes(cib);
-  const held = nodeStates(cib).find(({ attributes }) => attributes["uname"] === onlyNode);
-  const runsOnHeld = (resource: string | undefined) =>
-    historiesOf(held).some((history) => idOf(history) === resource && presenceOf(history)[1] !== "stopped");
+  const onlyState = nodeStates(cib).find(({ attributes }) => attributes["uname"] === onlyNode);
+  const runsOnOnlyNode = (resource: string | undefined) =>
+    historiesOf(onlyState).some((history) => idOf(history) === resource && presenceOf(history)[1] !== "stopped");
 
   return nodeStates(cib).flatMap((state) => {
     const { uname: node = "", in_ccm: isOnline } = state.attributes;
-    const isMeant = onlyNode === undefined || node === onlyNode || runsOnHeld(remotes.get(node)?.host);
+    const isMeant = onlyNode === undefined || node === onlyNode || runsOnOnlyNode(remotes.get(node)?.host);
     if (isOnline !== "true" || !isMeant) return [];
 
     return historiesOf(state).flatMap((history) => {
@@ -85,7 +86,10 @@ function instancesIn(cib: Element, onlyNode: string | undefined): Instance[] {
   });
 }
 
-/** The differences from the status. A few suffice, so that hung agents do not delay the alert. */
+/**
+ * Describes each instance whose probe differs from the status. It stops after a few, so that hung agents do not delay
+ * the alert.
+ */
 async function probeAll(instances: readonly Instance[], deps: LifetimeDeps): Promise<string[]> {
   const limit = concurrencyLimit(CONCURRENT_PROBES);
   const differences: string[] = [];
@@ -98,7 +102,10 @@ async function probeAll(instances: readonly Instance[], deps: LifetimeDeps): Pro
   return differences.sort();
 }
 
-/** Every reader sees the result, so it does not quote the agent. */
+/**
+ * Describes how the instance differs from its recorded state, if it does. Every reader sees that text, so it does not
+ * quote the agent.
+ */
 async function probe({ id, node, recorded }: Instance, { host, config }: LifetimeDeps): Promise<string | undefined> {
   const route = { host, config, findRemote: (name: string) => findRemoteRoute(host, name) };
   const question = { resource: id, call: { verb: "monitor" }, timeoutMs: PROBE_TIMEOUT_MS } as const;

@@ -38,7 +38,7 @@ export function observeLifetimes(scope: ObserverScope, deps: LifetimeDeps): void
   };
 
   const endDue = async (): Promise<void> => {
-    // A standby comes first: its end is part of the plan that a maintenance is judged by.
+    // A standby ends first, because its end changes the plan by which the end of a maintenance is judged.
     const due = pending().filter(({ endEpochMs }) => endEpochMs <= epochMs());
     const next = due.find(({ mode }) => mode === "standby") ?? due[0];
 

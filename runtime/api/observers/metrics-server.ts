@@ -38,7 +38,7 @@ interface MetricsServerOptions extends Pick<MetricsDeps, "log"> {
   readonly compute: () => Promise<string | undefined>;
 }
 
-/** Serves the metrics if they are configured. While it is disabled, the port is closed. */
+/** Serves the metrics if they are configured. While the observer is disabled, the port is closed. */
 export function observeMetrics(scope: ObserverScope, { config, report, reporting, jobs, log }: MetricsDeps): void {
   const statistics = new Statistics();
   let assessed: StatusReport["readiness"];
@@ -67,7 +67,7 @@ export function observeMetrics(scope: ObserverScope, { config, report, reporting
   });
 }
 
-/** A port that cannot be opened is logged. */
+/** Serves the metrics over HTTP. If the port cannot be opened, that is only logged. */
 export function openMetricsServer(scope: ObserverScope, { at, compute, log }: MetricsServerOptions): { close(): void } {
   let cached: Promise<string | undefined> | undefined;
   const expire = (): void => {
@@ -94,7 +94,7 @@ export function openMetricsServer(scope: ObserverScope, { at, compute, log }: Me
     // last.
     if (sockets.size >= MAX_CLIENTS) {
       const [first = socket] = sockets;
-      const oldest = [...sockets].find((one) => !awaitingResponse.has(one)) ?? first;
+      const oldest = [...sockets].find((other) => !awaitingResponse.has(other)) ?? first;
       sockets.delete(oldest);
       oldest.destroy();
     }

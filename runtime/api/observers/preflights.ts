@@ -30,7 +30,7 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
     for (const node of attachedNodes()) node.setAttribute(PREFLIGHT_ATTRIBUTE, null);
   });
 
-  // Read each time, because it can be rotated.
+  // The key is read each time, because it can be rotated.
   const clusterKey = () => tryOrUndefined(() => readKeyFile(config.keyFile));
   const scoped = {
     ...deps,
@@ -68,7 +68,7 @@ export function observePreflights(scope: ObserverScope, deps: PreflightObserverD
   const refreshReports = watchPrimaryReports(scope, scoped);
   return {
     ageMs: () => Math.max(...all().map(({ ageMs }) => ageMs)),
-    /** Renews the inputs of the readiness assessment that age. */
+    /** Repeats the preflight checks and the primaries' reports, so that the readiness assessment has fresh inputs. */
     refresh: (asksScripts: boolean) =>
       Promise.all([refreshReports(), ...all().map((preflights) => preflights.refresh(asksScripts))]),
   };

@@ -51,7 +51,8 @@ export class ReadinessService {
       cluster: host,
       timers: scope.timers,
       isResponsible: () => this.#responsibleNode() === config.self.id,
-      // In a crash loop, a transition waits for the backoff nearly all the time.
+      // Only running actions count. In a crash loop, a transition exists nearly all the time, but only waits for a
+      // backoff.
       isBusy: () => (host.machine.transition !== undefined && host.machine.inFlight.length > 0) || host.stopping,
       basis: () => this.#board.basis,
       snapshot: () => this.#snapshot(),
@@ -114,7 +115,10 @@ export class ReadinessService {
     this.#scope.run(() => this.#handover.track(peers));
   }
 
-  /** The coordinator asks every member itself, so on the others its current assessment is the newer word. */
+  /**
+   * Takes over the faults that another member knows. A node other than the coordinator ignores them if it has a current
+   * assessment, because the coordinator has asked every member itself.
+   */
   #adopt(faults: readonly Fault[]): void {
     const isResponsible = this.#responsibleNode() === this.#deps.config.self.id;
     if ((!isResponsible && this.current.isCurrent) || !this.#board.adopt(faults)) return;
@@ -143,7 +147,10 @@ export class ReadinessService {
     };
   }
 
-  /** The texts reach alerts and read-only users. They are cut after the redaction, which must see each secret whole. */
+  /**
+   * Computes an assessment and redacts its texts, which reach alerts and read-only users. They are truncated after the
+   * redaction, which must see each secret whole.
+   */
   async #assess({ report: { cib, ...report }, ...rest }: Snapshot, signal: AbortSignal): Promise<Readiness> {
     const readiness = await this.#deps.jobs.run({ name: "readiness", params: [report, rest] }, cib, signal);
     const redact = await this.#deps.redactor.textRedactor(cib);

@@ -1,5 +1,5 @@
-// Finds the properties and node attributes that a tool's edits change. It compares their result, so neither the tool
-// nor its syntax matters.
+// Finds the properties and node attributes that a tool on a remote node changes, so that write-policy.ts can judge
+// them. It compares the CIB before and after the edits, so neither the tool nor its syntax matters.
 
 import { applyEdits } from "../../kernel/cib/edits.ts";
 import {
@@ -16,10 +16,13 @@ import { idOf } from "../../model/cib/elements.ts";
 import { configSection, configuredNode, configuredNodes } from "../../model/cib/sections.ts";
 import type { Write } from "./write-policy.ts";
 
-/** Of empty sets, and of the copies of one name. With new ids, a single name could otherwise fill the CIB. */
+/** The limit on empty sets plus copies of one name. With new ids, a single name could otherwise fill the CIB. */
 const MAX_LEFTOVERS = 16;
 
-/** Undefined if the edits change anything else. Only the capacities of `ownNode` count as attributes. */
+/**
+ * The writes that the edits amount to. Undefined if they change anything but properties and node attributes. Capacities
+ * count as attributes only on `ownNode`.
+ */
 export function editedValues(cib: Element, edits: readonly CibEdit[], ownNode: string): Write[] | undefined {
   const applied = applyEdits(cib, edits);
   if (!applied.ok) return undefined;
@@ -69,7 +72,7 @@ function pairsOnlyIn(owner: Element | undefined, other: Element | undefined): { 
   });
 }
 
-/** The cluster creates and deletes its own sets as a whole. */
+/** Whether a new name is put into a `systole-` set. The cluster creates and deletes those as a whole. */
 function entersClusterSet(before: Element | undefined, set: Element, name: string): boolean {
   const pairs = childNamed(before, set.name, idOf(set))?.children ?? [];
   return idOf(set).startsWith("systole-") && !pairs.some(({ attributes }) => attributes["name"] === name);

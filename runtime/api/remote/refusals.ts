@@ -1,7 +1,9 @@
-// The consequences of a refused write, which agents often ignore: it fails the start or promotion that is running, and
-// is recorded until the agent repeats it with success, or the instance stops.
+// Handles the writes of a remote node's agent that write-policy.ts has refused. Agents often ignore the error, so a
+// refusal fails the start or promotion that is running. It also stays on record until the agent repeats the write with
+// success, or the instance stops.
 //
-// The owner decides this, so it holds for every daemon. The record is in the CIB, so it holds for the next owner.
+// The node's owner, the member that holds its connection, decides this, so it holds for a daemon of any release. The
+// record is in the CIB, so it holds for the next owner too.
 
 import { randomUUID } from "node:crypto";
 import { recordedWho } from "../../client/caller.ts";
@@ -23,7 +25,7 @@ import { exitStatusOf } from "../../services/executor/ocf.ts";
 import type { Operation } from "../../services/operation.ts";
 import type { LinkEffect, LinkId, LinkInput } from "../../services/remote/contract.ts";
 
-/** Of one resource on one node. */
+/** The most refused writes that are recorded for one resource on one node. */
 const MAX_WRITES = 16;
 const ACTIVATING: ReadonlySet<string> = new Set(["start", "migrate_from", "promote"]);
 
@@ -59,7 +61,7 @@ export class Refusals {
     state?.running.set(call.resource.id, { operation, call });
   }
 
-  /** Returns the input as the node machine must see it. */
+  /** Passes on an input from a link. The outcome of an operation becomes a failure if one of its writes was refused. */
   review(input: LinkInput): LinkInput {
     const state = this.#links.get(input.link);
     if (input.type === "link-closed") this.#links.delete(input.link);
@@ -138,7 +140,10 @@ export class Refusals {
     return readRefusedWrites(this.#stored(node, id) ?? undefined);
   }
 
-  /** As the daemon's own attributes, it is held until it is committed, and no result overtakes it. */
+  /**
+   * Stores the record as if the daemon had set the attribute. So it is kept until it is committed, and no operation's
+   * result overtakes it.
+   */
   #write(node: string, id: string, record: RefusedWrites): void {
     const value = record.writes.length === 0 ? null : JSON.stringify(record);
     const link = value === this.#stored(node, id) ? undefined : this.#linkTo(node)?.link;

@@ -91,8 +91,10 @@ function relayRequests(links: RemoteLinks, { host: { rpc }, redact }: RemoteServ
     const result = await links.request(node, "output", { query }, timeoutMs).catch(() => undefined);
     if (result === undefined) return {};
 
-    const outputs = result.outputs.map((one) =>
-      "lines" in one ? { ...one, lines: one.lines.map(redact) } : { ...one, problem: clean(one.problem) },
+    const outputs = result.outputs.map((output) =>
+      "lines" in output
+        ? { ...output, lines: output.lines.map(redact) }
+        : { ...output, problem: clean(output.problem) },
     );
     return { outputs };
   });

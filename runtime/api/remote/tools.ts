@@ -52,13 +52,14 @@ const TOOLS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /**
- * A remote node has no process that could read the CIB instead. A status of this size keeps the main thread busy for
- * some 100 ms.
+ * The largest CIB on which a tool runs. The limit is high, because a remote node has no process that could read the CIB
+ * instead. A status of this size keeps the main thread busy for some 100 ms.
  */
 const MAX_CIB_ELEMENTS = 40_000;
 /** Calls whose cost grows with the CIB get at most a quarter of the main thread. */
 const PAUSE_FACTOR = 3;
 
+/** A result without `code` tells the daemon that the call needs a process of its own. */
 const NEEDS_PROCESS: LinkResult<"tool"> = { out: "", err: "", writes: [] };
 
 export interface RemoteToolDeps {
@@ -74,7 +75,7 @@ interface Invocation {
   readonly caller: ToolCaller;
   readonly writer: Writer;
   readonly output: { out: string; err: string; readonly writes: RemoteAttribute[] };
-  /** Names a change of anything but properties and attributes. */
+  /** What a refusal calls the change, if that is not of properties or attributes. */
   readonly subject: string;
   refusal?: Refusal | undefined;
 }
@@ -113,21 +114,23 @@ export class RemoteTools {
     const output: Invocation["output"] = { out: "", err: "", writes: [] };
     const invocation: Invocation = { params, caller, writer, output, subject };
 
-    // A process on the remote node has no access to the CIB.
+    // A writing call that needs a process is refused, because a process on the remote node has no access to the CIB.
     const chosen = needsProcess ? failing(name, this.#refuse(invocation, { subject })) : call;
     const run = () => chosen.run(this.#context(invocation));
     const code = await (isExpensive ? this.#paced(run) : run());
     if (invocation.refusal === undefined) return { code, ...output };
 
     if (instance !== undefined) await this.#refusals.refused(node, instance, invocation.refusal);
-    // An agent that passes the error on would fail its stop, and get the node fenced.
+    // During a stop the tool reports success: an agent that passed the error on would fail the stop, and get the node
+    // fenced.
     return { code: action === "stop" ? 0 : code, ...output };
   }
 
   #context(invocation: Invocation): ToolContext {
     const { params, writer, output } = invocation;
     return {
-      // An operator there counts as an agent: the tool cannot wait for a write that the daemon makes after it.
+      // An operator on the remote node counts as an agent, so that the tool does not wait for its write: the daemon
+      // makes that only after the call.
       resource: params.resource ?? "",
       cib: {
         isLive: true,

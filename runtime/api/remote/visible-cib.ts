@@ -36,8 +36,9 @@ export function visibleConfiguration(redacted: Element, covers: Covers): Element
 }
 
 /**
- * Undoes the redaction of an agent's own values, whose names may look like those of secrets: `keydb_REPL_INFO`. They
- * are those that it is granted, and the attributes that are secret only by the id of its resource.
+ * Undoes the redaction of an agent's own values, whose names may look like those of secrets: `keydb_REPL_INFO`. Its own
+ * are the values for which it has a grant, and the attributes that look secret only because they begin with the id of
+ * its resource.
  */
 export function withAgentValues(shown: Element, cib: Element, { instance }: Writer): Element {
   const id = baseId(instance ?? "");
@@ -61,7 +62,7 @@ export function withAgentValues(shown: Element, cib: Element, { instance }: Writ
   return restore(shown, cib, undefined);
 }
 
-/** Shared records, the plugin lock, and the records of secrets, keys and tokens. */
+/** Removes the cluster's own records: shared records, the plugin lock, and the records of secrets, keys and tokens. */
 function withoutRecords(parent: Element, of: "cluster" | "node"): Element {
   const isRecord = ({ name, attributes }: Element) =>
     name === "nvpair" && safetyKindOf(of, attributes["name"] ?? "") !== undefined;
@@ -71,12 +72,12 @@ function withoutRecords(parent: Element, of: "cluster" | "node"): Element {
   );
 }
 
-function withoutForeignParameters(each: Element, covers: Covers): Element {
-  if (each.name === "primitive") return covers(each.attributes["id"] ?? "") ? each : withoutParameters(each);
-  if (each.name !== "resources" && !(isResource(each) && primitiveIds(each).some(covers)))
-    return withoutParameters(each);
+function withoutForeignParameters(part: Element, covers: Covers): Element {
+  if (part.name === "primitive") return covers(part.attributes["id"] ?? "") ? part : withoutParameters(part);
+  if (part.name !== "resources" && !(isResource(part) && primitiveIds(part).some(covers)))
+    return withoutParameters(part);
 
-  return mapChildren(each, (child) =>
+  return mapChildren(part, (child) =>
     isResource(child) || child.name === "template" ? withoutForeignParameters(child, covers) : child,
   );
 }

@@ -1,4 +1,5 @@
-// Decides what an agent on a remote node may write: the attributes of that node, and what its resource is granted.
+// Decides what an agent on a remote node may write: the attributes of that node, and the properties and attributes for
+// which its resource has a grant. See docs/topics/remote-grants.md.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { grantsOf, knownWrites, primaryIn, recordedPrimary, targetsHost } from "../../model/cib/remote-grants.ts";
@@ -54,8 +55,10 @@ export function refusalOf(cib: Element, writer: Writer, write: Write): Refusal |
   const subject = subjectOf(write);
   const obstacle = attributeRefusal(node === undefined ? new Map() : attributesOf(cib, nodeId(cib, node)), name, value);
   if (obstacle !== undefined) return { subject, obstacle };
+  // A node may write its own attributes.
   if (node === writer.node) return undefined;
 
+  // Any other write is open only to the agent of a resource, and usually needs a grant.
   const grant = grantFor(write);
   if (writer.instance === undefined || !isGrantable(grant)) return { subject };
   if (isOwnOnHost(cib, writer, write)) return undefined;
@@ -68,8 +71,9 @@ export function refusalOf(cib: Element, writer: Writer, write: Write): Refusal |
 }
 
 /**
- * The probe of Redis makes up for the lost write of a promotion, but its replicas read the property only when they
- * start. They would stay empty, and nothing would show that any more.
+ * Whether a monitor would name a new primary in the property while replicas may be running. The probe of Redis does so
+ * to make up for a write that its promotion has lost. But replicas read the property only when they start, so they
+ * would stay empty, and nothing would show that.
  */
 function namesPrimaryLate(cib: Element, id: string, writer: Writer, { node, name, value }: Write): boolean {
   if (!writer.isMonitor || node !== undefined || name !== knownWrites(cib, id).primaryProperty) return false;
@@ -88,7 +92,10 @@ export function grantFor({ node, name }: Target): string {
   return `${node === undefined ? "property" : "attribute"}:${name}`;
 }
 
-/** A node that has run the resource stays a peer after a ban: the primary must still mark its data as outdated. */
+/**
+ * Whether the resource may run on the node, or has run there. So a node stays a peer after a ban: the primary must
+ * still mark its data as outdated.
+ */
 export function isPeer(cib: Element, id: string, node: string): boolean {
   const concerns = (resource: string, candidate: string): boolean =>
     resourcesAllowedOn(cib, candidate).has(resource) || !historyOn(cib, resource, candidate).every(isProbe);
