@@ -41,6 +41,7 @@ function inspect(bytes: Uint8Array, bounds: CborBounds): CborFault | undefined {
 
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const open: { readonly left: number; readonly isMap: boolean }[] = [];
+  // The items that are left in the innermost array or map. `open` has the same for those around it.
   let left = 1;
   let isMap = false;
   let items = 0;
@@ -107,7 +108,7 @@ function readHead(view: DataView, at: number): Head | CborFault {
 
 const PROTOTYPE_NAME = new TextEncoder().encode("__proto__");
 
-/** Such a key would set the prototype of the decoded object. */
+/** Whether the key is `__proto__`, which would set the prototype of the decoded object. */
 function isPrototypeName(bytes: Uint8Array, at: number, length: number): boolean {
   if (length !== PROTOTYPE_NAME.length || bytes[at] !== 0x5f) return false;
   for (let i = 0; i < length; i += 1) if (bytes[at + i] !== PROTOTYPE_NAME[i]) return false;

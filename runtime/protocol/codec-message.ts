@@ -19,8 +19,8 @@ import { kernelMessageSchemas } from "./peer/kernel.ts";
 import { type RpcMessage, rpcMessageSchemas } from "./peer/rpc.ts";
 
 /**
- * A whole CIB with its log must fit. Each element nests twice (the element, its children), each message a few levels
- * more.
+ * The limits of one message. A whole CIB with its log must fit. Each element nests twice (the element, its children),
+ * and the message adds a few levels.
  */
 const BOUNDS = {
   maxBytes: MESSAGE_LIMITS.bytes,
@@ -34,7 +34,7 @@ const ARRAY = 4;
 const BYTE_STRING = 2;
 /** Anything shorter fits into one datagram. */
 const MIN_COMPRESSED_BYTES = 1_200;
-/** In CBOR, only a text of more than 4 GiB starts with this byte. */
+/** The first byte tells JSON from CBOR, where only a text of more than 4 GiB starts with this byte. */
 const JSON_BEGINS = "{".charCodeAt(0);
 
 export type WireMessage = Message | Pick<RpcMessage, "type">;
@@ -134,12 +134,13 @@ function decompress(bytes: Uint8Array): Uint8Array | Rejection["code"] {
 }
 
 const FREE_TEXT: ReadonlySet<string> = new Set(["reason", "text", "who", "why"]);
-/** Their members are named by the user. */
+/** The members of these objects are named by the user, so one called "text" is no free text. */
 const USER_DATA: ReadonlySet<string> = new Set(["parameters", "meta"]);
 
 /**
- * Reasons quote programs, names and values of any length, and a receiver drops the whole message for one that is too
- * long. Not for the kernel's messages: they carry the CIB, and are sanitized where they are made.
+ * Truncates the free texts of a message. They quote programs, names and values of any length, and a receiver drops the
+ * whole message if one is too long. Not for the kernel's messages: they carry the CIB, and are sanitized where they are
+ * made.
  */
 function withTruncatedTexts(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withTruncatedTexts);

@@ -1,6 +1,6 @@
-// Reads the facts that earlier releases send or store only as sentences. Those sentences are released, so they no longer
-// change, also where this release still writes them. A client can meet a node of any release, as in the `stop` that
-// follows an installation, so an entry outlives the support for that release as a member.
+// Extracts the facts that earlier releases send or store only as sentences. Those sentences are released, so they must
+// not change, even where this release still writes them. A client can meet a node of any release, as in the `stop` that
+// follows an installation, so a function here stays after its release has ceased to be supported as a member.
 //
 // The layers below cannot import this file: test/tidy/display-texts.ts lists the released texts that they read.
 
@@ -24,23 +24,26 @@ export function eventQueryFor(featureLevel: number | undefined, query: EventQuer
 /** Plugin events that are not about a version. */
 const OTHER_PLUGIN_EVENTS = new Set(["plugin-signature", "plugin-ended", "plugin-hangs", "plugin-excess"]);
 
-/** For an event from a node of this feature level. An older one names the plugin only in the text. */
+/**
+ * Whether an event, from a node of this feature level, is about a version of the plugin. An older node names the plugin
+ * only in the text.
+ */
 export function isAboutVersionOf(plugin: string, event: ClusterEvent, featureLevel: number | undefined): boolean {
   if ((featureLevel ?? 0) >= FEATURES.pluginOfEvent) return event.plugin === plugin;
   return event.kind === "plugin" && !OTHER_PLUGIN_EVENTS.has(event.code) && event.text.includes(plugin);
 }
 
-/** For a quorum state without `advisesRecovery`, from 0.1.0. */
+/** Whether the reason for a missing quorum advises disaster recovery. 0.1.0 sends no `advisesRecovery`. */
 export function advisesRecoveryByText(reason: string): boolean {
   return reason.includes("systole cib recover --accept-loss");
 }
 
-/** For the answer to a cleanup without `skipped`, from 0.1.0. */
+/** The sentence about what a cleanup has not probed again. 0.1.0 sends no `skipped`. */
 export function skippedByText(text: string): readonly string[] {
   return /Not probed again.*/.exec(text) ?? [];
 }
 
-/** For a status report without `quorum`, from 0.1.0. `text`: that of the problem `two-nodes`. */
+/** Whether a pair has a tie breaker, by the text of the problem `two-nodes`. A report of 0.1.0 has no `quorum`. */
 export function hasTieBreakerByText(text: string): boolean {
   return text.startsWith("With the tie breaker");
 }
@@ -60,7 +63,7 @@ export function isQuotedByText(alertProblems: readonly string[], problem = ""): 
   return problem !== "" && alertProblems.some((text) => text.includes(problem));
 }
 
-/** For the report of an instance. Unlike the history, that survives a cleanup. */
+/** Whether an instance's report says that its reload has failed. Unlike the history, the report survives a cleanup. */
 export function hasFailedReloadByText({ degraded = "" }: { readonly degraded?: string }): boolean {
   return degraded.startsWith("Reload failed, and the service keeps running");
 }

@@ -21,8 +21,9 @@ export interface CheckScope {
 }
 
 /**
- * Whether a problem that a change introduces makes it fail. In a targeted change, some warnings are most likely typos.
- * A whole configuration may have worked with them elsewhere, and the plugin of a new resource may be installed later.
+ * Whether a problem that a change introduces makes that change fail. Errors always do. In a targeted change, so do the
+ * warnings that are most likely typos. A whole configuration may have worked with those elsewhere, and the plugin of a
+ * new resource may be installed later, so there only an existing resource must not lose its agent.
  */
 export function isBlocking(
   { severity, code, id = "" }: Diagnostic<string>,

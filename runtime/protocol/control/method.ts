@@ -19,7 +19,9 @@ export interface MethodAccess {
 }
 
 export interface MethodSpec {
-  /** A member `who` is the caller that the client claims. The handler gets it with the verified user. */
+  /**
+   * A parameter `who` names the caller as the client claims it. The handler gets it combined with the verified user.
+   */
   readonly params: TSchema;
   readonly result: TSchema;
   readonly access: MethodAccess;

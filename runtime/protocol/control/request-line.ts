@@ -40,7 +40,7 @@ export function isParams<Method extends ApiMethod>(method: Method, value: unknow
   return validatorOf(API[method].params).Check(value);
 }
 
-/** Locating an error collects all errors, which takes seconds for a large request. */
+/** A larger request gets no location of its error: locating one collects all errors, which would take seconds. */
 const MAX_EXPLAINED_VALUES = 20_000;
 
 function hasFewValues(params: unknown): boolean {

@@ -61,7 +61,10 @@ export const API_LIMITS = {
   checkedElements: 2_000_000,
   /** Longest line that a client accepts. */
   replyBytes: 128 * 1024 * 1024,
-  /** Connections of agents, as many of operators, and how many of them one process may have. Further ones wait. */
+  /**
+   * The most connections of agents, the same for operators, and how many of them one process may have. Further ones
+   * wait.
+   */
   clients: 1024,
   clientsPerProcess: 640,
   /** The same for read-only users, and for booth. */
@@ -254,9 +257,9 @@ export const API = {
       quick: Type.Optional(Type.Boolean()),
     }),
     result: closed({ code: count, out: Type.String(), err: Type.String() }),
-    // Within the node, a tool reads and writes the CIB directly. After a refusal, it runs in the caller's process,
-    // as an ordinary client.
-    // It is allowed while the node stops, because agents call these tools in their stop operation.
+    // Within the node, a tool reads and writes the CIB directly, so this needs full rights. After a refusal, the tool
+    // runs in the caller's process, as an ordinary client. The method is allowed while the node stops, because agents
+    // call these tools in their stop operation.
     access: { role: "change", acl: "writes-all" },
   },
   /**

@@ -105,7 +105,10 @@ export const statusSchema = closed({
   transition: Type.Optional(closed({ number: count, actions: count, confirmed: count, reason: Type.String(), moves })),
   /** Fence operations known to this node, oldest first. */
   fencingHistory: Type.Array(fenceRecordSchema),
-  /** When each forgotten setting (model/status/left-behind.ts) was last changed, by element id. */
+  /**
+   * When each temporary setting that is still in force, such as a ban or a standby (model/status/left-behind.ts), was
+   * last changed, by element id.
+   */
   changedAt: Type.Optional(Type.Record(Type.String(), milliseconds)),
   /** The `--reason` of those changes. */
   reasons: Type.Optional(Type.Array(closed({ element: Type.String(), reason: Type.String() }))),
@@ -122,7 +125,7 @@ export const statusSchema = closed({
   plannedWork: ClusterStatusSchema.properties.plannedWork,
   /** Absent without an arbiter. */
   arbiter: Type.Optional(arbiterStatusSchema),
-  /** Why this node lacks scheduling priority. Absent if it has it. */
+  /** Why this node lacks scheduling priority. Absent if the node has that priority. */
   precedenceProblem: Type.Optional(Type.String()),
   /** Suggests a shorter detection timeout. */
   advice: Type.Optional(Type.String()),

@@ -1,11 +1,11 @@
-// Schema of what the coordinator is doing. The CIB cannot tell: it gets an operation only with its result.
+// Schema of what the coordinator is doing. The CIB cannot tell, because it records an operation only with its result.
 
 import * as Type from "typebox";
 import { MoveSchema } from "../../model/status/schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import { count, nodeId } from "../../services/wire/fields.ts";
 
-/** Of each list. */
+/** The limit of each list. */
 export const MAX_ACTIVITY_ITEMS = 500;
 
 const list = <Item extends Type.TSchema>(item: Item) => Type.Array(item, { maxItems: MAX_ACTIVITY_ITEMS });

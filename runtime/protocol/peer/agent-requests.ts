@@ -8,7 +8,7 @@ import { id, onlyTrue } from "../../services/wire/fields.ts";
 /** The instance is not monitored during an action, so the action must be bounded. */
 export const MAX_AGENT_REQUEST_MS = 60 * 60_000;
 
-/** Remote nodes count too. */
+/** The most nodes that a request may name, including remote nodes. */
 const MAX_NODES = 4_096;
 
 export const agentRequestSchema = closed({

@@ -5,7 +5,7 @@ import { TopicSchema } from "../../model/status/problem-schema.ts";
 import { closed } from "../../model/values/schema.ts";
 import type { Infer } from "../../services/wire/fields.ts";
 
-/** The keys of their rows in runtime/advice/table/machines.ts. */
+/** The codes of a machine's problems. Each is the key of a row in runtime/advice/table/machines.ts. */
 export type MachineCode =
   | "address-not-kept"
   | "boot-disabled"
@@ -43,7 +43,7 @@ export const unitRequest = { unit: name, resource: name };
 /** The timeouts are the longest finite ones of the unit and its parts. */
 export const unitInspectionSchema = closed({
   findings: Type.Array(machineResultSchema, { maxItems: 1_024 }),
-  /** The units that their start brings up, and the loaded ones whose start brings them up. */
+  /** The units that a start of this unit or its parts brings up, and the loaded units whose start brings them up. */
   pulledIn: Type.Array(name),
   pulledBy: Type.Array(name),
   startTimeoutMs: Type.Optional(Type.Number()),

@@ -15,7 +15,7 @@ import { versionSchema } from "./kernel.ts";
 export const ownObservationSchema = closed({
   /** Absent without an arbiter, and until it was asked. */
   reachesArbiter: Type.Optional(Type.Boolean()),
-  /** Of its oldest power reading, preflight result or answer of the arbiter. */
+  /** The age of the node's oldest power reading, preflight result or answer of the arbiter. */
   ageMs: Type.Optional(Type.Number({ minimum: 0 })),
   fencingProblems: Type.Array(Type.String({ maxLength: 4_096 }), { maxItems: 1_024 }),
 });
@@ -69,7 +69,10 @@ export const preflightResponse = {
   paths: Type.Array(value, { maxItems: MAX_PREFLIGHT_PATHS }),
 };
 
-/** Without the members that 0.3.0 refuses. What is left makes a doubt of every limit of the check. */
+/**
+ * A preflight result in the form that nodes of 0.3.0 accept, without the members that they reject. Every limit of the
+ * check then counts as a doubt.
+ */
 export function briefFinding({ result, paths }: PreflightFinding) {
   if (result === "ready") return { result, paths: [...paths] };
   if ("unknown" in result) return { result: { unknown: result.unknown }, paths: [] };

@@ -1,4 +1,5 @@
-// Schemas of roster datagrams, for nodes outside the sender's view. The kernel does not see them.
+// Schemas of the datagrams that tell nodes outside the sender's view about the roster, the list of the cluster's nodes.
+// The kernel does not see them.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -6,7 +7,7 @@ import { nodeEntrySchema } from "../../model/node-list.ts";
 import { count, incarnation, message } from "../../services/wire/fields.ts";
 
 const place = Type.Integer({ minimum: 0, maximum: 64 });
-/** Omitted if 0. */
+/** The era counts the recoveries and restores of the configuration. Omitted if 0. */
 const era = Type.Optional(count);
 
 /** Entry `index` of a node list with `of` entries. `version` is the roster's, or 0 without one. */

@@ -169,7 +169,7 @@ const METHODS = {
   },
   /** Tells where the data of resources would lie. */
   survey: { params: surveyRequest, result: surveyResponse, timeoutMs: SURVEY_TIMEOUT_MS + 500, isDiagnostic: true },
-  /** With parameters that are not configured yet. */
+  /** Runs the preflight check of a resource, with parameters that are not configured yet. */
   preflight: { params: preflightRequest, result: preflightResponse, timeoutMs: 10_000, isDiagnostic: true },
   /** Checks a service at its virtual IP, for a drill. */
   serviceCheck: { params: checkRequest, result: checkResponse, timeoutMs: 2 * CHECK_TIMEOUT_MS, isDiagnostic: true },
@@ -202,7 +202,10 @@ export interface RpcMessage {
   readonly [member: string]: unknown;
 }
 
-/** Of two schemas for one type, the codec uses the later. */
+/**
+ * `bundle`, `proof` and `powers` are listed again in their released format. Of two schemas for one type, the codec uses
+ * the later.
+ */
 export const rpcMessageSchemas = [
   ...Object.entries(RPC_METHODS).flatMap(([method, { params, result }]) => [
     message(`${method}-wanted`, { request, ...params }),

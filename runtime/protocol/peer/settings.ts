@@ -1,4 +1,5 @@
-// Schema of the steps that one node requests on the other nodes' files. The rest of a change follows from the log.
+// Schema of the steps that a node asks the others to take on their configuration and key files. The rest of such a
+// change follows from the replicated log.
 
 import * as Type from "typebox";
 import { nodeListSchema } from "../../model/node-list.ts";

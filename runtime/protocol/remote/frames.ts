@@ -1,6 +1,6 @@
 // The frames of a link to a remote node: one byte for the kind, three for the length of the payload, and the payload.
 
-/** With the frame's header, it fills two TLS records. */
+/** The payload of a fragment. With the frame's header, it fills two TLS records. */
 export const FRAGMENT_BYTES = 32 * 1024 - 4;
 export const MAX_MESSAGE_BYTES = 2 ** 24 - 1;
 
@@ -37,7 +37,7 @@ export function encodeFrame({ kind, payload }: Frame): Buffer {
 
 /** Assembles frames from the chunks of a stream. It holds at most one incomplete frame. */
 export class FrameReader {
-  /** The header's kind, once that is complete. */
+  /** The kind of the frame whose payload is being read. Undefined while a header is read. */
   #kind: FrameKind | undefined;
   /** The header or the payload that is being filled. */
   #part = Buffer.alloc(HEADER_BYTES);
@@ -61,7 +61,8 @@ export class FrameReader {
       const kind = KINDS[this.#part.readUInt8()];
       const length = this.#part.readUIntBE(1, LENGTH_BYTES);
       if (kind === undefined || length > LIMITS[kind]) return undefined;
-      // So that the limit on a message's size also limits the number of its fragments.
+      // Only the last fragment may be short, so that the limit on a message's size also limits the number of its
+      // fragments.
       if (kind === "fragment" && length < FRAGMENT_BYTES) return undefined;
       this.#expect(kind, length);
     }

@@ -1,5 +1,6 @@
-// Schemas and codecs of the messages on a link to a remote node. Those of the two machines are in
-// runtime/services/wire/link.ts; the others are between their hosts.
+// Schemas and codecs of the messages between a remote node's daemon and its owner, the member that holds its
+// connection. The messages of their state machines are in runtime/services/wire/link.ts. Those defined here are between
+// the code around the machines.
 
 import type { Static } from "typebox";
 import * as Type from "typebox";
@@ -11,14 +12,16 @@ import { createCodec } from "../codec.ts";
 import { MAX_MESSAGE_BYTES } from "./frames.ts";
 import { pairsSchema } from "./methods.ts";
 
-/** The largest are the lists of `attached`, and pages of output. */
+/** The largest messages are the lists in `attached`, and pages of output. */
 const BOUNDS: CborBounds = { maxBytes: MAX_MESSAGE_BYTES, maxDepth: 8, maxItems: 1_000_000 };
 
-/** What the plugin host needs to know without asking. Each is sent after `attached`, and again when it changes. */
+/**
+ * What the daemon's plugin host needs to know without asking. Each is sent after `attached`, and again when it changes.
+ */
 const viewSchemas = [
   /**
-   * `lock`: the lock's properties for resource agents. `agents`: the plugins that resources use. It comes last, and the
-   * daemon's requests may follow.
+   * `lock`: the plugin lock's properties for resource agents. `agents`: the plugins that resources use. This message
+   * comes last, and the daemon may send requests after it.
    */
   message("plugins", { lock: pairsSchema, agents: Type.Array(cibName) }),
   message("own-attributes", { attributes: pairsSchema }),

@@ -1,4 +1,4 @@
-// The requests that a remote node's daemon and its owner make of each other.
+// The requests that a remote node's daemon and its owner, the member that holds its connection, make of each other.
 
 import type { TObject, TProperties } from "typebox";
 import * as Type from "typebox";
@@ -13,10 +13,10 @@ import { bundleSchema, sha512, trialSchema } from "../peer/bundle.ts";
 import { outputQuerySchema, outputsSchema } from "../peer/output.ts";
 import { preflightRequest, preflightResponse, surveyCallSchema } from "../peer/readiness.ts";
 
-/** Of one remote node, so that it cannot fill the CIB. */
+/** The limits on the attributes of one remote node, so that it cannot fill the CIB. */
 export const ATTRIBUTE_LIMITS = { count: 1_024, valueCharacters: 16_384, totalCharacters: 256 * 1024 } as const;
 
-/** The longest wait of `addresses`. It only bounds what a lost owner leaves behind. */
+/** The longest wait of the method `addresses`. It only limits how long the request of a lost owner stays open. */
 export const ADDRESS_WAIT_MS = 60_000;
 
 const MAX_TOOL_WORDS = 256;
@@ -38,7 +38,7 @@ const resource = Type.String({ minLength: 1, maxLength: CIB_LIMITS.idCharacters 
 const optionalValue = { value: Type.Optional(value) };
 const write = { name: id, value: attributeValue };
 
-/** Not a record: the names are chosen by users, and some are not valid as keys. */
+/** A list instead of an object, because users choose the names, and some are not valid as keys. */
 export const pairsSchema = Type.Array(closed({ name: Type.String(), value: Type.String() }));
 
 const SURVEY = {
@@ -72,12 +72,15 @@ const METHODS = {
   },
   attribute: { params: { node: Type.String({ maxLength: CIB_LIMITS.idCharacters }), name: id }, result: optionalValue },
   record: { params: { resource }, result: optionalValue },
-  /** Only daemons of earlier releases call this. */
+  /** Replaces a resource's shared record if it has the expected value. Only daemons of earlier releases call this. */
   "replace-record": {
     params: { resource, expected: Type.Optional(value), value },
     result: { isReplaced: Type.Boolean() },
   },
-  /** May be repeated with the same token. It reports an error as `problem`, so a failure means that it has not run. */
+  /**
+   * Like `replace-record`, but may be repeated with the same token. It reports an error as `problem`, so a failed
+   * request means that it has not run.
+   */
   "replace-record-once": {
     params: { resource, expected: Type.Optional(value), value, token: id, isRepeated: onlyTrue },
     result: { isReplaced: Type.Boolean(), problem: Type.Optional(Type.String()) },
@@ -92,8 +95,8 @@ const METHODS = {
   },
   bundle: { params: { sha512 }, result: { bytes: Type.Optional(bundleSchema) } },
   /**
-   * One of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself, and names those that are
-   * `pending`.
+   * Runs one of Pacemaker's tools. The daemon applies the `writes` of transient attributes itself. In `pending` it
+   * names its earlier writes that the CIB may not show yet.
    */
   tool: {
     params: {
@@ -119,11 +122,13 @@ const METHODS = {
   },
   announce: { params: { addresses: Type.Array(id) }, result: { isSent: Type.Boolean() } },
   output: { params: { query: outputQuerySchema }, result: { outputs: outputsSchema } },
-  /** Its result has no details, which an owner of 0.3.0 would reject. */
+  /** Runs a preflight check. Kept for owners of 0.3.0, which reject the details of `detailed-preflight`. */
   preflight: { params: preflightParams, result: preflightResponse },
   "detailed-preflight": { params: preflightParams, result: { ...preflightResponse, result: detailedPreflightSchema } },
   stray: { params: { ...preflightRequest, scope: Type.Enum(STRAY_SCOPES) }, result: strayFindingSchema.properties },
-  /** Its result has no details, which an owner of 0.3.0 would reject. */
+  /**
+   * Lists a resource's data paths and files. Kept for owners of 0.3.0, which reject the details of `detailed-survey`.
+   */
   survey: SURVEY,
   "detailed-survey": SURVEY,
   proof: { params: trialSchema.properties, result: { good: Type.Boolean(), text } },
