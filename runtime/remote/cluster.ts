@@ -1,5 +1,5 @@
-// The cluster as the plugin host of a remote node sees it: what the owner has sent, and requests to the owner for the
-// rest.
+// The cluster as the plugin host of a remote node sees it. Some facts are sent by the owner, the member that holds the
+// node's connection. The others are requested from it.
 
 import { randomUUID } from "node:crypto";
 import { type Element, element } from "../kernel/cib/element.ts";
@@ -13,9 +13,12 @@ import type { LinkParams, LinkResult } from "../protocol/remote/methods.ts";
 import type { RemoteAttribute } from "../services/remote/contract.ts";
 import type { Owner } from "./owner.ts";
 
-/** A write that the CIB does not show by then was refused or overwritten. */
+/** An attribute write that the CIB does not show after this time was refused or overwritten. */
 const PENDING_MS = 30_000;
-/** After this, a call uses the last value of a secret. A stop must not time out because the owner is changing. */
+/**
+ * After waiting this long for the owner, a call uses the last known value of a secret. A stop must not time out because
+ * the owner is changing.
+ */
 const SECRET_TIMEOUT_MS = 2_000;
 
 type Pairs = readonly { readonly name: string; readonly value: string }[];
@@ -31,11 +34,14 @@ export class RemoteCluster implements ClusterReader {
   readonly #node: string;
   readonly #owner: Pick<Owner, "request">;
   #attributes = new Map<string, string>();
-  /** The first view of a link precedes the attributes that the daemon sends again. */
+  /**
+   * True until a new link has delivered the attributes. That first list precedes the writes that the daemon sends
+   * again, so its differences are no changes.
+   */
   #isFirstView = true;
   readonly #pending = new Map<string, { readonly value: string | null; readonly untilMs: number }>();
   readonly #operationParameters = new Map<string, ReadonlySet<string>>();
-  /** The last values, by resource and name. They are never written to the disk. */
+  /** The last known values of secrets, by resource and name. They are never written to the disk. */
   readonly #secrets = new Map<string, Map<string, string>>();
 
   constructor(node: string, owner: Pick<Owner, "request">) {
@@ -78,7 +84,7 @@ export class RemoteCluster implements ClusterReader {
     return [...this.#pending].map(([name, { value }]) => ({ name, value }));
   }
 
-  /** Those of the CIB. */
+  /** This node's attributes as the CIB has them, without the pending writes. */
   get attributes(): ReadonlyMap<string, string> {
     return this.#attributes;
   }
@@ -113,6 +119,10 @@ export class RemoteCluster implements ClusterReader {
     return result.isReplaced;
   }
 
+  /**
+   * Sends the write. If it gets no answer, it repeats the write once with the same token, so that it takes effect at
+   * most once.
+   */
   async #replaceOnce(params: LinkParams<"replace-record">): Promise<LinkResult<"replace-record-once">> {
     const write = { ...params, token: randomUUID() };
     try {

@@ -1,4 +1,5 @@
-// Drives the machine of a remote node's daemon, and performs its effects on the links, the plugin host and the disk.
+// Drives the state machine of a remote node's daemon. It feeds the machine its inputs, and performs its effects on the
+// links to members, the plugin host, the watchdog and the disk.
 
 import type { Duplex } from "node:stream";
 import { sanitizeMessage } from "../kernel/cib/content.ts";

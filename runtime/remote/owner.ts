@@ -1,5 +1,6 @@
-// The daemon's requests to whichever member owns the node. They wait while the link is broken or the owner changes,
-// and the deadlines of the agents' calls wait with them.
+// Sends the requests of a remote node's daemon to its owner, the member that holds its connection. Requests wait while
+// the link is broken or the owner changes, and the deadlines of the agents' calls are postponed by that time
+// (`linkWait`).
 
 import { type Link, MAX_REQUESTS_IN_FLIGHT, UnansweredError } from "../node/remote/link.ts";
 import { linkWait, nowMs } from "../os/clock.ts";
@@ -7,7 +8,7 @@ import { concurrencyLimit } from "../os/concurrency.ts";
 import type { FromDaemon, FromOwner } from "../protocol/remote/messages.ts";
 import type { LinkMethod, LinkParams, LinkResult } from "../protocol/remote/methods.ts";
 
-/** Longer than any useful detection time, and than the fence of a lost owner. */
+/** The default timeout of a request: longer than any useful detection time, and than the fence of a lost owner. */
 const OWNER_TIMEOUT_MS = 600_000;
 /** While a request is open: the pause between pings, and the wait for a pong after which the link counts as broken. */
 export const PING_MS = 100;
@@ -16,19 +17,19 @@ export type OwnerLink = Pick<Link<FromOwner, FromDaemon>, "request" | "send">;
 
 export interface RequestOptions {
   readonly timeoutMs?: number;
-  /** It is not sent to the next owner if its link breaks. */
+  /** Do not send the request to the next owner if its link breaks. */
   readonly isUnrepeatable?: true;
 }
 
 export class Owner {
   #link: OwnerLink | undefined;
   readonly #waiting = new Set<() => void>();
-  /** Half of the limit: a request that has timed out here may still count there. */
+  /** Uses half of the owner's limit, because a request that has timed out here may still count there. */
   readonly #slots = concurrencyLimit(MAX_REQUESTS_IN_FLIGHT / 2);
   #openRequests = 0;
   #pingTimer: NodeJS.Timeout | undefined;
 
-  /** The link on which requests are served. */
+  /** Sets the link on which requests are sent, or undefined while there is no owner. */
   use(link: OwnerLink | undefined): void {
     if (link === this.#link) return;
     this.#link = link;
@@ -36,7 +37,10 @@ export class Owner {
     if (link !== undefined) this.confirmLink();
   }
 
-  /** Call for each pong. The time of an owner that is only slow must count, because the owner counts it too. */
+  /**
+   * Call for each pong. Deadlines are postponed only while pings go unanswered. The wait for an owner that is merely
+   * slow counts towards a deadline, because the owner counts it too.
+   */
   confirmLink(): void {
     linkWait.stop();
     clearTimeout(this.#pingTimer);
@@ -48,7 +52,7 @@ export class Owner {
     }, PING_MS).unref();
   }
 
-  /** Dropped if there is no owner. */
+  /** Sends a message that needs no response. It is dropped if there is no owner. */
   tell(message: FromDaemon): void {
     this.#link?.send(message);
   }

@@ -1,4 +1,5 @@
-// Keeps the owner and its epoch on the disk, so that a former owner is still rejected after a restart of the daemon.
+// Stores which member owns this remote node, and the epoch that orders the owners, so that a former owner is still
+// rejected after a restart of the daemon.
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -23,7 +23,7 @@ const PRIORITY_INTERVAL_MS = 1_000;
  */
 export async function runRemote(config: RemoteConfig): Promise<number> {
   guardStart();
-  // A daemon that load delays is fenced like a member.
+  // The daemon needs priority as a member does: if load delays it, its node is fenced.
   const priority = raisePriority(config);
   if (priority.cpu !== "ordinary") setInterval(renewPriority, PRIORITY_INTERVAL_MS).unref();
 

@@ -31,9 +31,9 @@ import { OwnershipFile } from "./ownership-file.ts";
 import { openToolSocket } from "./tool-socket.ts";
 import { DaemonWatchdog } from "./watchdog.ts";
 
-/** Anyone who reaches the port can cause a refusal. */
+/** Refused connections are logged at most this often, because anyone who reaches the port can cause one. */
 const REFUSAL_LOG_INTERVAL_MS = 10_000;
-/** For a tool that no agent has called. It covers the fence of a lost owner. */
+/** The timeout of a tool that an operator has called, not an agent. It covers the fence of a lost owner. */
 const OPERATOR_TIMEOUT_MS = 60_000;
 
 export interface RunningDaemon {
@@ -46,7 +46,7 @@ export interface RunningDaemon {
   close(): Promise<void>;
 }
 
-/** Run in reverse order. */
+/** The functions that release what the start has opened. They run in reverse order. */
 type Closers = (() => Promise<void> | void)[];
 
 interface Parts {
@@ -172,8 +172,8 @@ function openPlugins({ config, port, log, owner, cluster, host }: Parts, audit: 
 }
 
 /**
- * A tool's attributes go through the daemon's machine like a plugin's, so they precede the call's outcome, and reach
- * the next owner too.
+ * Opens the socket for Pacemaker's tools. A tool's attribute writes go through the daemon's state machine like a
+ * plugin's, so they precede the call's outcome, and reach the next owner too.
  */
 function serveTools({ config, log, owner, cluster, host }: Parts, describeState: () => string) {
   const { socket: path, node } = config;

@@ -1,5 +1,5 @@
 // The local socket of a remote node, for Pacemaker's tools. It speaks the control API, but has only the method
-// `cluster-tool`, which the owner runs.
+// `cluster-tool`, which it relays to the member that owns the node.
 
 import { rm } from "node:fs/promises";
 import { createServer, type Socket } from "node:net";
@@ -38,8 +38,8 @@ export interface ToolSocketOptions {
 }
 
 /**
- * Only the daemon's user may connect. Resolves with a function that closes it. @throws SystoleError as
- * `listenForGroups`
+ * Opens the socket, to which only the daemon's user may connect. Resolves with a function that closes it.
+ * @throws SystoleError as `listenForGroups`
  */
 export async function openToolSocket(options: ToolSocketOptions): Promise<() => Promise<void>> {
   const { path, warn } = options;

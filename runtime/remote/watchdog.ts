@@ -8,7 +8,7 @@ import type { Log } from "../os/log.ts";
 type Settings = Pick<MachineSettings, "watchdog" | "stateDirectory">;
 
 export class DaemonWatchdog {
-  /** Why it could not be armed at the last attempt. */
+  /** Why the watchdog could not be armed at the last attempt. */
   problem: string | undefined;
   readonly #settings: Settings;
   readonly #log: Log;
