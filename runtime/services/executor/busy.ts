@@ -21,21 +21,21 @@ export class BusyResources {
     return this.#dueMs;
   }
 
-  markDirty(managed: ResourceState): void {
-    this.#all.add(managed);
-    this.#dirty.add(managed);
+  markDirty(state: ResourceState): void {
+    this.#all.add(state);
+    this.#dirty.add(state);
   }
 
   /** Calls `attend` for each resource that may have work to do. */
-  visit(nowMs: number, attend: (managed: ResourceState) => void): void {
+  visit(nowMs: number, attend: (state: ResourceState) => void): void {
     const isAll = this.#all.size <= FEW_BUSY || this.#dueMs <= nowMs;
     let dueMs = isAll ? Number.POSITIVE_INFINITY : this.#dueMs;
-    for (const managed of isAll ? this.#all : this.#dirty) {
-      attend(managed);
-      const { running, awaited } = managed;
+    for (const state of isAll ? this.#all : this.#dirty) {
+      attend(state);
+      const { running, otherCall } = state;
       if (running !== undefined) dueMs = Math.min(dueMs, running.run.deadlineMs, running.pauseUntilMs ?? dueMs);
-      if (awaited !== undefined) dueMs = Math.min(dueMs, awaited.untilMs);
-      if (isIdle(managed)) this.#all.delete(managed);
+      if (otherCall !== undefined) dueMs = Math.min(dueMs, otherCall.untilMs);
+      if (isIdle(state)) this.#all.delete(state);
     }
     if (this.#dirty.size > 0) this.#dirty.clear();
     this.#dueMs = dueMs;

@@ -9,49 +9,42 @@ import type { Element } from "../../kernel/cib/element.ts";
 import type { Machine } from "../../kernel/machine.ts";
 import { OCF } from "../../model/cib/ocf-codes.ts";
 import { compareText } from "../../model/values/text.ts";
-import type { AgentOutcome, ResourceIdentity } from "../calls.ts";
-import { isActive } from "../controller/status/history.ts";
+import type { AgentOutcome } from "../calls.ts";
 import { ownParameters } from "../fencer/devices.ts";
-import { isProbeOperation, type Operation, type OperationResult, sameParameters } from "../operation.ts";
+import { isProbeOperation, type Operation } from "../operation.ts";
 import { isConnection } from "../remote/messages.ts";
-import { identityIn } from "../start-records/reported.ts";
 import { BusyResources } from "./busy.ts";
 import type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
-import { endsRecurring, expectedRc, forgetOperation, isRecorded, recordResult, withNotes } from "./history.ts";
+import { endsRecurring } from "./history.ts";
 import type { ExitStatus } from "./ocf.ts";
 import { probeAsStarted } from "./outdated.ts";
 import { lrmOf } from "./own-state.ts";
 import { withPlacement } from "./placement-meta.ts";
-import { ServiceProgress } from "./progress.ts";
+import { RecurringOperations } from "./recurring.ts";
 import { Requests } from "./requests.ts";
 import {
   ABORT_GRACE_MS,
-  dropQueuedRecurring,
   isIdle,
+  MAX_QUEUED,
   newResourceState,
-  type Recurring,
   type ResourceState,
   withoutResult,
 } from "./resource-state.ts";
+import { Results } from "./results.ts";
 import {
   activates,
   activeAfter,
-  checkOutcome,
-  ENDED_BEFORE,
+  asAgentOutcome,
   heldTooLong,
+  immediateResult,
   NOT_PRIMARY,
-  nothingToDo,
   promotedAfter,
   TARGET_LOST,
 } from "./rules.ts";
 import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "./run.ts";
-import { periodMs, Timetable } from "./timetable.ts";
+import { Timetable } from "./timetable.ts";
 import { asAssumed, judgeOutcome } from "./unknown-states.ts";
 
-/** Per resource. */
-export const MAX_QUEUED = 64;
-/** The oldest are dropped first. */
-export const MAX_UNACKNOWLEDGED_RESULTS = 8192;
 const MANY_BUSY = 8;
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
@@ -60,37 +53,32 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
   readonly #resources = new Map<string, ResourceState>();
   readonly #busy = new BusyResources();
-  readonly #unacknowledged = new Map<number, OperationResult>();
   /** By call id. */
   readonly #calls = new Map<number, ResourceState>();
-  /** The resources that may be running, but have no history. */
-  readonly #unobserved: Map<string, ResourceIdentity>;
   #allowed: boolean | undefined = true;
   #obstacle: string | undefined;
-  #resultCount: number;
-  #epochOffsetMs = 0;
   #effects: ExecutorEffect[] = [];
   readonly #timetable: Timetable;
   readonly #requests: Requests;
-  readonly #progress: ServiceProgress;
+  readonly #results: Results;
+  readonly #recurring: RecurringOperations;
 
   constructor(config: ExecutorConfig) {
     this.#config = config;
-    this.#resultCount = config.lastResultId ?? 0;
-    this.#unobserved = new Map(config.recorded?.map((resource) => [resource.id, resource]));
-    this.#progress = new ServiceProgress(config.recorded);
     this.#timetable = new Timetable(config.gatherMonitors === true);
+    this.#results = new Results(config, (effect) => this.#effects.push(effect));
+    this.#recurring = new RecurringOperations(this.#timetable, this.#results);
     this.#requests = new Requests({
       nodeName: config.name,
       resources: this.#resources,
-      occupy: (managed, untilMs) => {
+      occupy: (state, untilMs) => {
         const id = config.nextCallId();
-        this.#calls.set(id, managed);
-        managed.awaited = { id, untilMs };
+        this.#calls.set(id, state);
+        state.otherCall = { id, untilMs };
         return id;
       },
       placementOf: (resource) => this.#placementOf(resource),
-      markDirty: (managed) => this.#busy.markDirty(managed),
+      markDirty: (state) => this.#busy.markDirty(state),
       emit: (effect) => this.#effects.push(effect),
     });
   }
@@ -107,14 +95,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       case "tick":
         break;
       case "wall-clock":
-        this.#epochOffsetMs = input.epochMs - nowMs;
+        this.#results.epochOffsetMs = input.epochMs - nowMs;
         break;
       case "operation":
         this.#accept(input.operation, nowMs);
         break;
       case "operation-cancel":
         this.#noteMaintenance(input.resource);
-        this.#cancel(input.resource, input.operationKey, nowMs);
+        this.#recurring.cancel(this.#resources.get(input.resource), input.operationKey, nowMs);
         this.#abortMigration(input.resource, input.operationKey, nowMs);
         break;
       case "history-clear":
@@ -122,7 +110,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         if (input.release) this.#release(input.resource, nowMs);
         break;
       case "operation-noted":
-        this.#unacknowledged.delete(input.callId);
+        this.#results.acknowledge(input.callId);
         break;
       case "agent-request":
         this.#requests.add(input.request, nowMs);
@@ -137,7 +125,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#calls.get(input.callId)?.running?.run.diagnose(input.text);
         break;
       case "plugin-outcome":
-        this.#outcome(input.id, input.kind === "fence-device" ? checkOutcome(input.outcome) : input.outcome, nowMs);
+        this.#outcome(input.id, input.kind === "fence-device" ? asAgentOutcome(input.outcome) : input.outcome, nowMs);
         break;
       case "activation":
         this.#allowed = input.allowed;
@@ -145,7 +133,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
         this.#decideHeld(nowMs);
         break;
       case "report-again":
-        for (const result of this.#unacknowledged.values()) this.#effects.push({ type: "operation-result", result });
+        this.#results.resend();
         this.#effects.push({ type: "operations-under-way", operations: withoutResult(this.#resources.values()) });
         break;
     }
@@ -167,13 +155,18 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** This node's <lrm> element, including pending operations. */
   get lrm(): Element {
-    return lrmOf(this.#resources.values(), this.#unobserved.values(), this.#config, this.#epochOffsetMs);
+    return lrmOf(
+      this.#resources.values(),
+      this.#results.unobserved.values(),
+      this.#config,
+      this.#results.epochOffsetMs,
+    );
   }
 
   /** The resources that may be running here, sorted. */
   get active(): readonly string[] {
-    const active = [...this.#resources.values()].filter((managed) => managed.active || managed.running !== undefined);
-    return active.map((managed) => managed.id).sort(compareText);
+    const active = [...this.#resources.values()].filter((state) => state.active || state.running !== undefined);
+    return active.map((state) => state.id).sort(compareText);
   }
 
   /**
@@ -187,10 +180,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
    * wait for a minute.
    */
   get isQuiet(): boolean {
-    for (const { active, running, awaited } of this.#resources.values()) {
+    for (const { active, running, otherCall } of this.#resources.values()) {
       const operation = running?.run.operation;
       if (operation?.action === "start" && isConnection(operation.resource)) continue;
-      if (active || running !== undefined || awaited !== undefined) return false;
+      if (active || running !== undefined || otherCall !== undefined) return false;
     }
     return true;
   }
@@ -202,8 +195,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Queued, running, or ended without an acknowledgement of the commit. A monitor that is not due may be missing. */
   get uncommitted(): readonly Operation[] {
-    const ended = [...this.#unacknowledged.values()].map(({ operation }) => operation);
-    return [...withoutResult(this.#busy.all), ...ended];
+    return [...withoutResult(this.#busy.all), ...this.#results.unacknowledgedOperations];
   }
 
   get inFlight(): readonly { readonly what: string; readonly sinceMs: number }[] {
@@ -216,59 +208,38 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return list;
   }
 
-  #managed(id: string): ResourceState {
-    let managed = this.#resources.get(id);
-    if (managed === undefined) {
-      managed = newResourceState(id);
-      this.#resources.set(id, managed);
+  #stateOf(id: string): ResourceState {
+    let state = this.#resources.get(id);
+    if (state === undefined) {
+      state = newResourceState(id);
+      this.#resources.set(id, state);
     }
-    return managed;
+    return state;
   }
 
   #accept(operation: Operation, nowMs: number): void {
-    const managed = this.#managed(operation.resource.id);
-    if (this.#isKnown(managed, operation.transitionKey)) return;
-    if (managed.queue.length >= MAX_QUEUED) {
-      const reason = `${MAX_QUEUED} operations wait for ${managed.id} on ${this.#config.name} already; a hung operation blocks them`;
-      this.#report(managed, operation, { rc: OCF.genericError, status: "error", reason }, nowMs, 0, 0);
+    const state = this.#stateOf(operation.resource.id);
+    if (this.#isKnown(state, operation.transitionKey)) return;
+    if (state.queue.length >= MAX_QUEUED) {
+      const reason = `${MAX_QUEUED} operations wait for ${state.id} on ${this.#config.name} already; a hung operation blocks them`;
+      this.#results.reportWithoutRun(state, operation, { rc: OCF.genericError, status: "error", reason }, nowMs);
       return;
     }
-    if (endsRecurring(operation)) this.#endRecurring(managed, nowMs);
-    else if (isProbeOperation(operation)) this.#endRecurring(managed, nowMs, operation.operationKey);
+    if (endsRecurring(operation)) this.#recurring.end(state, nowMs);
+    else if (isProbeOperation(operation)) this.#recurring.end(state, nowMs, operation.operationKey);
     if (operation.intervalMs > 0) {
-      this.#acceptRecurring(managed, operation, nowMs);
+      this.#recurring.accept(state, operation, nowMs);
       return;
     }
-    managed.queue.push({ operation, arrivedMs: nowMs, recurring: false });
-    this.#busy.markDirty(managed);
+    state.queue.push({ operation, arrivedMs: nowMs, recurring: false });
+    this.#busy.markDirty(state);
   }
 
   /** Deduplicates a request that is running, queued, or has an unacknowledged result. */
-  #isKnown(managed: ResourceState, transitionKey: string): boolean {
-    if (managed.running?.run.operation.transitionKey === transitionKey) return true;
-    if (managed.queue.some((waiting) => waiting.operation.transitionKey === transitionKey)) return true;
-    for (const result of this.#unacknowledged.values())
-      if (result.operation.transitionKey === transitionKey) return true;
-    return false;
-  }
-
-  #acceptRecurring(managed: ResourceState, operation: Operation, nowMs: number): void {
-    const replaced = managed.recurring.get(operation.operationKey)?.operation ?? operation;
-    this.#cancel(managed.id, operation.operationKey, nowMs);
-    const recurring: Recurring = { operation, dueMs: nowMs, last: undefined };
-    managed.recurring.set(operation.operationKey, recurring);
-    this.#timetable.schedule(recurring, nowMs + operation.startDelayMs);
-    const { observed } = managed;
-    // A state read less than one interval ago serves as the monitor's first result.
-    const fresh =
-      observed !== undefined && nowMs - observed.atMs < operation.intervalMs && managed.running === undefined;
-    if (!fresh || managed.queue.length > 0 || operation.startDelayMs > 0 || "OCF_CHECK_LEVEL" in operation.parameters)
-      return;
-    if (observed.rc !== expectedRc(operation) || !sameParameters(replaced.parameters, operation.parameters)) return;
-    this.#timetable.schedule(recurring, observed.atMs + operation.intervalMs);
-    this.#timetable.recheck(managed, nowMs);
-    recurring.last = { rc: observed.rc, status: "done", reason: "" };
-    this.#report(managed, operation, recurring.last, nowMs, 0, 0);
+  #isKnown(state: ResourceState, transitionKey: string): boolean {
+    if (state.running?.run.operation.transitionKey === transitionKey) return true;
+    if (state.queue.some((queued) => queued.operation.transitionKey === transitionKey)) return true;
+    return this.#results.isUnacknowledged(transitionKey);
   }
 
   #placementOf(resource: string): Placement | undefined {
@@ -277,134 +248,102 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
   /** Maintenance cancels the monitors. Anything may happen meanwhile, so the last observation ends with them. */
   #noteMaintenance(resource: string): void {
-    const managed = this.#resources.get(resource);
-    if (managed === undefined || this.#placementOf(resource)?.isUnmanaged !== true) return;
+    const state = this.#resources.get(resource);
+    if (state === undefined || this.#placementOf(resource)?.isUnmanaged !== true) return;
 
-    managed.wasUnmanaged = true;
-    managed.observed = undefined;
-    managed.unknownSinceMs = undefined;
-  }
-
-  #cancel(resource: string, operationKey: string, nowMs: number): void {
-    const managed = this.#resources.get(resource);
-    if (managed === undefined || !managed.recurring.has(operationKey)) return;
-    this.#endRecurring(managed, nowMs, operationKey);
-    if (managed.history !== undefined) managed.history = forgetOperation(managed.history, operationKey);
-  }
-
-  /**
-   * Cancels one recurring operation, or all. One without a result reports "cancelled", because the coordinator waits
-   * for it.
-   */
-  #endRecurring(managed: ResourceState, nowMs: number, operationKey?: string): void {
-    for (const [key, recurring] of [...managed.recurring]) {
-      if (operationKey !== undefined && operationKey !== key) continue;
-      managed.recurring.delete(key);
-      this.#timetable.remove(recurring);
-      if (recurring.last === undefined) this.#report(managed, recurring.operation, ENDED_BEFORE, nowMs, 0, 0);
-    }
-    dropQueuedRecurring(managed, operationKey);
+    state.wasUnmanaged = true;
+    state.observed = undefined;
+    state.unknownSinceMs = undefined;
   }
 
   /** Clears the history. A running operation still reports its result. */
   #clear(resource: string, nowMs: number): void {
-    const managed = this.#resources.get(resource);
-    if (managed === undefined) return;
-    for (const [callId, result] of [...this.#unacknowledged]) {
-      if (result.operation.resource.id === resource) this.#unacknowledged.delete(callId);
-    }
-    this.#endRecurring(managed, nowMs);
-    managed.observed = undefined;
-    managed.unknownSinceMs = undefined;
-    if (managed.history !== undefined && isActive(managed.history))
-      this.#unobserved.set(resource, identityIn(managed.history));
-    managed.history = undefined;
-    if (isIdle(managed) && !managed.active) this.#resources.delete(resource);
+    const state = this.#resources.get(resource);
+    if (state === undefined) return;
+
+    this.#results.dropUnacknowledged(resource);
+    this.#recurring.end(state, nowMs);
+    this.#results.clearHistory(state);
+    state.observed = undefined;
+    state.unknownSinceMs = undefined;
+    if (isIdle(state) && !state.active) this.#resources.delete(resource);
   }
 
   /** Follows `#clear`. An operation in progress keeps its record, since its result brings the history back. */
   #release(id: string, nowMs: number): void {
-    const managed = this.#managed(id);
-    managed.releasedMs = nowMs;
-    const resource = this.#unobserved.get(id);
-    if (resource === undefined || (managed.running && endsRecurring(managed.running.run.operation))) return;
+    const state = this.#stateOf(id);
+    state.releasedMs = nowMs;
+    const resource = this.#results.unobserved.get(id);
+    if (resource === undefined || (state.running && endsRecurring(state.running.run.operation))) return;
 
-    this.#unobserved.delete(id);
-    this.#progress.forget(id);
-    managed.active = false;
+    this.#results.release(id);
+    state.active = false;
     const call = releaseCall(this.#config.nextCallId(), resource);
     this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
   }
 
   #outcome(id: number, outcome: AgentOutcome, nowMs: number): void {
-    const managed = this.#calls.get(id);
-    if (managed === undefined) return;
+    const state = this.#calls.get(id);
+    if (state === undefined) return;
     this.#calls.delete(id);
-    this.#busy.markDirty(managed);
-    managed.notes = outcome.notes ?? managed.notes;
-    if (managed.awaited?.id === id) {
-      managed.awaited = undefined;
+    this.#busy.markDirty(state);
+    state.notes = outcome.notes ?? state.notes;
+    if (state.otherCall?.id === id) {
+      state.otherCall = undefined;
       // Monitor soon, so that the status shows the action's effect.
       const verb = this.#requests.outcome(id, outcome);
-      if (verb === "action" || verb === "reload") this.#timetable.request(managed, { afterMs: 0 }, nowMs);
+      if (verb === "action" || verb === "reload") this.#timetable.request(state, { afterMs: 0 }, nowMs);
       return;
     }
-    const { running } = managed;
+    const { running } = state;
     if (running === undefined || running.callId !== id) return;
     running.callId = undefined;
-    const judged = judgeOutcome(outcome, managed, nowMs, this.#config.unknownTimeoutMs);
-    this.#proceed(managed, running.run.outcome(judged, nowMs), nowMs);
+    const judged = judgeOutcome(outcome, state, nowMs, this.#config.unknownTimeoutMs);
+    this.#proceed(state, running.run.outcome(judged, nowMs), nowMs);
   }
 
   /** Handles due timeouts, backoffs and monitors, and starts queued operations. */
   #wake(nowMs: number): void {
-    for (const recurring of this.#timetable.take(nowMs)) this.#queueRecurring(recurring, nowMs);
-    this.#busy.visit(nowMs, (managed) => {
-      const { running } = managed;
-      if (managed.awaited !== undefined && managed.awaited.untilMs <= nowMs) managed.awaited = undefined;
-      if (running !== undefined && running.run.deadlineMs <= nowMs) this.#expire(managed, nowMs);
+    for (const recurring of this.#timetable.take(nowMs)) {
+      const state = this.#stateOf(recurring.operation.resource.id);
+      if (this.#recurring.tryEnqueue(state, recurring, nowMs)) this.#busy.markDirty(state);
+    }
+
+    this.#busy.visit(nowMs, (state) => {
+      const { running } = state;
+      if (state.otherCall !== undefined && state.otherCall.untilMs <= nowMs) state.otherCall = undefined;
+      if (running !== undefined && running.run.deadlineMs <= nowMs) this.#expire(state, nowMs);
       else if (running?.pauseUntilMs !== undefined && running.pauseUntilMs <= nowMs) {
         running.pauseUntilMs = undefined;
-        this.#proceed(managed, running.run.resume(nowMs), nowMs);
+        this.#proceed(state, running.run.resume(nowMs), nowMs);
       }
-      this.#startNext(managed, nowMs);
+      this.#startNext(state, nowMs);
     });
   }
 
-  #queueRecurring(recurring: Recurring, nowMs: number): void {
-    const { operation } = recurring;
-    const managed = this.#managed(operation.resource.id);
-    if (managed.queue.length >= MAX_QUEUED) {
-      this.#timetable.schedule(recurring, nowMs + periodMs(operation));
-      return;
-    }
-    managed.queue.push({ operation, arrivedMs: nowMs, recurring: true });
-    this.#busy.markDirty(managed);
-  }
-
-  #startNext(managed: ResourceState, nowMs: number): void {
+  #startNext(state: ResourceState, nowMs: number): void {
     // Each round ends an operation or starts a call, so the queue size bounds the loop.
     for (let round = 0; round <= MAX_QUEUED; round++) {
-      if (managed.running !== undefined || managed.awaited !== undefined) return;
-      const waiting = managed.queue.shift();
-      if (waiting === undefined) return;
-      const run = new OperationRun(waiting.operation, managed.promoted, nowMs);
-      managed.running = { run, waiting, callId: undefined, pauseUntilMs: undefined, held: undefined };
-      managed.latest = waiting.operation;
-      if (waiting.recurring) Object.assign(managed, { recheckAtMs: undefined, eventAtMs: undefined });
-      const { observed } = managed;
+      if (state.running !== undefined || state.otherCall !== undefined) return;
+      const queued = state.queue.shift();
+      if (queued === undefined) return;
+      const run = new OperationRun(queued.operation, state.promoted, nowMs);
+      state.running = { run, queued, callId: undefined, pauseUntilMs: undefined, held: undefined };
+      state.latest = queued.operation;
+      if (queued.recurring) Object.assign(state, { recheckAtMs: undefined, eventAtMs: undefined });
+      const { observed } = state;
       // The action invalidates the observed state.
-      if (waiting.operation.action !== "monitor" && waiting.operation.action !== "notify") managed.observed = undefined;
-      this.#proceed(managed, nothingToDo(waiting.operation) ?? run.begin(observed, nowMs), nowMs);
+      if (queued.operation.action !== "monitor" && queued.operation.action !== "notify") state.observed = undefined;
+      this.#proceed(state, immediateResult(queued.operation) ?? run.begin(observed, nowMs), nowMs);
     }
   }
 
-  #proceed(managed: ResourceState, next: Next, nowMs: number): void {
-    const { running } = managed;
-    assert(running !== undefined, `a step of an operation of ${managed.id} that is not running`);
+  #proceed(state: ResourceState, next: Next, nowMs: number): void {
+    const { running } = state;
+    assert(running !== undefined, `a step of an operation of ${state.id} that is not running`);
 
     if (next.next === "end") {
-      this.#end(managed, next.exit, nowMs);
+      this.#end(state, next.exit, nowMs);
       return;
     }
     if (next.next === "pause") {
@@ -414,13 +353,13 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
 
     if (this.#allowed !== true && activates(running.run.operation, next.verb)) {
       running.held = next;
-      if (this.#allowed === false) this.#end(managed, NOT_PRIMARY, nowMs);
+      if (this.#allowed === false) this.#end(state, NOT_PRIMARY, nowMs);
       return;
     }
 
     const id = this.#config.nextCallId();
     running.callId = id;
-    this.#calls.set(id, managed);
+    this.#calls.set(id, state);
 
     const { operation } = running.run;
     const { resource, parameters } = operation;
@@ -430,8 +369,8 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       this.#effects.push({ type: "plugin-call", kind: "fence-device", call });
     } else {
       const placement = this.#placementOf(resource.id);
-      managed.wasUnmanaged ||= placement?.isUnmanaged === true;
-      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement, managed.wasUnmanaged);
+      state.wasUnmanaged ||= placement?.isUnmanaged === true;
+      const call = withPlacement(agentCall(id, operation, next.verb, next.timeoutMs), placement, state.wasUnmanaged);
       this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
     }
   }
@@ -439,97 +378,67 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   /** Resumes the activations that were held during view formation. */
   #decideHeld(nowMs: number): void {
     if (this.#allowed === undefined) return;
-    for (const managed of this.#resources.values()) {
-      const { running } = managed;
+    for (const state of this.#resources.values()) {
+      const { running } = state;
       const held = running?.held;
       if (running === undefined || held === undefined) continue;
       running.held = undefined;
-      this.#busy.markDirty(managed);
-      this.#proceed(managed, held, nowMs);
+      this.#busy.markDirty(state);
+      this.#proceed(state, held, nowMs);
     }
   }
 
   #abortMigration(resource: string, operationKey: string, nowMs: number): void {
-    const managed = this.#resources.get(resource);
-    const operation = managed?.running?.run.operation;
-    if (!managed || operation?.action !== "migrate_to" || operation.operationKey !== operationKey) return;
+    const state = this.#resources.get(resource);
+    const operation = state?.running?.run.operation;
+    if (!state || operation?.action !== "migrate_to" || operation.operationKey !== operationKey) return;
 
-    this.#busy.markDirty(managed);
-    this.#expire(managed, nowMs, TARGET_LOST);
+    this.#busy.markDirty(state);
+    this.#expire(state, nowMs, TARGET_LOST);
   }
 
-  #expire(managed: ResourceState, nowMs: number, earlyExit?: ExitStatus): void {
-    const { running } = managed;
-    assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
+  #expire(state: ResourceState, nowMs: number, earlyExit?: ExitStatus): void {
+    const { running } = state;
+    assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
     if (running.held !== undefined) {
-      this.#end(managed, heldTooLong(this.#obstacle), nowMs);
+      this.#end(state, heldTooLong(this.#obstacle), nowMs);
       return;
     }
     const exit = earlyExit ?? running.run.expire(nowMs);
     if (running.callId !== undefined) {
       const id = running.callId;
-      managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
+      state.otherCall = { id, untilMs: nowMs + ABORT_GRACE_MS };
       const kind = running.run.operation.resource.class === "stonith" ? "fence-device" : "resource-agent";
       this.#effects.push({ type: "plugin-abort", kind, id, why: exit.reason });
     }
-    this.#end(managed, exit, nowMs);
+    this.#end(state, exit, nowMs);
   }
 
-  #end(managed: ResourceState, exit: ExitStatus, nowMs: number): void {
-    const { running } = managed;
-    assert(running !== undefined, `the end of an operation of ${managed.id} that is not running`);
-    managed.running = undefined;
+  #end(state: ResourceState, exit: ExitStatus, nowMs: number): void {
+    const { running } = state;
+    assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
+    state.running = undefined;
     this.hasProbed = true;
 
-    const { operation } = running.waiting;
-    managed.observed = operation.action === "notify" ? managed.observed : observedAfter(operation, exit, nowMs);
+    const { operation } = running.queued;
+    state.observed = operation.action === "notify" ? state.observed : observedAfter(operation, exit, nowMs);
     if (exit.status !== "cancelled") {
-      managed.promoted = promotedAfter(managed.promoted, operation, exit);
-      managed.active = activeAfter(managed.active, operation, exit);
+      state.promoted = promotedAfter(state.promoted, operation, exit);
+      state.active = activeAfter(state.active, operation, exit);
     }
 
-    if (managed.wasUnmanaged && operation.action !== "notify")
-      managed.wasUnmanaged = this.#placementOf(managed.id)?.isUnmanaged === true;
+    if (state.wasUnmanaged && operation.action !== "notify")
+      state.wasUnmanaged = this.#placementOf(state.id)?.isUnmanaged === true;
 
-    if (!this.#timetable.follow(managed, running, exit, nowMs)) return;
+    if (!this.#timetable.follow(state, running, exit, nowMs)) return;
 
     const { startedMs, outdated } = running.run;
     const reported =
       outdated === undefined
         ? operation
-        : probeAsStarted(operation, outdated, this.#config.operationParameters?.(managed.id));
+        : probeAsStarted(operation, outdated, this.#config.operationParameters?.(state.id));
     const noted = running.isAssumed ? asAssumed(reported) : reported;
-    this.#report(managed, noted, exit, startedMs, nowMs - startedMs, startedMs - running.waiting.arrivedMs);
-  }
-
-  #report(
-    managed: ResourceState,
-    operation: Operation,
-    exit: ExitStatus,
-    startedMs: number,
-    execTimeMs: number,
-    queueTimeMs: number,
-  ): void {
-    this.#resultCount += 1;
-    const result: OperationResult = {
-      operation: withNotes(this.#progress.follow(operation, exit), managed.notes),
-      node: this.#config.self,
-      incarnation: this.#config.incarnation,
-      callId: this.#resultCount,
-      ...exit,
-      startedEpochMs: Math.max(0, startedMs + this.#epochOffsetMs),
-      execTimeMs,
-      queueTimeMs,
-    };
-    if (result.status !== "cancelled") {
-      managed.history = recordResult(managed.history, result, this.#config.name, this.#config.digest);
-      if (isRecorded(operation)) this.#unobserved.delete(managed.id);
-    }
-    this.#unacknowledged.set(result.callId, result);
-    if (this.#unacknowledged.size > MAX_UNACKNOWLEDGED_RESULTS) {
-      const oldest = this.#unacknowledged.keys().next();
-      if (!oldest.done) this.#unacknowledged.delete(oldest.value);
-    }
-    this.#effects.push({ type: "operation-result", result });
+    const queueTimeMs = startedMs - running.queued.arrivedMs;
+    this.#results.report(state, noted, exit, { startedMs, execTimeMs: nowMs - startedMs, queueTimeMs });
   }
 }

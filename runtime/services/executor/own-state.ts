@@ -158,19 +158,19 @@ export function lrmOf(
   epochOffsetMs: number,
 ): Element {
   const sorted = [...resources].sort((a, b) => compareText(a.id, b.id));
-  const histories = sorted.flatMap((managed) => historyWithPending(managed, config, epochOffsetMs) ?? []);
+  const histories = sorted.flatMap((state) => historyWithPending(state, config, epochOffsetMs) ?? []);
   const records = [...unobserved].sort((a, b) => compareText(a.id, b.id)).map(recordElement);
   return element("lrm", { id: `${config.self}` }, [element("lrm_resources", {}, histories), ...records]);
 }
 
 function historyWithPending(
-  managed: ResourceState,
+  state: ResourceState,
   { self: node, incarnation, name, digest }: ExecutorConfig,
   epochOffsetMs: number,
 ): Element | undefined {
-  let { history } = managed;
-  const { running } = managed;
-  const pending = managed.queue.map(({ operation, arrivedMs }) => ({ operation, sinceMs: arrivedMs }));
+  let { history } = state;
+  const { running } = state;
+  const pending = state.queue.map(({ operation, arrivedMs }) => ({ operation, sinceMs: arrivedMs }));
   if (running !== undefined) pending.unshift({ operation: running.run.operation, sinceMs: running.run.startedMs });
 
   for (const { operation, sinceMs } of pending) {

@@ -44,16 +44,16 @@ export interface RequestDeps {
   readonly nodeName: string;
   readonly resources: Map<string, ResourceState>;
   /** Registers a call that blocks the resource's next operation until `untilMs`. Returns its id. */
-  readonly occupy: (managed: ResourceState, untilMs: number) => number;
+  readonly occupy: (state: ResourceState, untilMs: number) => number;
   readonly placementOf: (resource: string) => Placement | undefined;
-  readonly markDirty: (managed: ResourceState) => void;
+  readonly markDirty: (state: ResourceState) => void;
   readonly emit: (effect: RequestEffect) => void;
 }
 
 interface PendingRequest {
   readonly request: ConfiguredRequest;
   readonly deadlineMs: number;
-  call: { readonly id: number; readonly managed: ResourceState } | undefined;
+  call: { readonly id: number; readonly state: ResourceState } | undefined;
 }
 
 export class Requests {
@@ -108,24 +108,24 @@ export class Requests {
     // The new owner of a remote node knows nothing of what is stopped there.
     if (stray !== undefined && !resources.has(stray.id)) resources.set(stray.id, newResourceState(stray.id));
 
-    const managed = this.#instanceOf(request.resource);
-    const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : managed?.latest;
+    const state = this.#instanceOf(request.resource);
+    const basis = stray ? { resource: stray, meta: { [STRAY_STOP]: "true" }, parameters: {} } : state?.latest;
     const isAction = request.verb !== "veto" && request.verb !== "monitor";
 
     if (request.parameters === undefined) {
       this.#refuse(pending, "not-here", `There is no service ${request.resource}.`);
-    } else if (managed === undefined || basis === undefined) {
+    } else if (state === undefined || basis === undefined) {
       this.#refuse(pending, "not-here", `${request.resource} has not been probed on ${nodeName}.`);
-    } else if (stray !== undefined && managed.active) {
+    } else if (stray !== undefined && state.active) {
       this.#refuse(pending, "interrupted", `${request.resource} has been started on ${nodeName} meanwhile.`);
     } else if (isAction && isPrimary === false) {
       this.#refuse(pending, "no-quorum", `${nodeName} has no quorum, so ${request.resource} is left as it is.`);
-    } else if (request.verb === "reload" && isIdle(managed) && !managed.active) {
+    } else if (request.verb === "reload" && isIdle(state) && !state.active) {
       this.#refuse(pending, "stopped", `${request.resource} has stopped on ${nodeName} meanwhile.`);
-    } else if (isIdle(managed) && (!isAction || isPrimary === true)) {
-      const id = this.#deps.occupy(managed, deadlineMs + ABORT_GRACE_MS);
-      pending.call = { id, managed };
-      if (isAction) managed.observed = undefined;
+    } else if (isIdle(state) && (!isAction || isPrimary === true)) {
+      const id = this.#deps.occupy(state, deadlineMs + ABORT_GRACE_MS);
+      pending.call = { id, state };
+      if (isAction) state.observed = undefined;
 
       const { resource, meta, parameters } = basis;
       const call: AgentCall = {
@@ -133,10 +133,10 @@ export class Requests {
         resource,
         verb: request.verb,
         // A running service keeps the parameters of its latest operation, whatever was configured since.
-        parameters: managed.active ? parameters : request.parameters,
+        parameters: state.active ? parameters : request.parameters,
         meta: { ...withoutNotification(meta), ...request.meta },
         timeoutMs: deadlineMs - nowMs,
-        intervalMs: request.verb === "monitor" && managed.active ? MONITOR_INTERVAL_MS : 0,
+        intervalMs: request.verb === "monitor" && state.active ? MONITOR_INTERVAL_MS : 0,
       };
       const placement = request.verb === "monitor" ? this.#deps.placementOf(resource.id) : undefined;
       this.#deps.emit({ type: "plugin-call", kind: "resource-agent", call: withPlacement(call, placement) });
@@ -152,9 +152,9 @@ export class Requests {
 
   #abort(pending: PendingRequest, code: ErrorCode, reason: string, nowMs: number): void {
     if (pending.call !== undefined) {
-      const { id, managed } = pending.call;
-      managed.awaited = { id, untilMs: nowMs + ABORT_GRACE_MS };
-      this.#deps.markDirty(managed);
+      const { id, state } = pending.call;
+      state.otherCall = { id, untilMs: nowMs + ABORT_GRACE_MS };
+      this.#deps.markDirty(state);
       this.#deps.emit({ type: "plugin-abort", kind: "resource-agent", id, why: reason });
     }
     this.#refuse(pending, code, reason);
@@ -172,8 +172,8 @@ export class Requests {
 
 /** Nobody waits for the later results of a recurring monitor. */
 function yieldAtMs({ call }: PendingRequest): number | undefined {
-  const awaited = call?.managed.queue.find(
-    ({ recurring, operation }) => !recurring || call.managed.recurring.get(operation.operationKey)?.last === undefined,
+  const awaited = call?.state.queue.find(
+    ({ recurring, operation }) => !recurring || call.state.recurring.get(operation.operationKey)?.last === undefined,
   );
   return awaited && awaited.arrivedMs + YIELD_AFTER_MS;
 }
@@ -188,7 +188,7 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
 }
 
 /** As with a probe, an agent that cannot run here has started nothing here. */
-function stateOf({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
+function monitorResponse({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
   const isUnusable = !wasActive && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
   const text = isUnusable ? "stopped" : STATES.get(withoutDegradation(rc));
   return text === undefined ? { outcome: "refused", code: "agent-refused", reason } : { outcome: "done", text };
@@ -196,7 +196,7 @@ function stateOf({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome
 
 function responseOf({ request: { verb }, call }: PendingRequest, outcome: AgentOutcome): RequestOutcome {
   const exit = exitStatusOf(outcome, false);
-  if (verb === "monitor" && exit.status === "done") return stateOf(exit, call?.managed.active === true);
+  if (verb === "monitor" && exit.status === "done") return monitorResponse(exit, call?.state.active === true);
   if (verb === "reload" && outcome.outcome === "error" && outcome.code === "unimplemented")
     return { outcome: "refused", code: "reload-unsupported", reason: outcome.reason };
   if (outcome.outcome === "done") return { outcome: "done", text: outcome.reason ?? "" };

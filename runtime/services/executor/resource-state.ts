@@ -9,6 +9,8 @@ import type { Next, Observation, OperationRun } from "./run.ts";
 
 /** How long the next operation waits for an aborted call to return. */
 export const ABORT_GRACE_MS = 5000;
+/** The most operations that may wait in the queue of one resource. */
+export const MAX_QUEUED = 64;
 
 interface QueuedOperation {
   readonly operation: Operation;
@@ -31,7 +33,7 @@ export interface Recurring {
 /** An operation in progress: in a call, in a backoff, or held. */
 export interface Running {
   readonly run: OperationRun;
-  readonly waiting: QueuedOperation;
+  readonly queued: QueuedOperation;
   callId: number | undefined;
   pauseUntilMs: number | undefined;
   held: Next | undefined;
@@ -44,7 +46,7 @@ export interface ResourceState {
   readonly queue: QueuedOperation[];
   running: Running | undefined;
   /** An outstanding call outside the running operation: an aborted one, or an operator's request. */
-  awaited: { readonly id: number; readonly untilMs: number } | undefined;
+  otherCall: { readonly id: number; readonly untilMs: number } | undefined;
   readonly recurring: Map<string, Recurring>;
   /** The agent wants its next recurring monitor by then. */
   recheckAtMs: number | undefined;
@@ -70,7 +72,7 @@ export function newResourceState(id: string): ResourceState {
     id,
     queue: [],
     running: undefined,
-    awaited: undefined,
+    otherCall: undefined,
     recurring: new Map(),
     recheckAtMs: undefined,
     eventAtMs: undefined,
@@ -85,16 +87,16 @@ export function newResourceState(id: string): ResourceState {
   };
 }
 
-export function isIdle({ running, queue, awaited }: ResourceState): boolean {
-  return running === undefined && queue.length === 0 && awaited === undefined;
+export function isIdle({ running, queue, otherCall }: ResourceState): boolean {
+  return running === undefined && queue.length === 0 && otherCall === undefined;
 }
 
 /** The operations without a result. For a recurring one, only the first result counts. */
 export function withoutResult(resources: Iterable<ResourceState>): readonly Operation[] {
   const operations: Operation[] = [];
   for (const { running, queue, recurring } of [...resources].sort((a, b) => compareText(a.id, b.id))) {
-    for (const waiting of running === undefined ? queue : [running.waiting, ...queue]) {
-      if (!waiting.recurring) operations.push(waiting.operation);
+    for (const queued of running === undefined ? queue : [running.queued, ...queue]) {
+      if (!queued.recurring) operations.push(queued.operation);
     }
     for (const { operation, last } of recurring.values()) if (last === undefined) operations.push(operation);
   }
@@ -102,10 +104,10 @@ export function withoutResult(resources: Iterable<ResourceState>): readonly Oper
 }
 
 /** Removes the queued runs of one recurring operation, or of all. */
-export function dropQueuedRecurring(managed: ResourceState, operationKey?: string): void {
-  for (let at = managed.queue.length - 1; at >= 0; at--) {
-    const waiting = managed.queue[at];
-    if (waiting?.recurring !== true) continue;
-    if (operationKey === undefined || waiting.operation.operationKey === operationKey) managed.queue.splice(at, 1);
+export function dropQueuedRecurring(state: ResourceState, operationKey?: string): void {
+  for (let at = state.queue.length - 1; at >= 0; at--) {
+    const queued = state.queue[at];
+    if (queued?.recurring !== true) continue;
+    if (operationKey === undefined || queued.operation.operationKey === operationKey) state.queue.splice(at, 1);
   }
 }

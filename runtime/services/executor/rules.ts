@@ -33,7 +33,7 @@ export const ENDED_BEFORE: ExitStatus = {
 export const TARGET_LOST: ExitStatus = { rc: OCF.genericError, status: "error", reason: "aborted: the target is lost" };
 
 /** A fence device is only checked, by its start and recurring monitor. Its other operations complete at once. */
-export function nothingToDo(operation: Operation): Next | undefined {
+export function immediateResult(operation: Operation): Next | undefined {
   if (operation.resource.class !== "stonith") return undefined;
   const { action, intervalMs } = operation;
   if (action === "start" || (action === "monitor" && intervalMs > 0)) return undefined;
@@ -42,7 +42,7 @@ export function nothingToDo(operation: Operation): Next | undefined {
   return { next: "end", exit: { rc, status: "done", reason: "" } };
 }
 
-export function checkOutcome(outcome: DeviceOutcome): AgentOutcome {
+export function asAgentOutcome(outcome: DeviceOutcome): AgentOutcome {
   if (outcome.outcome === "error") return { outcome: "error", code: "generic", reason: outcome.reason };
   return outcome.outcome === "timeout" ? outcome : { outcome: "done" };
 }

@@ -64,7 +64,7 @@ export class OperationRun {
   #native: boolean;
   /** Time before the deadline that is reserved for the read-back. */
   readonly #reserveMs: number;
-  #phase: "look" | "act" | "read" = "act";
+  #phase: "precheck" | "action" | "read-back" = "action";
   #pauseMs = READ_BACK_FIRST_MS;
   #lastRead = "";
   /** What the host has found out during the current call. */
@@ -102,7 +102,7 @@ export class OperationRun {
     const needsPrecheck =
       action === "start" ? observed?.rc !== OCF.notRunning : action === "demote" && observed === undefined;
     if (this.#native && needsPrecheck) {
-      this.#phase = "look";
+      this.#phase = "precheck";
       return this.#call("monitor", nowMs);
     }
     return this.#act(nowMs);
@@ -113,17 +113,17 @@ export class OperationRun {
     if ("isStarting" in outcome) return this.#repeatAfterStartup(outcome.reason, nowMs);
     if (outcome.outcome === "error" && isUncallable(outcome.reason)) return this.#retry(outcome.reason, nowMs);
 
-    if (this.#phase !== "look") this.#hasActed = true;
-    if (this.#phase === "act" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
-    if (this.#phase === "act") return this.#afterAction(outcome, nowMs);
-    if (this.#phase === "look") return this.#afterPrecheck(outcome, nowMs);
+    if (this.#phase !== "precheck") this.#hasActed = true;
+    if (this.#phase === "action" && outcome.servedBy !== undefined) this.#native = isNative(outcome.servedBy);
+    if (this.#phase === "action") return this.#afterAction(outcome, nowMs);
+    if (this.#phase === "precheck") return this.#afterPrecheck(outcome, nowMs);
     if (this.#failedReload !== undefined) return this.#readAfterReload(this.#failedReload, outcome, nowMs);
     return this.#afterReadBack(outcome, nowMs);
   }
 
   /** Continues after a backoff. */
   resume(nowMs: number): Next {
-    return this.#phase === "act" ? this.#act(nowMs) : this.#read(nowMs);
+    return this.#phase === "action" ? this.#act(nowMs) : this.#read(nowMs);
   }
 
   /** Adds to the reason if the current call times out. */
@@ -137,7 +137,7 @@ export class OperationRun {
     const read = this.#lastRead === "" ? "" : `; last read: ${this.#lastRead}`;
     const diagnosis = this.#diagnosis === "" ? "" : `; ${this.#diagnosis}`;
     const { action, resource } = this.operation;
-    const hasReturned = action === "stop" && this.#phase === "read" && !this.#isUnanswered && !this.#failedStop;
+    const hasReturned = action === "stop" && this.#phase === "read-back" && !this.#isUnanswered && !this.#failedStop;
     const what = hasReturned ? "has returned, but its monitor did not confirm it" : "did not end";
     const reason = `${action} of ${resource.id} ${what} within ${took} ms${read}${diagnosis}`;
     return { rc: OCF.genericError, status: "timeout", reason };
@@ -149,7 +149,7 @@ export class OperationRun {
       const reason = `no agent has an action ${this.operation.action}`;
       return { next: "end", exit: { rc: 3, status: "error", reason } };
     }
-    this.#phase = "act";
+    this.#phase = "action";
     return this.#call(verb, nowMs, this.#reserveMs);
   }
 
@@ -163,7 +163,7 @@ export class OperationRun {
    * whether a call has reached the agent.
    */
   #retry(reason: string, nowMs: number): Next {
-    if (this.#phase === "look") return this.#act(nowMs);
+    if (this.#phase === "precheck") return this.#act(nowMs);
 
     this.#lastRead = reason;
     const neededMs = this.#pauseMs + 2 * (nowMs - this.#calledMs) + READ_BACK_MAX_MS / 2;
@@ -176,7 +176,7 @@ export class OperationRun {
     this.#startupMs += addedMs;
     this.#deadlineMs += addedMs;
     if (this.#startupMs === MAX_STARTUP_MS) this.#lastRead = reason;
-    return this.#phase === "act" ? this.#act(nowMs) : this.#call("monitor", nowMs);
+    return this.#phase === "action" ? this.#act(nowMs) : this.#call("monitor", nowMs);
   }
 
   #afterPrecheck(outcome: AgentOutcome, nowMs: number): Next {
@@ -237,7 +237,7 @@ export class OperationRun {
   }
 
   #read(nowMs: number): Next {
-    this.#phase = "read";
+    this.#phase = "read-back";
     return this.#call("monitor", nowMs);
   }
 
@@ -258,7 +258,7 @@ export class OperationRun {
       return { next: "end", exit: this.#readAsFailed() };
     if (this.#isUnanswered && outcome.outcome === "state") {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
-      this.#phase = "act";
+      this.#phase = "action";
     }
     const staysFailed = outcome.outcome === "state" && outcome.state === "failed" && this.#pauseMs === READ_BACK_MAX_MS;
     if (action === "stop" && staysFailed && !this.#isStopRepeated) {

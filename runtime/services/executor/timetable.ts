@@ -52,25 +52,25 @@ export class Timetable {
   }
 
   /** Schedules the next run after one that has ended. Returns whether its result is to be reported. */
-  follow(managed: ResourceState, { waiting, isAssumed }: Running, exit: ExitStatus, nowMs: number): boolean {
-    const { operation } = waiting;
+  follow(state: ResourceState, { queued, isAssumed }: Running, exit: ExitStatus, nowMs: number): boolean {
+    const { operation } = queued;
     const { operationKey, transitionKey } = operation;
     const isProbe = isProbeOperation(operation);
-    if (!waiting.recurring) {
-      const isSuperseded = managed.queue.some(
+    if (!queued.recurring) {
+      const isSuperseded = state.queue.some(
         (next) => endsRecurring(next.operation) || isProbeOperation(next.operation),
       );
       if (!isProbe || !isAssumed || isSuperseded) return true;
-      managed.recurring.set(operationKey, { operation, dueMs: nowMs, last: undefined });
+      state.recurring.set(operationKey, { operation, dueMs: nowMs, last: undefined });
     }
 
-    const recurring = managed.recurring.get(operationKey);
+    const recurring = state.recurring.get(operationKey);
     // Cancelled or replaced while it ran.
     if (recurring?.operation.transitionKey !== transitionKey) return false;
 
-    if (isProbe && !isAssumed) managed.recurring.delete(operationKey);
+    if (isProbe && !isAssumed) state.recurring.delete(operationKey);
     else this.schedule(recurring, nowMs + periodMs(operation));
-    this.recheck(managed, nowMs);
+    this.recheck(state, nowMs);
 
     const { last, wasAssumed } = recurring;
     Object.assign(recurring, { last: exit, wasAssumed: isAssumed });
@@ -78,11 +78,11 @@ export class Timetable {
   }
 
   /** Also applies to a monitor that is running now, or is not scheduled yet. */
-  request(managed: ResourceState | undefined, { afterMs, isEvent }: Omit<Recheck, "type" | "resource">, nowMs: number) {
-    if (managed === undefined) return;
+  request(state: ResourceState | undefined, { afterMs, isEvent }: Omit<Recheck, "type" | "resource">, nowMs: number) {
+    if (state === undefined) return;
     const kind = isEvent === true ? "eventAtMs" : "recheckAtMs";
-    managed[kind] = Math.min(managed[kind] ?? Infinity, nowMs + afterMs);
-    this.recheck(managed, nowMs);
+    state[kind] = Math.min(state[kind] ?? Infinity, nowMs + afterMs);
+    this.recheck(state, nowMs);
   }
 
   /** Moves the resource's most frequent monitor forward to the time that was requested. */

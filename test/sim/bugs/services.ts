@@ -4,7 +4,7 @@ import { insert, replace } from "./patch.ts";
 
 export const SERVICES_PATCHES = {
   "aborted-call-not-awaited": [
-    replace("services/executor/executor.ts", "|| «managed.awaited !== undefined») return;", "false"),
+    replace("services/executor/executor.ts", "|| «state.otherCall !== undefined») return;", "false"),
   ],
   "failed-action-confirmed": [
     replace("services/controller/transition/engine.ts", "if («failed») { run.fail(", "false"),

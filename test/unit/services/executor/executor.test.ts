@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MAX_QUEUED } from "../../../../runtime/services/executor/executor.ts";
+import { MAX_QUEUED } from "../../../../runtime/services/executor/resource-state.ts";
 import { READ_BACK_FIRST_MS } from "../../../../runtime/services/executor/run.ts";
 import { Harness, operation } from "./harness.ts";
 
