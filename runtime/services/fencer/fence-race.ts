@@ -49,9 +49,9 @@ export class FenceRace {
   }
 
   /** Call after every change of the CIB or the quorum state. */
-  observe(cib: Element, standing: QuorumState | undefined, nowMs: number): void {
-    if (standing === undefined) return;
-    const { view, established, primary } = standing;
+  observe(cib: Element, quorumState: QuorumState | undefined, nowMs: number): void {
+    if (quorumState === undefined) return;
+    const { view, established, primary } = quorumState;
     this.#view = view;
     this.#swapMs = this.#swapAt(nowMs);
     this.#sinceMs = nowMs;

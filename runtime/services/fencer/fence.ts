@@ -8,7 +8,7 @@ import type { OffTiming } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import { type FenceAction, type FenceDevice, readDevices, readLevels, serves } from "./devices.ts";
 import type { Switching } from "./switching.ts";
-import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
+import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type LevelEntry } from "./types.ts";
 
 export interface DeviceFailure {
   readonly device: string;
@@ -35,9 +35,9 @@ export interface Fence {
   readonly startedMs: number;
   readonly epochMs: number;
   /** The fencing levels to try, of all rounds so far. The first whose devices all succeed is enough. */
-  levels: readonly (readonly Task[])[];
+  levels: readonly (readonly LevelEntry[])[];
   levelIndex: number;
-  taskIndex: number;
+  entryIndex: number;
   /** A command was sent to some device. */
   hasBegun: boolean;
   /** The only cause is the target's absence. */
@@ -71,12 +71,12 @@ export interface Fence {
   endsByMs: number | undefined;
 }
 
-export function levelOf(fence: Fence): readonly Task[] {
+export function levelOf(fence: Fence): readonly LevelEntry[] {
   return fence.levels[fence.levelIndex] ?? [];
 }
 
-export function taskOf(fence: Fence): Task | undefined {
-  return levelOf(fence)[fence.taskIndex];
+export function currentEntry(fence: Fence): LevelEntry | undefined {
+  return levelOf(fence)[fence.entryIndex];
 }
 
 /** With redundant supplies, power is lost only with the last one, so the longest time counts from then. */
@@ -86,7 +86,7 @@ export function longest({ timings }: Fence, time: keyof OffTiming): number {
 
 export function formatProgress(fence: Fence, nowMs: number): string {
   const { target, phase, wakeMs = nowMs, switching } = fence;
-  const device = (taskOf(fence) ?? levelOf(fence)[0])?.device;
+  const device = (currentEntry(fence) ?? levelOf(fence)[0])?.device;
   const wait = `${Math.max(0, Math.ceil((wakeMs - nowMs) / 1000))} s`;
   const progress = {
     delay: `begins in ${wait}`,
@@ -139,7 +139,7 @@ export function newFence(
     timeoutMs,
     isAwaited: byHand === true,
     levelIndex: 0,
-    taskIndex: 0,
+    entryIndex: 0,
     hasBegun: false,
     phase: "queue",
     switching: undefined,
@@ -162,15 +162,15 @@ export function levelsFor(
   target: string,
   isUsable: (device: FenceDevice) => boolean,
   moment?: Moment,
-): Task[][] {
+): LevelEntry[][] {
   const devices = readDevices(cib, moment);
   const levels = readLevels(cib, target, moment);
   if (levels.length === 0) return devices.filter(isUsable).map((device) => [{ device }]);
 
   return levels.flatMap(({ devices: ids }) => {
     const found = ids.flatMap((id) => devices.find((device) => device.id === id) ?? []);
-    const tasks = found.filter((device) => serves(device, target)).map((device) => ({ device }));
+    const entries = found.filter((device) => serves(device, target)).map((device) => ({ device }));
     // Skip a level with a missing device, or with one for other nodes, which would switch the wrong machine.
-    return tasks.length === ids.length && tasks.length > 0 ? [tasks] : [];
+    return entries.length === ids.length && entries.length > 0 ? [entries] : [];
   });
 }

@@ -6,7 +6,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import type { Fence } from "./fence.ts";
 import { isStorageLevel } from "./storage-fencing.ts";
 import { type DeviceTrust, formatFalseOff } from "./trust.ts";
-import { deviceIds, type StillAlive, type Task } from "./types.ts";
+import { deviceIds, type LevelEntry, type StillAlive } from "./types.ts";
 
 /** Time for a node that survived its fence to terminate. After that it is treated like any member. */
 export const SURVIVOR_MS = 15_000;
@@ -14,7 +14,7 @@ export const SURVIVOR_MS = 15_000;
 interface FencedNode {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
-  readonly level: readonly Task[];
+  readonly level: readonly LevelEntry[];
   aliveSinceMs: number | undefined;
 }
 
@@ -71,6 +71,6 @@ export class FencedNodes {
   }
 }
 
-export function onlyWatchdogs(level: readonly Task[]): boolean {
-  return level.length > 0 && level.every((task) => task.device.type === WATCHDOG);
+export function onlyWatchdogs(level: readonly LevelEntry[]): boolean {
+  return level.length > 0 && level.every((entry) => entry.device.type === WATCHDOG);
 }

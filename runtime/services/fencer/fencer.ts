@@ -20,7 +20,16 @@ import { FenceCauses } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 import { blockingUsers, type DeviceUser, queueOf } from "./device-queue.ts";
 import { deviceAttempts, deviceDelayMs, deviceTimeoutMs, type FenceDevice, readDevices } from "./devices.ts";
-import { announcementOf, type Fence, formatProgress, levelOf, longest, newFence, recordOf, taskOf } from "./fence.ts";
+import {
+  announcementOf,
+  currentEntry,
+  type Fence,
+  formatProgress,
+  levelOf,
+  longest,
+  newFence,
+  recordOf,
+} from "./fence.ts";
 import { raceDelayMs } from "./fence-race.ts";
 import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
@@ -33,7 +42,7 @@ import { isStorageLevel } from "./storage-fencing.ts";
 import { POLL_FIRST_MS, Switching, type SwitchResult } from "./switching.ts";
 import { requestTermination } from "./termination.ts";
 import { DeviceTrust } from "./trust.ts";
-import { deviceIds, type FenceOrder, type FenceRecord, type Task } from "./types.ts";
+import { deviceIds, type FenceOrder, type FenceRecord, type LevelEntry } from "./types.ts";
 
 export type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
 export type { FenceAction, FenceRecord } from "./types.ts";
@@ -181,11 +190,12 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       for (const fence of [...this.#fences.values()]) {
         const { switching, wakeMs } = fence;
         if (!this.#isPrimary && fence.want === "on" && isStorageLevel(levelOf(fence))) this.#refuseUnfencing(fence);
-        else if (switching?.result !== undefined && fence.phase === "delay") this.#readEarly(fence, switching.result);
+        else if (switching?.result !== undefined && fence.phase === "delay")
+          this.#earlyReadingEnded(fence, switching.result);
         else if (switching?.result !== undefined) this.#deviceEnded(fence, switching, switching.result);
         else if (wakeMs !== undefined && wakeMs <= this.#nowMs) this.#waitEnded(fence);
       }
-      for (const fence of queueOf(this.#fences.values())) this.#startLate(fence);
+      for (const fence of queueOf(this.#fences.values())) this.#startQueued(fence);
       this.#powerOns.start((device) => blockingUsers(this.#users, device, "on").length === 0, this.#nowMs);
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
   }
@@ -257,7 +267,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   }
 
   /** Re-reads the configuration, which may have been corrected while the fence waited. */
-  #startLate(fence: Fence): void {
+  #startQueued(fence: Fence): void {
     if (!fence.hasBegun && fence.levelIndex === 0 && fence.timings.length === 0) {
       const { levels, refusal } = this.#levelsFor(fence);
       fence.levels = levels;
@@ -269,7 +279,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   /** The first device's configured delay, or the default for a fence race. */
   #delayMs(fence: Fence, isDecided: boolean): number {
     const { self, random, raceDelays } = this.#config;
-    const device = taskOf(fence)?.device;
+    const device = currentEntry(fence)?.device;
     const cib = this.#cib;
     if (device === undefined || cib === undefined) return 0;
     const isRace = !isDecided && fence.isForAbsence && fence.action !== "on";
@@ -293,7 +303,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.switching = new Switching({ ...reading, want: "off" }, this.#callers, this.#nowMs);
   }
 
-  #readEarly(fence: Fence, { ok: isOff }: SwitchResult): void {
+  #earlyReadingEnded(fence: Fence, { ok: isOff }: SwitchResult): void {
     fence.switching = undefined;
     if (!isOff) return;
     this.#note(fence.target, "it reads as off already, so the delay ends", "info");
@@ -313,14 +323,14 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   /** Starts the next device, if it has capacity. */
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
-    const device = taskOf(fence)?.device;
-    if (device === undefined || this.#powerOns.isEnding(target)) return;
+    const device = currentEntry(fence)?.device;
+    if (device === undefined || this.#powerOns.awaitsSuperseded(target)) return;
 
     const blockers = blockingUsers(this.#users, device, want);
     // A power-off preempts a power-on.
     const yielding =
       want === "off"
-        ? blockers.find(({ switching }) => switching?.order.want === "on" && !switching.isEnding)
+        ? blockers.find(({ switching }) => switching?.order.want === "on" && !switching.isLastAttempt)
         : undefined;
     if (yielding !== undefined) {
       yielding.switching?.abort("another node has to be switched off first");
@@ -359,15 +369,15 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       return;
     }
     if (fence.offSinceMs !== undefined) {
-      this.#readAgain(fence, fence.taskIndex + 1);
+      this.#verifyStillOff(fence, fence.entryIndex + 1);
       return;
     }
 
     fence.incarnation = switching.incarnation;
     fence.incarnationAtReading = switching.incarnationAtReading;
     fence.timings.push(result.timing);
-    fence.taskIndex += 1;
-    if (taskOf(fence) !== undefined) fence.phase = "queue";
+    fence.entryIndex += 1;
+    if (currentEntry(fence) !== undefined) fence.phase = "queue";
     else if (fence.want === "on") this.#confirm(fence);
     else this.#settle(fence);
   }
@@ -388,18 +398,18 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.wakeMs = undefined;
     fence.switching?.abort("the delay is over");
     fence.switching = undefined;
-    if (fence.phase === "settle") this.#readAgain(fence, 0);
+    if (fence.phase === "settle") this.#verifyStillOff(fence, 0);
     else fence.phase = "queue";
   }
 
   /** The power must have stayed off: an earlier "on" may have arrived late, or from an unreachable node. */
-  #readAgain(fence: Fence, from: number): void {
+  #verifyStillOff(fence: Fence, from: number): void {
     const next = fence.timings.findIndex(({ settleMs }, at) => at >= from && settleMs > 0);
     if (next < 0) {
       this.#awaitSilence(fence);
       return;
     }
-    fence.taskIndex = next;
+    fence.entryIndex = next;
     fence.phase = "queue";
   }
 
@@ -463,7 +473,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
   /** Returns false if nothing is left to try. */
   #tryNextLevel(fence: Fence, failure: string): boolean {
-    const isNext = (level: readonly Task[], at: number) =>
+    const isNext = (level: readonly LevelEntry[], at: number) =>
       at > fence.levelIndex && this.trust.objection(level) === undefined;
     if (!fence.levels.some(isNext)) this.#addRound(fence);
     const next = fence.levels.findIndex(isNext);
@@ -471,7 +481,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     if (device === undefined) return false;
 
     fence.levelIndex = next;
-    fence.taskIndex = 0;
+    fence.entryIndex = 0;
     fence.timings = [];
     fence.offSinceMs = undefined;
     fence.phase = "queue";

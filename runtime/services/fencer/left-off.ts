@@ -14,7 +14,7 @@ function switchesPower({ cutsOff, type }: FenceDevice): boolean {
 export function noteLeftOff(fence: Fence, nowMs: number): void {
   if (fence.want === "on") return;
   // During the second reading, the failing device may have been found on.
-  const done = levelOf(fence).filter((_task, at) => at < fence.timings.length && at !== fence.taskIndex);
+  const done = levelOf(fence).filter((_entry, at) => at < fence.timings.length && at !== fence.entryIndex);
   const notBeforeMs = nowMs + longest(fence, "minOffMs");
   for (const { device } of done) if (switchesPower(device)) fence.leftOff.set(device.id, { device, notBeforeMs });
 }

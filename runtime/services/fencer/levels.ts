@@ -7,11 +7,11 @@ import { canFence, deviceOn, type FenceAction, type FenceDevice, readStoppedDevi
 import { type Fence, levelsFor } from "./fence.ts";
 import { unfencingTasks } from "./storage-fencing.ts";
 import type { DeviceTrust } from "./trust.ts";
-import type { FenceOrder, Task } from "./types.ts";
+import type { FenceOrder, LevelEntry } from "./types.ts";
 
 /** `refusal` explains an empty list. */
 export interface UsableLevels {
-  readonly levels: readonly (readonly Task[])[];
+  readonly levels: readonly (readonly LevelEntry[])[];
   readonly refusal: string;
 }
 
@@ -30,10 +30,10 @@ export function usableLevels(
   if (unfencing.some(({ device }) => isReachable(device))) return { levels: [unfencing], refusal: "" };
   const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
   const found = (cib === undefined ? [] : levelsFor(cib, target, isUsable, moment)).map((level) =>
-    level.map((task) => ({ ...task, device: asCalled(task.device) })),
+    level.map((entry) => ({ ...entry, device: asCalled(entry.device) })),
   );
   const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
-  const whyUnusable = (level: readonly Task[]): string | undefined =>
+  const whyUnusable = (level: readonly LevelEntry[]): string | undefined =>
     level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
   const levels = all.filter((level) => whyUnusable(level) === undefined);
   const problem = all.map(whyUnusable).find((text) => text !== undefined);
@@ -47,7 +47,7 @@ function missingDevice(cib: Element | undefined, target: string, moment: Moment 
     : `its fence device ${stopped} is stopped, and no other can be used; start it with "systole resource start ${stopped}"`;
 }
 
-function withPower(level: readonly Task[]): readonly Task[] {
+function withPower(level: readonly LevelEntry[]): readonly LevelEntry[] {
   return level.filter(({ device }) => !device.cutsOff);
 }
 

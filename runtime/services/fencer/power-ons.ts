@@ -30,7 +30,7 @@ export class PowerOns {
   readonly #note: (target: string, text: string) => void;
   #pending: PowerOn[] = [];
   /** Superseded after their command was sent. The newer fence waits for them, because a late "on" would undo it. */
-  #ending: PowerOn[] = [];
+  #superseded: PowerOn[] = [];
 
   constructor(callers: Callers, note: (target: string, text: string) => void) {
     this.#callers = callers;
@@ -38,7 +38,7 @@ export class PowerOns {
   }
 
   get all(): readonly PowerOn[] {
-    return [...this.#pending, ...this.#ending];
+    return [...this.#pending, ...this.#superseded];
   }
 
   add(powerOn: PowerOn): void {
@@ -64,14 +64,14 @@ export class PowerOns {
     );
     for (const { switching } of sent) switching?.endAfterAttempt();
     this.#pending = this.#pending.filter((one) => !sent.includes(one));
-    this.#ending.push(...sent);
+    this.#superseded.push(...sent);
     this.cancel(target, why);
-    if (this.isEnding(target))
+    if (this.awaitsSuperseded(target))
       this.#note(target, 'an earlier "on" is under way: the next fence begins when that has ended');
   }
 
-  isEnding(target: string): boolean {
-    return this.#ending.some((one) => one.target === target && one.switching?.result === undefined);
+  awaitsSuperseded(target: string): boolean {
+    return this.#superseded.some((one) => one.target === target && one.switching?.result === undefined);
   }
 
   /** A due power-on that waits for its device needs no deadline: it starts in the step that frees the device. */
@@ -88,7 +88,7 @@ export class PowerOns {
       this.#note(target, `it is off, but could not be switched on again (${switching.result.reason}). ${remedy}`);
     }
     this.#pending = this.#pending.filter(({ switching }) => switching?.result === undefined);
-    this.#ending = this.#ending.filter(({ switching }) => switching?.result === undefined);
+    this.#superseded = this.#superseded.filter(({ switching }) => switching?.result === undefined);
   }
 
   start(hasRoom: (device: FenceDevice) => boolean, nowMs: number): void {

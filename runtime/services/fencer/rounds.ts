@@ -6,7 +6,7 @@
 import { groupBy } from "../../kernel/objects.ts";
 import type { Callers } from "./callers.ts";
 import type { DeviceFailure, Fence } from "./fence.ts";
-import { deviceIds, type Task } from "./types.ts";
+import { deviceIds, type LevelEntry } from "./types.ts";
 
 /** Bounds a record's text if each node fails in other words. */
 const MAX_LISTED_FAILURES = 8;
@@ -25,7 +25,7 @@ export function allowsRound(fence: Fence, callers: Callers, isPrimary: boolean, 
 
 /** The levels in which a device has failed in this round, if each device has a caller that has not failed. */
 export function levelsToRepeat(fence: Fence, usable: Fence["levels"], callers: Callers): Fence["levels"] {
-  const hasCaller = ({ device }: Task): boolean => {
+  const hasCaller = ({ device }: LevelEntry): boolean => {
     const caller = callers.callerFor(device, fence.target, fence.want);
     if (caller === undefined) return false;
     return !fence.failures.some((failure) => failure.device === device.id && failure.by === callers.nameOf(caller));

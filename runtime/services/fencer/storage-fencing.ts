@@ -10,10 +10,10 @@ import { lastWritten, type Moment } from "../../model/cib/moment.ts";
 import { fenceDevicesOf } from "../../model/cib/resources.ts";
 import { transientAttribute } from "../attributes/edits.ts";
 import { canFence, deviceOn, type FenceDevice, providesUnfencing, readDevices } from "./devices.ts";
-import type { Task } from "./types.ts";
+import type { LevelEntry } from "./types.ts";
 
 /** True if no device of this level switches power. */
-export function isStorageLevel(level: readonly Task[]): boolean {
+export function isStorageLevel(level: readonly LevelEntry[]): boolean {
   return level.length > 0 && level.every(({ device }) => device.cutsOff);
 }
 
@@ -30,7 +30,7 @@ export function mustReadOn(cib: Element, device: string, node: NodeId | string):
 }
 
 /** The devices that must unfence a node. */
-export function unfencingTasks(cib: Element, target: string, moment?: Moment): Task[] {
+export function unfencingTasks(cib: Element, target: string, moment?: Moment): LevelEntry[] {
   const devices = readDevices(cib, moment)
     .map((device) => deviceOn(device, target))
     .filter((device) => device.cutsOff && canFence(device, target));

@@ -48,7 +48,7 @@ export class Switching {
   incarnation: Incarnation = 0;
   incarnationAtReading: Incarnation = 0;
   /** The current attempt is the last. */
-  isEnding = false;
+  isLastAttempt = false;
   readonly endsMs: number;
   readonly #callers: Callers;
   #attempt = 0;
@@ -96,7 +96,7 @@ export class Switching {
 
   /** Unlike `abort`, leaves no command behind that the device may still execute. */
   endAfterAttempt(): void {
-    this.isEnding = true;
+    this.isLastAttempt = true;
     const isInBackoff = this.#call === undefined && this.#verb === "setPower";
     if (!isInBackoff || this.result !== undefined) return;
     this.#wakeMs = undefined;
@@ -201,7 +201,7 @@ export class Switching {
     const { attempts, backoffMs } = this.order;
     const retryMs = nowMs + backoff(this.#attempt - 1, backoffMs, RETRY_MAX_MS);
     this.#lastFailure = reason;
-    if (this.#isPermanent || this.isEnding || this.#attempt >= attempts || retryMs >= this.endsMs) {
+    if (this.#isPermanent || this.isLastAttempt || this.#attempt >= attempts || retryMs >= this.endsMs) {
       this.#fail(reason);
       return;
     }

@@ -5,14 +5,14 @@
 
 import type { FenceDevice } from "./devices.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
-import { deviceIds, type Task } from "./types.ts";
+import { deviceIds, type LevelEntry } from "./types.ts";
 
 export class DeviceTrust {
   /** By device id: its configuration at that time, and the target. */
   readonly #distrusted = new Map<string, { readonly setup: string; readonly target: string }>();
 
   /** Distrusts the level's devices, unless they only fence storage, and returns the message. */
-  contradicted(level: readonly Task[], target: string): string {
+  contradicted(level: readonly LevelEntry[], target: string): string {
     const devices = deviceIds(level);
     if (isStorageLevel(level)) return formatCutOff(devices, target);
     for (const { device } of level) this.#distrusted.set(device.id, { setup: setupOf(device), target });
@@ -31,7 +31,7 @@ export class DeviceTrust {
   }
 
   /** Why the level is distrusted, if it is. */
-  objection(level: readonly Task[]): string | undefined {
+  objection(level: readonly LevelEntry[]): string | undefined {
     for (const { device } of level) {
       const doubt = this.#distrusted.get(device.id);
       if (doubt?.setup === setupOf(device)) return formatFalseOff(device.id, doubt.target);

@@ -38,12 +38,12 @@ export function outcomeText({ target, action, device, text }: FenceRecord, ok: b
 }
 
 /** One device of a fencing level. */
-export interface Task {
+export interface LevelEntry {
   readonly device: FenceDevice;
 }
 
 /** The devices of a level, as records and messages name them. */
-export function deviceIds(level: readonly Task[]): string {
+export function deviceIds(level: readonly LevelEntry[]): string {
   return level.map(({ device }) => device.id).join(",");
 }
 

@@ -9,7 +9,7 @@ import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD, STRAY_STOP } from 
 import type { Steps } from "./invocation.ts";
 import { Job, type NodeMemory } from "./job.ts";
 import { monitor } from "./monitors.ts";
-import { stateAfter } from "./obstacles.ts";
+import { recordedStateAfter } from "./obstacles.ts";
 import { configuredAs, type StartRecords } from "./records.ts";
 import { asRecorded, requestedReload } from "./requested-reloads.ts";
 import { act, invokeConfigured } from "./secrets.ts";
@@ -28,7 +28,7 @@ export class Dispatcher {
   readonly #node: NodeMemory;
 
   constructor(records: StartRecords, operationParameters: NodeMemory["operationParameters"]) {
-    this.#node = { records, operationParameters, endings: new Map() };
+    this.#node = { records, operationParameters, readBacks: new Map() };
   }
 
   dispatch(call: AgentCall): Dispatch {
@@ -66,8 +66,8 @@ function* performVerb(job: Job): Steps {
       job.forget();
       return { outcome: { outcome: "done" } };
     default: {
-      const as = job.asStarted();
-      return yield* as === undefined ? invokeConfigured(job, configuredAs(call)) : act(job, as);
+      const basis = job.asStarted();
+      return yield* basis === undefined ? invokeConfigured(job, configuredAs(call)) : act(job, basis);
     }
   }
 }
@@ -86,7 +86,7 @@ function recordState(job: Job, outcome: AgentOutcome): void {
   if (record === undefined) return;
 
   const { state: stateBefore, unfinished: unfinishedBefore, ...rest } = record;
-  const state = stateAfter(call, outcome, record);
+  const state = recordedStateAfter(call, outcome, record);
   const unfinished = unfinishedAfter(call, outcome, record);
   if (state !== stateBefore || unfinished !== unfinishedBefore)
     job.update({ ...rest, ...given({ state, unfinished }) });

@@ -12,7 +12,7 @@ export type Revisions = NonNullable<StartRecord["secrets"]>;
 export const OMITTED = "";
 
 /** The part of a record that comes from the agent. */
-export type Terms = Pick<StartRecord, "permissions" | "defaults" | "code">;
+export type AgentTerms = Pick<StartRecord, "permissions" | "defaults" | "code">;
 
 /** Asks for a reading of each secret among the parameters. Their revisions stay usable until the call ends. */
 export interface SecretQuery {
@@ -55,7 +55,7 @@ export interface Invocation {
   /** The configured parameters, if they differ from those of `call`. */
   readonly configured?: AgentCall["parameters"];
   /** Must be called just before the agent runs. If it throws, the agent must not run. */
-  begin(terms: Terms): void;
+  begin(terms: AgentTerms): void;
 }
 
 /** What the host knows without the agent: that the node is broken, that the service has died, or neither. */

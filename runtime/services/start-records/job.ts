@@ -5,7 +5,7 @@ import { given } from "../../kernel/objects.ts";
 import type { AgentCall } from "../calls.ts";
 import { parametersAsStarted } from "../executor/outdated.ts";
 import { sameParameters } from "../operation.ts";
-import type { Attempt, Invocation, Revisions, SecretReading, Steps, Terms } from "./invocation.ts";
+import type { AgentTerms, Attempt, Invocation, Revisions, SecretReading, Steps } from "./invocation.ts";
 import { identityOf, metaFor, recordedType, type StartRecord, type StartRecords } from "./records.ts";
 import { changingVerb } from "./unfinished.ts";
 
@@ -13,9 +13,9 @@ import { changingVerb } from "./unfinished.ts";
  * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
  * the configuration.
  */
-export interface Ending {
+export interface PendingReadBack {
   readonly verb: "stop" | "demote";
-  readonly as: StartRecord;
+  readonly basis: StartRecord;
   /** The secrets with which the agent has seen the service just before. */
   readonly witness?: Revisions | undefined;
 }
@@ -23,7 +23,7 @@ export interface Ending {
 /** What the calls of a node share. */
 export interface NodeMemory {
   readonly records: StartRecords;
-  readonly endings: Map<string, Ending>;
+  readonly readBacks: Map<string, PendingReadBack>;
   /** The names of the parameters that the configuration sets for single operations of a resource. */
   readonly operationParameters: (resource: string) => ReadonlySet<string> | undefined;
 }
@@ -31,12 +31,12 @@ export interface NodeMemory {
 export interface InvokeOptions
   extends Partial<Pick<Invocation, "configured" | "isLenient" | "timeShare" | "mayBeBlind">> {
   readonly verb?: "monitor";
-  readonly onBegin?: (terms: Terms, secrets: Revisions) => void;
+  readonly onBegin?: (terms: AgentTerms, secrets: Revisions) => void;
 }
 
 export interface Invoked extends Attempt {
   /** Undefined if the agent did not run. */
-  readonly terms?: Terms;
+  readonly terms?: AgentTerms;
   readonly secrets: Revisions;
 }
 
@@ -75,7 +75,7 @@ export class Job {
   }
 
   forget(): void {
-    this.node.endings.delete(this.id);
+    this.node.readBacks.delete(this.id);
     if (this.mayRun) this.node.records.forget(this.id);
   }
 
@@ -85,21 +85,27 @@ export class Job {
     return readings;
   }
 
-  *invoke(as: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
+  *invoke(basis: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
     const { call } = this;
     const { verb = call.verb, isLenient = false, onBegin, ...rest } = options;
-    const servedBy = as.type === recordedType(call.resource) ? undefined : identityOf(this.id, as.type);
+    const servedBy = basis.type === recordedType(call.resource) ? undefined : identityOf(this.id, basis.type);
     // Pinned code activates nothing. A start or reload has none, because it uses the configuration.
-    const code = verb === "promote" || verb === "action" ? undefined : as.code;
+    const code = verb === "promote" || verb === "action" ? undefined : basis.code;
 
-    let terms: Terms | undefined;
+    let terms: AgentTerms | undefined;
     const attempt = yield {
-      call: { ...call, verb, resource: servedBy ?? call.resource, parameters: as.parameters, meta: metaFor(call, as) },
-      permissions: as.permissions,
+      call: {
+        ...call,
+        verb,
+        resource: servedBy ?? call.resource,
+        parameters: basis.parameters,
+        meta: metaFor(call, basis),
+      },
+      permissions: basis.permissions,
       secrets,
       isLenient,
       ...rest,
-      ...given({ code, defaults: as.defaults }),
+      ...given({ code, defaults: basis.defaults }),
       begin: (current) => {
         onBegin?.(current, secrets);
         if (verb !== "monitor") this.#noteBegun();

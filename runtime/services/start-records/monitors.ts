@@ -28,18 +28,18 @@ export function* monitor(job: Job): Steps {
 function* readState(job: Job): Steps {
   const { call } = job;
   const isProbe = call.intervalMs === 0;
-  const ending = isProbe ? job.node.endings.get(job.id) : undefined;
-  const as = job.asStarted();
+  const pending = isProbe ? job.node.readBacks.get(job.id) : undefined;
+  const basis = job.asStarted();
 
   const interrupted = isProbe && !call.isPartOfStart ? job.node.records.takeInterrupted(job.id) : undefined;
-  if (interrupted !== undefined && as !== undefined && !(FENCED_PROBE in call.meta)) {
-    const isCurrent = !(DELETED_PROBE in call.meta) && isSame(as, configuredAs(call));
-    return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), as);
+  if (interrupted !== undefined && basis !== undefined && !(FENCED_PROBE in call.meta)) {
+    const isCurrent = !(DELETED_PROBE in call.meta) && isSame(basis, configuredAs(call));
+    return isCurrent ? asInterrupted(interrupted) : withStartParameters(asInterrupted(interrupted), basis);
   }
 
   let attempt: Attempt;
-  if (ending !== undefined) attempt = yield* readBack(job, ending);
-  else if (as !== undefined) attempt = yield* monitorRecorded(job, as);
+  if (pending !== undefined) attempt = yield* readBack(job, pending);
+  else if (basis !== undefined) attempt = yield* monitorRecorded(job, basis);
   else if (DELETED_PROBE in call.meta) return { outcome: { outcome: "state", state: "stopped" } };
   else attempt = yield* monitorConfigured(job);
 
@@ -69,19 +69,20 @@ function* monitorConfigured(job: Job): Steps {
   return attempt;
 }
 
-function* monitorRecorded(job: Job, as: StartRecord): Steps {
+function* monitorRecorded(job: Job, basis: StartRecord): Steps {
   const { call } = job;
   const isProbe = call.intervalMs === 0;
   const configured = configuredAs(call);
-  const isSameAgent = as.type === configured.type;
-  const mayDiffer = !(DELETED_PROBE in call.meta) && !isSame(as, configured) && !hasFailedToReload(as, configured);
+  const isSameAgent = basis.type === configured.type;
+  const mayDiffer =
+    !(DELETED_PROBE in call.meta) && !isSame(basis, configured) && !hasFailedToReload(basis, configured);
 
   const compared = mayDiffer && isSameAgent ? { configured: call.parameters } : {};
-  const attempt = yield* observe(job, as, compared);
+  const attempt = yield* observe(job, basis, compared);
   if (attempt.obstacle !== undefined || isUnknownAnswer(attempt.outcome)) {
     const assume = attempt.obstacle === undefined ? withLastState : asUnmonitored;
-    const assumed = call.isPartOfStart ? attempt : assume(attempt, call, as);
-    return isProbe && !isSame(as, configured) ? withStartParameters(assumed, as) : assumed;
+    const assumed = call.isPartOfStart ? attempt : assume(attempt, call, basis);
+    return isProbe && !isSame(basis, configured) ? withStartParameters(assumed, basis) : assumed;
   }
 
   const reading = readingOf(attempt.outcome);
@@ -92,24 +93,24 @@ function* monitorRecorded(job: Job, as: StartRecord): Steps {
   // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers
   // it.
   if (reading === "stopped" && isProbe && (differs || !call.isPartOfStart)) job.forget();
-  if (DELETED_PROBE in call.meta) return withStartParameters(attempt, as);
+  if (DELETED_PROBE in call.meta) return withStartParameters(attempt, basis);
   if (!differs || reading === "unknown") return attempt;
 
-  if (reading === "active") return isProbe ? asOutdated(attempt, as) : attempt;
+  if (reading === "active") return isProbe ? asOutdated(attempt, basis) : attempt;
   if (reading === "stopped" && isProbe) return yield* monitorConfigured(job);
   if (reading === "failed" && !isSameAgent) return attempt;
 
   // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed
   // without stopping anything.
   const second = yield* invokeConfigured(job, configured);
-  if (isProbe && readingOf(second.outcome) === "stopped" && isCorrection(as, configured, attempt)) {
+  if (isProbe && readingOf(second.outcome) === "stopped" && isCorrection(basis, configured, attempt)) {
     job.forget();
     return second;
   }
   if (readingOf(second.outcome) !== "active") return attempt;
 
   job.update({ ...configured, ...second.terms, secrets: second.secrets, by: "found" });
-  return isProbe ? { ...second, outcome: { ...second.outcome, outdated: { parameters: as.parameters } } } : second;
+  return isProbe ? { ...second, outcome: { ...second.outcome, outdated: { parameters: basis.parameters } } } : second;
 }
 
 /**
@@ -168,15 +169,15 @@ function withStartParameters(attempt: Attempt, { parameters }: StartRecord): Att
  * A probe has found the service as it was started. A plugin's state reads "failed", so that a start does not take it
  * for its own result.
  */
-function asOutdated(attempt: Attempt, as: StartRecord): Attempt {
+function asOutdated(attempt: Attempt, basis: StartRecord): Attempt {
   const { outcome, changed = ["its parameters"] } = attempt;
   const { servedBy } = outcome;
-  if (outcome.outcome !== "state") return withStartParameters(attempt, as);
+  if (outcome.outcome !== "state") return withStartParameters(attempt, basis);
 
   const change =
     servedBy === undefined ? `${changed.join(", ")} changed since` : `its agent is no longer ${servedBy.type}`;
   const reason = `It runs with its old configuration, and ${change}: it has to be restarted.`;
   const state = outcome.state === "promoted" ? "promoted" : "running";
-  const outdated = { parameters: as.parameters, state, ...given({ resource: servedBy }) } as const;
+  const outdated = { parameters: basis.parameters, state, ...given({ resource: servedBy }) } as const;
   return { ...attempt, outcome: { ...outcome, state: "failed", reason, outdated } };
 }

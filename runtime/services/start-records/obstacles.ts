@@ -54,7 +54,7 @@ function hasRoles({ meta }: AgentCall, { cloneMeta = meta }: StartRecord): boole
 }
 
 /** The `state` of a record after a call that has reached the agent. */
-export function stateAfter(call: AgentCall, outcome: AgentOutcome, record: StartRecord): StartRecord["state"] {
+export function recordedStateAfter(call: AgentCall, outcome: AgentOutcome, record: StartRecord): StartRecord["state"] {
   const { verb, isPartOfStart } = call;
   if (verb === "notify" || verb === "action" || verb === "veto" || verb === "reload") return record.state;
   if (verb === "stop" || verb === "migrateTo") return "failed";

@@ -32,7 +32,7 @@ interface Candidates {
 }
 
 /** The monitors with each candidate. */
-interface Survey {
+interface Trials {
   readonly answers: readonly Invoked[];
   readonly last: Invoked;
   /** The last one has found the service running, or could not call the agent. */
@@ -61,8 +61,8 @@ function candidatesOf(readings: readonly SecretReading[]): Candidates {
   return { current, others: all.slice(1).reverse(), problem: readings.find(({ problem }) => problem)?.problem, doubt };
 }
 
-function* candidatesFor(job: Job, as: StartRecord): Steps<Candidates> {
-  const readings = yield* job.readSecrets(as, job.record?.secrets ?? {});
+function* candidatesFor(job: Job, basis: StartRecord): Steps<Candidates> {
+  const readings = yield* job.readSecrets(basis, job.record?.secrets ?? {});
   // A value that has never worked is no loss. Otherwise its correction could not unblock the resource.
   return candidatesOf(job.record?.isUnproven ? readings.map(({ isPinLost: _, ...rest }) => rest) : readings);
 }
@@ -77,7 +77,7 @@ function pin(job: Job, secrets: Revisions): void {
   job.update({ ...proven, secrets: { ...record.secrets, ...secrets }, ...(isRotated && { isRotated }) });
 }
 
-function* survey(job: Job, as: StartRecord, candidates: Candidates, options: InvokeOptions): Steps<Survey> {
+function* tryCandidates(job: Job, basis: StartRecord, candidates: Candidates, options: InvokeOptions): Steps<Trials> {
   const mayBeBlind = candidates.doubt !== undefined;
   const answers: Invoked[] = [];
 
@@ -85,7 +85,7 @@ function* survey(job: Job, as: StartRecord, candidates: Candidates, options: Inv
     const next = candidates.others[answers.length];
     const timeShare = next !== undefined ? TRIAL_SHARE : mayBeBlind ? LAST_SHARE : undefined;
     const monitor = { verb: "monitor", isLenient: true, mayBeBlind, ...given({ timeShare }), ...options } as const;
-    const last = yield* job.invoke(as, secrets, monitor);
+    const last = yield* job.invoke(basis, secrets, monitor);
     answers.push(last);
 
     const isActive = readingOf(last.outcome) === "active";
@@ -106,7 +106,7 @@ function asObstacle(attempt: Invoked, reason: string): Invoked {
   return { outcome, secrets: attempt.secrets, obstacle: attempt.hasDied ? "dead-service" : "agent" };
 }
 
-function verdictOf({ answers, last, isFinal }: Survey, { current, problem, doubt }: Candidates): Invoked {
+function verdictOf({ answers, last, isFinal }: Trials, { current, problem, doubt }: Candidates): Invoked {
   if (isFinal) {
     const key = Object.keys(current).find((key) => current[key] !== last.secrets[key]);
     return asUnstartable(last, problem ?? (key && `${WRONG_SECRET} ${key}.`));
@@ -123,28 +123,28 @@ function verdictOf({ answers, last, isFinal }: Survey, { current, problem, doubt
 }
 
 /** Invokes the agent with the current secrets, all of which it needs. */
-export function* invokeConfigured(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
-  const { current, problem } = candidatesOf(yield* job.readSecrets(as));
-  if (problem === undefined) return yield* job.invoke(as, current, options);
+export function* invokeConfigured(job: Job, basis: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
+  const { current, problem } = candidatesOf(yield* job.readSecrets(basis));
+  if (problem === undefined) return yield* job.invoke(basis, current, options);
 
   const reason = `${job.id}: ${problem}`;
   return { outcome: { outcome: "error", code: "not-installed", reason }, obstacle: "agent", secrets: current };
 }
 
 /** Monitors a recorded service. */
-export function* observe(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
-  const candidates = yield* candidatesFor(job, as);
-  return verdictOf(yield* survey(job, as, candidates, options), candidates);
+export function* observe(job: Job, basis: StartRecord, options: InvokeOptions = {}): Steps<Invoked> {
+  const candidates = yield* candidatesFor(job, basis);
+  return verdictOf(yield* tryCandidates(job, basis, candidates, options), candidates);
 }
 
 /** Performs the call on a recorded service, with the revisions that see it. */
-export function* act(job: Job, as: StartRecord, options: InvokeOptions = {}): Steps<Acted> {
-  const candidates = yield* candidatesFor(job, as);
+export function* act(job: Job, basis: StartRecord, options: InvokeOptions = {}): Steps<Acted> {
+  const candidates = yield* candidatesFor(job, basis);
   const { current, others, problem, doubt } = candidates;
 
   function* actWith(secrets: Revisions, timeShare?: number, lack?: string): Steps<Acted> {
     const missing = lack ?? (Object.values(secrets).includes(OMITTED) ? problem : undefined);
-    const attempt = yield* job.invoke(as, secrets, { ...options, isLenient: true, ...given({ timeShare }) });
+    const attempt = yield* job.invoke(basis, secrets, { ...options, isLenient: true, ...given({ timeShare }) });
     if (missing !== undefined)
       return hasSucceeded(attempt) ? { ...attempt, proof: "stopped" } : asObstacle(attempt, missing);
 
@@ -153,7 +153,7 @@ export function* act(job: Job, as: StartRecord, options: InvokeOptions = {}): St
   }
   if (others.length === 0 && doubt === undefined) return yield* actWith(current);
 
-  const { answers, last, isFinal } = yield* survey(job, as, candidates, { timeShare: CHECK_SHARE });
+  const { answers, last, isFinal } = yield* tryCandidates(job, basis, candidates, { timeShare: CHECK_SHARE });
   if (last.obstacle !== undefined) return last;
   if (isFinal) return { ...(yield* actWith(last.secrets, LAST_SHARE)), witness: last.secrets };
 
@@ -177,10 +177,10 @@ export function* act(job: Job, as: StartRecord, options: InvokeOptions = {}): St
 }
 
 /** Monitors a service after its stop. */
-export function* confirmStop(job: Job, as: StartRecord, witness: Revisions | undefined): Steps<Invoked> {
-  const candidates = yield* candidatesFor(job, as);
+export function* confirmStop(job: Job, basis: StartRecord, witness: Revisions | undefined): Steps<Invoked> {
+  const candidates = yield* candidatesFor(job, basis);
   const isLimited = candidates.others.length > 0 || job.call.verb === "stop";
-  const found = yield* survey(job, as, candidates, isLimited ? { timeShare: TRIAL_SHARE } : {});
+  const found = yield* tryCandidates(job, basis, candidates, isLimited ? { timeShare: TRIAL_SHARE } : {});
   const verdict = verdictOf(found, candidates);
   if (found.isFinal || isStopped(verdict)) return verdict;
 
@@ -190,7 +190,7 @@ export function* confirmStop(job: Job, as: StartRecord, witness: Revisions | und
 
   // Either the failure or the "stopped" comes from a refused login. A monitor without the secrets shows which.
   const omitted = Object.fromEntries(Object.keys(candidates.current).map((key) => [key, OMITTED]));
-  const control = yield* job.invoke(as, omitted, { verb: "monitor", isLenient: true, timeShare: TRIAL_SHARE });
+  const control = yield* job.invoke(basis, omitted, { verb: "monitor", isLenient: true, timeShare: TRIAL_SHARE });
   const kindOf = ({ outcome, obstacle }: Attempt) =>
     obstacle ?? `${outcome.outcome} ${exitStatusOf(outcome, false).rc}`;
   return found.answers.every((answer) => isStopped(answer) || kindOf(answer) === kindOf(control)) ? stopped : verdict;

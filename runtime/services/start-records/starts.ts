@@ -37,7 +37,7 @@ export function* start(job: Job): Steps {
   const unfinished = changingVerb(call);
   const attempt = yield* invokeConfigured(job, withRecordedDefaults(job, configured), {
     onBegin: (terms, secrets) => {
-      node.endings.delete(id);
+      node.readBacks.delete(id);
       node.records.begin(id, { ...configured, ...terms, ...keptPins(job, secrets), ...given({ unfinished }) });
     },
   });

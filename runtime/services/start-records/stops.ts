@@ -8,41 +8,41 @@ import type { AgentOutcome } from "../calls.ts";
 import { isNative, isPermanentError } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 import type { Revisions, Steps } from "./invocation.ts";
-import type { Ending, Job } from "./job.ts";
+import type { Job, PendingReadBack } from "./job.ts";
 import { asRetried } from "./obstacles.ts";
 import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
 import { configuredAs, identityOf, type StartRecord } from "./records.ts";
 import { type Acted, act, confirmStop, invokeConfigured, observe } from "./secrets.ts";
 
-export function* end(job: Job, as: StartRecord): Steps<Acted> {
+export function* end(job: Job, basis: StartRecord): Steps<Acted> {
   const { call, id, node, mayRun } = job;
   const note = (witness?: Revisions): void => {
     const { verb } = call;
-    const isReadBack = (verb === "stop" || verb === "demote") && isNative(identityOf(id, as.type));
-    if (isReadBack) node.endings.set(id, { verb, as, witness });
+    const isReadBack = (verb === "stop" || verb === "demote") && isNative(identityOf(id, basis.type));
+    if (isReadBack) node.readBacks.set(id, { verb, basis, witness });
   };
 
   const options = { onBegin: () => note() };
-  const attempt: Acted = yield* mayRun ? act(job, as, options) : invokeConfigured(job, as, options);
+  const attempt: Acted = yield* mayRun ? act(job, basis, options) : invokeConfigured(job, basis, options);
   if (attempt.obstacle === undefined) {
     note(attempt.witness);
     return attempt;
   }
 
-  node.endings.delete(id);
+  node.readBacks.delete(id);
   return mayRun ? { ...attempt, ...asRetried(attempt) } : attempt;
 }
 
 export function* stop(job: Job): Steps {
-  const as = job.record ?? configuredAs(job.call);
-  const attempt = yield* end(job, as);
+  const basis = job.record ?? configuredAs(job.call);
+  const attempt = yield* end(job, basis);
   const { outcome, proof, witness } = attempt;
 
   // An agent that cannot work here has started nothing here.
   const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
   if (isRefused && !job.mayRun) return withOutcome(attempt, nothingToStop(job, outcome.reason));
 
-  const isCorrected = as.isUnproven === true && !sameParameters(as.parameters, job.call.parameters);
+  const isCorrected = basis.isUnproven === true && !sameParameters(basis.parameters, job.call.parameters);
   if (isCorrected && !hasSucceeded(attempt)) {
     const advice = `This used the parameters of its failed start. If nothing runs: ${commandLine("resource", "release", baseId(job.id))}`;
     return withOutcome(attempt, { ...outcome, reason: `${outcome.reason ?? ""} (${advice})`.trim() });
@@ -51,7 +51,7 @@ export function* stop(job: Job): Steps {
   // The executor reads a plugin's stop back. A script verifies its own, but only if it can log in.
   if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
   if (proof !== undefined) {
-    const check = yield* confirmStop(job, as, witness);
+    const check = yield* confirmStop(job, basis, witness);
     const reading = readingOf(check.outcome);
     if (proof === "stopped" ? reading !== "stopped" : reading === "active") {
       const reason = `Its monitor does not confirm the stop. Check its secrets. ${check.outcome.reason ?? ""}`.trim();
@@ -69,13 +69,13 @@ export function nothingToStop(job: Job, why = ""): AgentOutcome {
   return { outcome: "state", state: "stopped", reason };
 }
 
-export function* readBack(job: Job, { verb, as, witness }: Ending): Steps {
-  const attempt = yield* verb === "stop" ? confirmStop(job, as, witness) : observe(job, as);
+export function* readBack(job: Job, { verb, basis, witness }: PendingReadBack): Steps {
+  const attempt = yield* verb === "stop" ? confirmStop(job, basis, witness) : observe(job, basis);
   if (attempt.obstacle !== undefined) return asRetried(attempt);
 
   const { outcome } = attempt;
   const isDemoted = verb === "demote" && outcome.outcome === "state" && outcome.state === "running";
   if (readingOf(outcome) === "stopped") job.forget();
-  else if (isDemoted) job.node.endings.delete(job.id);
+  else if (isDemoted) job.node.readBacks.delete(job.id);
   return attempt;
 }

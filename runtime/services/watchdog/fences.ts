@@ -112,7 +112,7 @@ export class WatchdogFences {
     this.#waits.delete(callId);
   }
 
-  setStanding(quorumState: QuorumState, nowMs: number): WatchdogFenceEffect[] {
+  setQuorumState(quorumState: QuorumState, nowMs: number): WatchdogFenceEffect[] {
     const before = this.#quorumState;
     this.#quorumState = quorumState;
     for (const { id } of quorumState.view.members) this.#power.delete(id);

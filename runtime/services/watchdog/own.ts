@@ -188,7 +188,7 @@ export class OwnWatchdog {
     return lease?.held === true && !this.#isSlotUnread && lease.number === this.#terms?.number;
   }
 
-  get #acts(): boolean {
+  get #isPrimary(): boolean {
     return this.#quorumState?.established === true && this.#quorumState.primary;
   }
 
@@ -205,11 +205,11 @@ export class OwnWatchdog {
     this.#isStale = true;
   }
 
-  setStanding(quorumState: QuorumState): void {
+  setQuorumState(quorumState: QuorumState): void {
     this.#quorumState = quorumState;
     this.#findStranded();
     const isLater = quorumState.view.id.number > (this.#uncertain?.view ?? Number.POSITIVE_INFINITY);
-    if (isLater && this.#acts) this.#uncertain = undefined;
+    if (isLater && this.#isPrimary) this.#uncertain = undefined;
     this.#isStale = true;
   }
 
@@ -278,7 +278,7 @@ export class OwnWatchdog {
   }
 
   /** Reconciles the device and the promise. */
-  settle(nowMs: number): OwnWatchdogEffect[] {
+  reconcile(nowMs: number): OwnWatchdogEffect[] {
     const isDue = (atMs: number | undefined) => atMs !== undefined && atMs <= nowMs;
     if (this.#use === undefined) this.#loss = undefined;
     if (!this.isUsed || !(this.#isStale || isDue(this.#pauseUntilMs) || isDue(this.#armAgainMs))) return [];
@@ -349,7 +349,9 @@ export class OwnWatchdog {
     const disk = this.#use?.disk;
     const promises = this.#promises;
     // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
-    const isBusy = this.isReliedOn ? this.#acts || !this.#isQuiet : isFit && this.#acts && this.#lease?.held === true;
+    const isBusy = this.isReliedOn
+      ? this.#isPrimary || !this.#isQuiet
+      : isFit && this.#isPrimary && this.#lease?.held === true;
     return {
       number: this.#lastNumber + 1,
       firstNumber: this.#terms?.firstNumber ?? this.#lastNumber + 1,
@@ -377,7 +379,7 @@ export class OwnWatchdog {
 
   /** Requests a change of the promise. It promises only what the lease already guarantees. */
   #promise(use: WatchdogUse | undefined): ChangeRequest | undefined {
-    if (!this.#acts || this.#pendingChange !== undefined || this.#pauseUntilMs !== undefined) return undefined;
+    if (!this.#isPrimary || this.#pendingChange !== undefined || this.#pauseUntilMs !== undefined) return undefined;
     const promise = use && { totalMs: use.totalMs, ...given({ disk: use.disk }) };
     const isRead = promise?.disk === undefined || this.#lease?.readsSlot === true;
     const isKept = this.#isHeld && isRead && this.#terms?.idle === false;

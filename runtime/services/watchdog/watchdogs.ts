@@ -111,8 +111,8 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     this.#nowMs = nowMs;
     const before = this.obstacle;
     const effects: WatchdogsEffect[] = [...this.#handle(input, nowMs), ...this.#fences.wake(nowMs)];
-    effects.push(...this.#own.settle(nowMs), ...this.#mark.publish(this.#own.unfenceable));
-    effects.push(...this.#remote.settle(this.#own.gate(true) === true, nowMs));
+    effects.push(...this.#own.reconcile(nowMs), ...this.#mark.publish(this.#own.unfenceable));
+    effects.push(...this.#remote.reconcile(this.#own.gate(true) === true, nowMs));
     if (this.obstacle !== before) effects.push({ type: "gate" });
     return effects;
   }
@@ -128,9 +128,9 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
         this.#remote.setCib(input.cib, input.moment);
         return [];
       case "standing":
-        this.#own.setStanding(input.standing);
-        this.#remote.setStanding(input.standing);
-        return this.#fences.setStanding(input.standing, nowMs);
+        this.#own.setQuorumState(input.standing);
+        this.#remote.setQuorumState(input.standing);
+        return this.#fences.setQuorumState(input.standing, nowMs);
       case "quiet":
         this.#own.setQuiet(input.isQuiet);
         return [];

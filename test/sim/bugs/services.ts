@@ -99,7 +99,7 @@ export const SERVICES_PATCHES = {
   ],
   "attribute-ack-before-commit": [replace("services/attributes/attributes.ts", "waits = «dampeningMs === 0»", "false")],
   "tickets-not-merged": [replace("services/tickets/tickets.ts", "nodeStates.flatMap(recordsIn)", "[]")],
-  "stop-uses-configuration": [replace("services/start-records/stops.ts", "const as = «job.record» ??", "undefined")],
+  "stop-uses-configuration": [replace("services/start-records/stops.ts", "const basis = «job.record» ??", "undefined")],
   "stop-needs-secret": [replace("services/start-records/stops.ts", "«mayRun» ? act(", "false")],
   "refused-probe-means-stopped": [
     replace("services/start-records/monitors.ts", "(«job.mayRun») return call.isPartOfStart", "false"),

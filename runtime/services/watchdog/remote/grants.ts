@@ -17,7 +17,7 @@ import { endpointInUse } from "../../remote/endpoint.ts";
 import { isConnected, isUnseen, remoteStates } from "../../remote/node-state.ts";
 import { committedMark, hasOtherFencing, type MarkEffect } from "../marks.ts";
 import { LeaseLinks } from "./lease-links.ts";
-import { leaseEndpointsIn, recordEdits, recordOf, watchFence } from "./records.ts";
+import { leaseEndpointsIn, recordEdits, recordedPromiseMs, watchFence } from "./records.ts";
 import { type LeaseTerms, leaseTerms } from "./terms.ts";
 
 /** Gathers the records of many nodes in one change, and bounds what a faulty daemon can cause. */
@@ -40,7 +40,7 @@ export type GrantsEffect =
 export interface GrantsSituation {
   readonly cib: Element;
   readonly moment: Moment;
-  readonly standing: QuorumState | undefined;
+  readonly quorumState: QuorumState | undefined;
   /** The remote nodes whose services would outlast the quorum. */
   readonly stranded: readonly string[];
 }
@@ -129,7 +129,7 @@ export class LeaseGrants {
   }
 
   /** `mayGrant`: no other partition can have given this member up. */
-  settle(mayGrant: boolean, nowMs: number): void {
+  reconcile(mayGrant: boolean, nowMs: number): void {
     this.#mayGrant = mayGrant;
     const over = [...this.#withheld].filter(([, { untilMs }]) => untilMs <= nowMs);
     for (const [key] of over) this.#withheld.delete(key);
@@ -144,7 +144,7 @@ export class LeaseGrants {
   }
 
   get #isCoordinator(): boolean {
-    return this.#situation.standing?.coordinator === this.#config.self;
+    return this.#situation.quorumState?.coordinator === this.#config.self;
   }
 
   get #wantsChange(): boolean {
@@ -153,10 +153,10 @@ export class LeaseGrants {
 
   /** The links outlast a change of the view, to be ready after it. */
   #chooseLinks(): void {
-    const { standing } = this.#situation;
+    const { quorumState } = this.#situation;
     const isChosen =
-      standing?.established === true && standing.primary && grantors(standing).includes(this.#config.self);
-    const linked = new Set(standing?.established === true ? [] : this.#links.nodes);
+      quorumState?.established === true && quorumState.primary && grantors(quorumState).includes(this.#config.self);
+    const linked = new Set(quorumState?.established === true ? [] : this.#links.nodes);
     const withheld = new Set([...this.#withheld.values()].map(({ node }) => node));
     const wanted = this.#leasedNodes().filter(({ node }) => (isChosen || linked.has(node)) && !withheld.has(node));
 
@@ -178,7 +178,7 @@ export class LeaseGrants {
       if (state !== undefined && isDown(state) && !isUnseen(state)) return false;
 
       const isArmed = (this.#links.requestOf(node)?.orderedTimeoutMs ?? 0) > 0;
-      return isArmed || (this.#use !== undefined && isConnected(state)) || recordOf(cib, node) !== undefined;
+      return isArmed || (this.#use !== undefined && isConnected(state)) || recordedPromiseMs(cib, node) !== undefined;
     });
   }
 
@@ -188,7 +188,7 @@ export class LeaseGrants {
 
     const { cib, stranded } = this.#situation;
     const { detectionTimeoutMs } = this.#config;
-    const recordMs = recordOf(cib, node);
+    const recordMs = recordedPromiseMs(cib, node);
     const use = stranded.includes(node) ? undefined : this.#use;
     const terms = leaseTerms({ request, use, recordMs, detectionTimeoutMs });
     return { ...terms, requestedMs: request.requestedMs, isRecorded: terms.recordMs === recordMs };
@@ -254,11 +254,12 @@ export class LeaseGrants {
  * A member that is still waiting starts over in a new view, and asks again. One that is merely missing may not know of
  * that view.
  */
-function isOutdated({ member, viewNumber }: Waiter, { cib, standing }: GrantsSituation): boolean {
-  if (standing?.established !== true || !standing.primary || standing.view.id.number <= viewNumber) return false;
+function isOutdated({ member, viewNumber }: Waiter, { cib, quorumState }: GrantsSituation): boolean {
+  if (quorumState?.established !== true || !quorumState.primary || quorumState.view.id.number <= viewNumber)
+    return false;
 
   const state = nodeState(cib, `${member}`);
-  return standing.view.members.some(({ id }) => id === member) || (state !== undefined && isDown(state));
+  return quorumState.view.members.some(({ id }) => id === member) || (state !== undefined && isDown(state));
 }
 
 function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {

@@ -18,7 +18,7 @@ export const leaseEndpointsIn = cachedPerConfiguration((configuration): Readonly
 });
 
 /** The promised time, or `WITHDRAWN`. */
-export function recordOf(cib: Element, node: string): number | undefined {
+export function recordedPromiseMs(cib: Element, node: string): number | undefined {
   const text = nodeRecord(cib, node, WATCHDOG_PROMISE);
   return text === undefined ? undefined : Number.parseInt(text, 10) || 0;
 }

@@ -14,7 +14,7 @@ import type { LeaseMessage } from "../../remote/messages.ts";
 import { issuedEpoch, ownerOf } from "../../remote/node-state.ts";
 import { strandedRemoteNodes } from "../stranded.ts";
 import { type GrantsConfig, type GrantsEffect, type GrantsSituation, LeaseGrants } from "./grants.ts";
-import { leaseEndpointsIn, recordOf } from "./records.ts";
+import { leaseEndpointsIn, recordedPromiseMs } from "./records.ts";
 import { type LeaseSend, RemoteWaits, type RemoteWaitsConfig } from "./waits.ts";
 
 export interface RemoteWatchdogsConfig extends GrantsConfig, RemoteWaitsConfig {
@@ -37,7 +37,7 @@ export class RemoteWatchdogs {
 
   constructor(config: RemoteWatchdogsConfig, cib: Element) {
     this.#config = config;
-    this.#situation = { cib, moment: lastWritten(cib), standing: undefined, stranded: [] };
+    this.#situation = { cib, moment: lastWritten(cib), quorumState: undefined, stranded: [] };
     this.grants = new LeaseGrants(config, this.#situation, (effect) => this.#effects.push(effect));
     this.#waits = new RemoteWaits(config);
   }
@@ -49,7 +49,7 @@ export class RemoteWatchdogs {
   /** True if a watchdog would reset a remote node once this member leaves. */
   get wouldStrand(): boolean {
     const { cib, stranded } = this.#situation;
-    return stranded.some((node) => recordOf(cib, node) !== undefined && isConnected(cib, node));
+    return stranded.some((node) => recordedPromiseMs(cib, node) !== undefined && isConnected(cib, node));
   }
 
   isTarget({ verb, target = "" }: DeviceCall): boolean {
@@ -61,8 +61,8 @@ export class RemoteWatchdogs {
     this.#update({ ...this.#situation, cib, moment });
   }
 
-  setStanding(standing: QuorumState): void {
-    this.#update({ ...this.#situation, standing });
+  setQuorumState(quorumState: QuorumState): void {
+    this.#update({ ...this.#situation, quorumState });
   }
 
   message(from: NodeId, message: LeaseMessage, nowMs: number): void {
@@ -89,15 +89,18 @@ export class RemoteWatchdogs {
   }
 
   abort(callId: number): void {
-    this.#effects.push(...this.#waits.abort(callId, this.#situation.standing));
+    this.#effects.push(...this.#waits.abort(callId, this.#situation.quorumState));
   }
 
   /** `holdsLease`: this member's own watchdog lease, if it needs one. Returns the effects since the last call. */
-  settle(holdsLease: boolean, nowMs: number): RemoteWatchdogsEffect[] {
-    const { cib, standing } = this.#situation;
-    this.grants.settle(holdsLease && standing?.established === true && standing.primary && standing.quorate, nowMs);
+  reconcile(holdsLease: boolean, nowMs: number): RemoteWatchdogsEffect[] {
+    const { cib, quorumState } = this.#situation;
+    this.grants.reconcile(
+      holdsLease && quorumState?.established === true && quorumState.primary && quorumState.quorate,
+      nowMs,
+    );
 
-    const { sends, ended } = this.#waits.settle(cib, standing, nowMs);
+    const { sends, ended } = this.#waits.reconcile(cib, quorumState, nowMs);
     this.#effects.push(...sends);
     for (const { callId, node, isOff } of ended) {
       if (isOff) this.#offEpochs.set(node, issuedEpoch(cib, node));
@@ -107,8 +110,8 @@ export class RemoteWatchdogs {
   }
 
   #update(situation: GrantsSituation): void {
-    const { cib, standing, moment } = situation;
-    this.#situation = { ...situation, stranded: strandedRemoteNodes(cib, standing, this.#config.quorum, moment) };
+    const { cib, quorumState, moment } = situation;
+    this.#situation = { ...situation, stranded: strandedRemoteNodes(cib, quorumState, this.#config.quorum, moment) };
     this.grants.update(this.#situation);
   }
 

@@ -71,10 +71,10 @@ export class RemoteWaits {
   }
 
   /** Returns the messages that let the members grant leases again. */
-  abort(callId: number, standing: QuorumState | undefined): LeaseSend[] {
+  abort(callId: number, quorumState: QuorumState | undefined): LeaseSend[] {
     const wait = this.#waits.get(callId);
     this.#waits.delete(callId);
-    return wait?.viewNumber === undefined || standing === undefined ? [] : this.#ask(wait, standing, wait.endMs);
+    return wait?.viewNumber === undefined || quorumState === undefined ? [] : this.#ask(wait, quorumState, wait.endMs);
   }
 
   confirm(from: NodeId, { callId, viewNumber }: LeaseMessage): void {
@@ -83,14 +83,19 @@ export class RemoteWaits {
   }
 
   /** Returns the requests to the members of a new view, and the fences that are complete. */
-  settle(cib: Element, standing: QuorumState | undefined, nowMs: number): { sends: LeaseSend[]; ended: WaitEnd[] } {
+  reconcile(
+    cib: Element,
+    quorumState: QuorumState | undefined,
+    nowMs: number,
+  ): { sends: LeaseSend[]; ended: WaitEnd[] } {
     const sends: LeaseSend[] = [];
     const ended: WaitEnd[] = [];
     for (const wait of this.#waits.values()) {
-      const isQuorate = standing?.established === true && standing.quorate;
-      if (isQuorate && wait.viewNumber !== standing.view.id.number) sends.push(...this.#ask(wait, standing, nowMs));
+      const isQuorate = quorumState?.established === true && quorumState.quorate;
+      if (isQuorate && wait.viewNumber !== quorumState.view.id.number)
+        sends.push(...this.#ask(wait, quorumState, nowMs));
 
-      const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, standing);
+      const isRunning = isQuorate && wait.unconfirmed.size === 0 && !this.#hasLostMember(cib, quorumState);
       const promise = promiseOfNode(cib, wait.node);
       wait.sinceMs = isRunning ? (wait.sinceMs ?? nowMs) : undefined;
       wait.untilMs = promise && wait.sinceMs !== undefined ? wait.sinceMs + waitMsFor(promise) : undefined;
