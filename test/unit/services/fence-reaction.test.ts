@@ -1,4 +1,7 @@
 // Tests the ending of a node that still runs after its fence: what it stops, in which order, and how it exits.
+//
+// In a `StorageCluster` (storage-cluster.ts), the services run on n2, and `cutOff` has the other nodes fence n2 from
+// its storage.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

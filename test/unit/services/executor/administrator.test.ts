@@ -1,4 +1,5 @@
-// What the executor does about an administrator's work on a service.
+// Tests how the executor allows for an administrator who works on a service by hand: during maintenance, or during a
+// stop. harness.ts has the fixtures.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,8 +8,13 @@ import { Harness, operation } from "./harness.ts";
 
 const MANAGED = { isExcluded: false, isUnmanaged: false, virtualIps: [] };
 
-test("the first operation after a maintenance asks the agent, and tells it so; a notification does not count", () => {
-  for (const isUnmanaged of [true, false]) {
+test("the first operation after maintenance calls the agent with wasUnmanaged; a notification does not clear that flag", () => {
+  // `told` has the verb and `wasUnmanaged` of each call after the monitor was cancelled. Outside of maintenance, the
+  // new monitor takes its first result from the earlier observation, so it makes one call fewer.
+  for (const { isUnmanaged, told } of [
+    { isUnmanaged: true, told: ["notify true", "monitor true", "monitor false"] },
+    { isUnmanaged: false, told: ["notify false", "monitor false"] },
+  ]) {
     const harness = new Harness();
     const monitor = operation("monitor", { intervalMs: 10_000 });
     harness.run(monitor);
@@ -23,11 +29,8 @@ test("the first operation after a maintenance asks the agent, and tells it so; a
     if (isUnmanaged) harness.state("running");
     harness.tickTo(harness.nowMs + 10_000);
 
-    const told = harness.calls.slice(1).map((call) => `${call.verb} ${placementOf(call).wasUnmanaged ?? false}`);
-    assert.deepEqual(
-      told,
-      isUnmanaged ? ["notify true", "monitor true", "monitor false"] : ["notify false", "monitor false"],
-    );
+    const calls = harness.calls.slice(1).map((call) => `${call.verb} ${placementOf(call).wasUnmanaged ?? false}`);
+    assert.deepEqual(calls, told);
   }
 });
 

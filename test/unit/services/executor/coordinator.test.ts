@@ -1,3 +1,6 @@
+// Tests what the executor owes the coordinator: resent results, no duplicate operations, the history, and no activation
+// outside a primary view. harness.ts has the fixtures.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Harness, operation } from "./harness.ts";

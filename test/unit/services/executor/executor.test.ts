@@ -1,3 +1,8 @@
+// Tests the calls that the executor makes for an operation: the monitor before it, the action, and the read-back.
+//
+// `run` submits an operation, `answer` and `state` answer the last call, and `last` is the latest result (harness.ts).
+// The exit codes are those of OCF: 0 for success or running, 7 for stopped, and 8 for promoted.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MAX_QUEUED } from "../../../../runtime/services/executor/resource-state.ts";

@@ -1,3 +1,5 @@
+// Tests operations that go wrong: timeouts, agents' errors, and plugins that crash. harness.ts has the fixtures.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentOutcome } from "../../../../runtime/services/calls.ts";
@@ -44,7 +46,7 @@ test("an aborted call that never returns blocks the next one for a bounded time"
   assert.equal(harness.calls.length, 2);
 });
 
-test("errors become OCF exit codes; a crashed plugin gives no result", () => {
+test("an agent's errors become OCF exit codes", () => {
   const codes = { generic: 1, arguments: 2, unimplemented: 3, privileges: 4, "not-installed": 5, "not-configured": 6 };
   for (const [code, rc] of Object.entries(codes)) {
     const harness = new Harness();

@@ -1,4 +1,5 @@
-// A start ends as soon as the monitor reports a failure that will not pass.
+// Tests that a start ends as soon as its monitor reports a failure as final. `stepAfter` answers the action and its
+// first read-back, and returns the operation's status, or "pause" if it goes on polling.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

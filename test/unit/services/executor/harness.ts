@@ -8,6 +8,7 @@ import type { Placement } from "../../../../sdk/mod.ts";
 
 let count = 0;
 
+/** An operation of the plugin resource `web`, or of `id`. `expected` is the exit code that the plan expects. */
 export function operation(
   action: string,
   more: Partial<Operation> & { expected?: number; id?: string } = {},
@@ -37,7 +38,7 @@ export class Harness {
   readonly aborted: number[] = [];
   readonly checks: number[] = [];
   readonly executor: Executor;
-  /** Without it, calls have no placement. */
+  /** The placement that each call gets, if any. */
   placement: Placement | undefined;
 
   constructor() {
@@ -80,6 +81,7 @@ export class Harness {
     this.give({ type: "plugin-outcome", kind: "resource-agent", id: call.id, outcome });
   }
 
+  /** Answers the last call, a monitor, with this state. */
   state(state: "running" | "promoted" | "stopped" | "failed"): void {
     this.answer({ outcome: "state", state });
   }

@@ -1,5 +1,5 @@
-// The history of an agent that can reload, against what Pacemaker 2.1.5 wrote for the same agent and parameters; and
-// degraded services.
+// Tests the entries of the operation history: their digests, degraded services, restarts, and guests. The expected
+// digests are those that Pacemaker 2.1.5 wrote for the same agent and parameters.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,3 +1,5 @@
+// Tests recurring monitors: their first result, what they report later, and how they end. harness.ts has the fixtures.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Harness, operation } from "./harness.ts";

@@ -1,4 +1,7 @@
 // Tests merging a node's own state into the status: newer results and pending operations count, cleaned-up ones do not.
+//
+// `recorded` is the node's state in the status, and `own` is what the node reports. The call id -1 marks a pending
+// entry.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +13,7 @@ function entry(id: string, callId: number): Element {
   return element("lrm_rsc_op", { id, "call-id": `${callId}` });
 }
 
-/** `records`: the resources that may run, but have no history. */
+/** A <node_state> with these history entries by resource. `records` are resources that may run, but have no history. */
 function state(
   incarnation: number,
   resources: Readonly<Record<string, readonly Element[]>>,

@@ -1,5 +1,5 @@
-// The time in which a plugin's sandbox starts is no part of an operation's timeout: the plugin host and the executor's
-// run together, on virtual time.
+// Tests that the time in which a plugin's sandbox starts does not count towards an operation's timeout. An
+// `OperationRun` calls a plugin host whose plugin loads slowly, in virtual time.
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

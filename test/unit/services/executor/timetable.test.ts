@@ -1,3 +1,6 @@
+// Tests when recurring monitors start: coalescing, its limits, and rechecks. `Clock` runs an executor in virtual time,
+// and records the time of each call.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AgentCall } from "../../../../runtime/services/calls.ts";
@@ -89,6 +92,7 @@ class Clock {
   }
 }
 
+/** Adds monitors whose first runs are spread evenly over one interval. */
 function spread(clock: Clock, count: number): void {
   for (let at = 0; at < count; at += 1) clock.add(monitor(`r${at}`, (at * INTERVAL_MS) / count));
 }
@@ -117,7 +121,7 @@ test("with gathering disabled, each monitor starts when it is due", () => {
   assert.deepEqual(new Set(clock.pauses("r7")), new Set([INTERVAL_MS]));
 });
 
-test("no more than a few are gathered: an agent may run programs", () => {
+test("at most MAX_COALESCED monitors start together", () => {
   const clock = new Clock(true);
   spread(clock, 1_000);
   clock.runTo(60_000);

@@ -16,6 +16,7 @@ function device(settings: Record<string, string>): FenceDevice {
   return { id: "power", type: "x", parameters: {}, settings, priority: 0, bannedFrom: [], cutsOff: false };
 }
 
+/** The plugs of n1, n2 and n3 under this pcmk_host_map. Undefined for a node that the device does not fence. */
 function plugs(map: string, more: Record<string, string> = {}): (string | undefined)[] {
   const power = device({ pcmk_host_map: map, ...more });
   return ["n1", "n2", "n3"].map((node) => (canFence(power, node) ? targetName(power, node) : undefined));
@@ -48,6 +49,7 @@ test("node names are case-insensitive", () => {
   assert.deepEqual(power?.bannedFrom, ["n1"]);
 });
 
+/** The levels of the node db1, as "INDEX:DEVICE+DEVICE". */
 function levels(xml: string): string {
   const cib = parseXml(`<cib><configuration><nodes><node id="1" uname="db1"><instance_attributes id="i">
 <nvpair id="r" name="rack" value="7"/></instance_attributes></node></nodes>

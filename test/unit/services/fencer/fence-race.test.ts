@@ -1,3 +1,8 @@
+// Tests the default delays of the fence race between two nodes, and the swap of their turns when services move.
+//
+// The detection timeout is 1 s and a turn lasts 5 s, so the first node waits 1 s and the second 6 s. `ON_LOWER` and
+// `ON_HIGHER` are CIBs in which the only service runs on n1 and on n2.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -18,7 +23,7 @@ const QUORUM = {
   acceptLoss: false,
 };
 
-/** The last operation of each resource, on n1 and on n2. */
+/** A CIB whose status has these last operations, one for each resource: first those on n1, then those on n2. */
 function cibWith(...nodes: readonly (readonly string[])[]): Element {
   const history = (operation: string, at: number) =>
     `<lrm_resource id="r${at}" class="ocf"><lrm_rsc_op id="last" operation="${operation}" call-id="1" rc-code="0" op-status="0"/></lrm_resource>`;
@@ -32,7 +37,7 @@ function cibWith(...nodes: readonly (readonly string[])[]): Element {
 const ON_LOWER = cibWith(["start"], ["stop"]);
 const ON_HIGHER = cibWith(["stop"], ["start"]);
 
-function standing(ids: readonly number[], { incarnation = 1 } = {}): QuorumState {
+function quorumState(ids: readonly number[], { incarnation = 1 } = {}): QuorumState {
   const chain = { incarnation, primaryNumber: 1, seniority: 1 };
   const members = ids.map((id) => ({ id, featureLevel: 7, ...chain }));
   const view = { id: { number: 1, proposer: 1 }, members, departures: [] };
@@ -45,7 +50,9 @@ function raceOn(self: number): FenceRace {
 
 test("the node with more services goes first, a promoted instance counts more, and the lower id wins a tie", () => {
   const delays = (cib: Element) =>
-    Object.values(settledDelays({ cib, nodes: QUORUM.nodes, detectionTimeoutMs: DETECTION_MS }, standing([1, 2]).view));
+    Object.values(
+      settledDelays({ cib, nodes: QUORUM.nodes, detectionTimeoutMs: DETECTION_MS }, quorumState([1, 2]).view),
+    );
 
   assert.deepEqual(delays(ON_LOWER), [1_000, 6_000]);
   assert.deepEqual(delays(ON_HIGHER), [6_000, 1_000]);
@@ -56,19 +63,23 @@ test("the node with more services goes first, a promoted instance counts more, a
 test("two nodes that learn of a move less than a turn apart never have the same turn, whenever they are partitioned", () => {
   const delayOf = (self: number, [from, to]: readonly [Element, Element], movedMs: number, splitMs: number) => {
     const race = raceOn(self);
-    race.observe(from, standing([1, 2]), -60_000);
-    if (movedMs <= splitMs) race.observe(to, standing([1, 2]), movedMs);
-    race.observe(to, standing([self]), splitMs);
+    race.observe(from, quorumState([1, 2]), -60_000);
+    if (movedMs <= splitMs) race.observe(to, quorumState([1, 2]), movedMs);
+    race.observe(to, quorumState([self]), splitMs);
     const delays = race.delays(to, splitMs + 60_000) ?? assert.fail();
     return self === 1 ? delays.lowerMs : delays.higherMs;
   };
 
-  for (const move of [[ON_LOWER, ON_HIGHER] as const, [ON_HIGHER, ON_LOWER] as const]) {
+  // The head start is that of n2 over n1. The swap is complete after 16 s.
+  for (const { move, finalHeadStartMs } of [
+    { move: [ON_LOWER, ON_HIGHER], finalHeadStartMs: TURN_MS },
+    { move: [ON_HIGHER, ON_LOWER], finalHeadStartMs: -TURN_MS },
+  ] as const) {
     for (const lagMs of [-4_900, -100, 0, 100, 4_900]) {
       for (let splitMs = -5_000; splitMs <= 16_000; splitMs += 50) {
         const headStartMs = delayOf(1, move, 0, splitMs) - delayOf(2, move, lagMs, splitMs);
         assert.ok(Math.abs(headStartMs) >= TURN_MS, `lag ${lagMs}, split at ${splitMs}`);
-        if (splitMs === 16_000) assert.equal(headStartMs, move[1] === ON_HIGHER ? TURN_MS : -TURN_MS);
+        if (splitMs === 16_000) assert.equal(headStartMs, finalHeadStartMs);
       }
     }
   }
@@ -83,11 +94,11 @@ function withDevices(cib: Element, ...types: readonly string[]): Element {
   return { ...cib, children: [configuration, ...cib.children] };
 }
 
-/** The delay of a node that is cut off so long after it has seen this CIB. */
+/** The delay of a node that is partitioned `elapsedMs` after it has seen this CIB. */
 function delayAfter(self: number, cib: Element, elapsedMs: number): number {
   const race = raceOn(self);
-  race.observe(cib, standing([1, 2]), 0);
-  race.observe(cib, standing([self]), elapsedMs);
+  race.observe(cib, quorumState([1, 2]), 0);
+  race.observe(cib, quorumState([self]), elapsedMs);
 
   const { lowerMs, higherMs } = race.delays(cib, elapsedMs) ?? assert.fail();
   return self === 1 ? lowerMs : higherMs;
@@ -105,25 +116,25 @@ test("the second node waits for the switch of the first level, and the timeout c
 
 test("a swap survives a new view of the same incarnations, and begins again when the peer has restarted", () => {
   const race = raceOn(2);
-  race.observe(ON_HIGHER, standing([1, 2]), 0);
-  race.observe(ON_HIGHER, standing([2]), 60_000);
+  race.observe(ON_HIGHER, quorumState([1, 2]), 0);
+  race.observe(ON_HIGHER, quorumState([2]), 60_000);
 
-  race.observe(ON_HIGHER, standing([1, 2]), 61_000);
+  race.observe(ON_HIGHER, quorumState([1, 2]), 61_000);
   assert.equal(race.delays(ON_HIGHER, 61_000)?.higherMs, 1_000);
-  race.observe(ON_HIGHER, standing([1, 2], { incarnation: 2 }), 62_000);
+  race.observe(ON_HIGHER, quorumState([1, 2], { incarnation: 2 }), 62_000);
   assert.equal(race.delays(ON_HIGHER, 62_000)?.higherMs, 6_000);
 });
 
-test("a half lets the other ask the arbiter first if that runs more services and has not ended, or if it has just started itself", () => {
+test("a half asks the arbiter late if the silent other half runs more services, or if it has just started itself", () => {
   const delayOfLower = (cib: Element, cause: "silent" | "left" | "restarted") =>
-    voteDelayMs(cib, { ...standing([1]).view, departures: [{ id: 2, incarnation: 1, cause }] }, DETECTION_MS);
+    voteDelayMs(cib, { ...quorumState([1]).view, departures: [{ id: 2, incarnation: 1, cause }] }, DETECTION_MS);
 
   assert.equal(delayOfLower(ON_HIGHER, "silent"), DETECTION_MS);
   assert.equal(delayOfLower(ON_HIGHER, "left"), 0);
   assert.equal(delayOfLower(ON_HIGHER, "restarted"), 0);
   assert.equal(delayOfLower(ON_LOWER, "silent"), 0);
 
-  const { view } = standing([1]);
+  const { view } = quorumState([1]);
   const started = { ...view, members: view.members.map((member) => ({ ...member, seniority: 0 })) };
   assert.equal(voteDelayMs(cibWith(), started, DETECTION_MS), DETECTION_MS);
 });

@@ -1,3 +1,8 @@
+// Tests the course of a fence: read-back, retries, levels, delays, the choice of the caller, and the history.
+//
+// `Harness` is the fencer of n1. n2 is a member, and n3, the default target, is absent. Nothing answers by itself: a
+// test answers each device call with `done`, `power` or `answer`, and moves the clock with `tick`.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -50,7 +55,7 @@ class Harness {
     }
   }
 
-  /** All in their first incarnation. */
+  /** Sets the members of the view, all in their first incarnation. */
   members(...ids: number[]): void {
     this.give({ type: "members", members: ids.map((id) => ({ id, incarnation: 1 })) });
   }
@@ -60,6 +65,7 @@ class Harness {
     this.give({ type: "fence", target, action, timeoutMs: 60_000, delayMs, why: "it is lost" });
   }
 
+  /** Answers the last call. */
   answer(outcome: DeviceOutcome): void {
     const last = this.calls.at(-1);
     this.give({ type: "plugin-outcome", kind: "fence-device", by: last?.node ?? 0, id: last?.call.id ?? 0, outcome });
@@ -78,18 +84,19 @@ class Harness {
     this.give({ type: "tick" });
   }
 
-  /** To the next deadline. */
+  /** Advances the clock to the fencer's next deadline. */
   tick(): void {
     const deadlineMs = this.fencer.deadlineMs();
     assert(deadlineMs !== undefined);
     this.tickTo(Math.max(this.nowMs, deadlineMs));
   }
 
-  /** The pending calls as text. */
+  /** The progress of the fences and power-ons that are under way. */
   get under(): string[] {
     return this.fencer.underWay(this.nowMs).map(({ what }) => what);
   }
 
+  /** "CALLER DEVICE VERB [WANT] TARGET" of each call. The verb `power` reads the power, and `setPower` switches it. */
   get log(): string[] {
     return this.calls.map(
       ({ node, call }) => `n${node} ${call.device.id} ${call.verb}${call.want ? ` ${call.want}` : ""} ${call.target}`,
@@ -183,7 +190,7 @@ test("a device that hangs has the whole timeout, is aborted then, and is not rea
   assert.equal(harness.outcomes[0]?.ok, false);
 });
 
-test("levels in their order; all devices of a level are switched off before any is switched on", () => {
+test("levels are tried in order; all devices of a level are switched off before any is switched on", () => {
   const topology = `<fencing-topology><fencing-level id="l2" target="n3" index="2" devices="b,c"/><fencing-level id="l1" target="n3" index="1" devices="a"/></fencing-topology>`;
   const harness = new Harness(cib(device("a", { pcmk_reboot_retries: "1" }) + device("b") + device("c"), topology));
   harness.fence("reboot");
@@ -250,7 +257,7 @@ test("a second request joins the fence, and off overrides reboot", () => {
   assert.equal(harness.under.length, 0, "it stays off");
 });
 
-test("pcmk_host_list, pcmk_host_map and pcmk_reboot_action", () => {
+test("pcmk_host_list selects the device, pcmk_host_map names the plug, and pcmk_reboot_action=off omits the on", () => {
   const other = device("a", { pcmk_host_list: "n1 n2" });
   const mapped = device("b", { pcmk_host_map: "n3:port7;n2:port8", pcmk_reboot_action: "off", address: "1.2.3.4" });
   const harness = new Harness(cib(other + mapped));
@@ -268,7 +275,7 @@ test("a script gets its pcmk_ parameters as well", () => {
   assert.deepEqual(harness.calls[0]?.call.device.parameters, { pcmk_host_list: "n3" });
 });
 
-test("delays: the device's base delay, its random delay, and the requested one", () => {
+test("a fence waits for the requested delay plus the device's base or random delay", () => {
   const harness = new Harness(cib(device("power", { pcmk_delay_base: "2s", pcmk_delay_max: "4s" })), 0.5);
   harness.fence("off", { delayMs: 1000 });
   assert.equal(harness.calls.length, 0);
@@ -280,29 +287,29 @@ test("delays: the device's base delay, its random delay, and the requested one",
   assert.equal(perNode.fencer.deadlineMs(), 2000);
 });
 
-const DUEL = { raceDelays: () => ({ lowerMs: 1_000, higherMs: 6_000 }) };
+const RACE = { raceDelays: () => ({ lowerMs: 1_000, higherMs: 6_000 }) };
 
 test("of two nodes that can both go on alone, the one with the higher id waits longer, if no delay is configured", () => {
-  const duel = (self: number, target: string, settings = {}, more = {}) => {
-    const harness = new Harness(cib(device("power", settings) + device("spare")), 0.5, { self, ...DUEL });
+  const delayMs = (self: number, target: string, settings = {}, more = {}) => {
+    const harness = new Harness(cib(device("power", settings) + device("spare")), 0.5, { self, ...RACE });
     harness.members(self);
     harness.give({ type: "fence", target, action: "off", timeoutMs: 60_000, delayMs: 0, why: "it is lost", ...more });
     const beganMs = harness.nowMs;
     while (!harness.calls.some(({ call }) => call.verb === "setPower")) harness.tick();
     return harness.nowMs - beganMs;
   };
-  assert.equal(duel(1, "n2"), 1_000);
-  assert.equal(duel(2, "n1"), 6_000);
-  assert.equal(duel(2, "n1", {}, { byHand: true }), 0);
-  assert.equal(duel(2, "n1", {}, { action: "on" }), 0);
-  assert.equal(duel(2, "n1", { pcmk_delay_base: "n2:3s" }), 0);
-  assert.equal(duel(2, "n1", {}, { isDecided: true }), 0);
-  assert.equal(duel(1, "n2", {}, { isDecided: true, delayMs: 15_000 }), 15_000);
+  assert.equal(delayMs(1, "n2"), 1_000);
+  assert.equal(delayMs(2, "n1"), 6_000);
+  assert.equal(delayMs(2, "n1", {}, { byHand: true }), 0);
+  assert.equal(delayMs(2, "n1", {}, { action: "on" }), 0);
+  assert.equal(delayMs(2, "n1", { pcmk_delay_base: "n2:3s" }), 0);
+  assert.equal(delayMs(2, "n1", {}, { isDecided: true }), 0);
+  assert.equal(delayMs(1, "n2", {}, { isDecided: true, delayMs: 15_000 }), 15_000);
 });
 
 test("the later of two nodes reads the power while it waits, and only an off ends its delay", () => {
   const afterReading = (power: "on" | "off" | "unknown") => {
-    const harness = new Harness(cib(device("power")), 0.5, { self: 2, ...DUEL });
+    const harness = new Harness(cib(device("power")), 0.5, { self: 2, ...RACE });
     harness.members(2);
     harness.fence("off", { target: "n1" });
     harness.power(power);
@@ -315,7 +322,7 @@ test("the later of two nodes reads the power while it waits, and only an off end
 });
 
 test("a node that returns before any switching is left alone; the device configured at that time is used", () => {
-  const harness = new Harness(cib(device("power")), 0.5, DUEL);
+  const harness = new Harness(cib(device("power")), 0.5, RACE);
   harness.fence();
   assert.equal(harness.calls.length, 0);
   const members = [1, 2, 3].map((id) => ({ id, incarnation: 1 }));
@@ -397,7 +404,10 @@ test("the coordinator never believes an off of itself, since it would not be run
 });
 
 test("off also covers an incarnation that joined while the device was slow, if it is silent; otherwise it started afterwards", () => {
-  for (const reachable of [false, true]) {
+  for (const { heard, fencedIncarnation } of [
+    { heard: false, fencedIncarnation: 2 },
+    { heard: true, fencedIncarnation: 1 },
+  ]) {
     const harness = new Harness(cib(device("power")));
     harness.members(1, 2, 3);
     harness.fence();
@@ -406,9 +416,9 @@ test("off also covers an incarnation that joined while the device was slow, if i
     harness.done();
     harness.power("off");
     assert.equal(harness.outcomes.length, 0, "it may still be heard");
-    harness.give({ type: "watched", node: 3, incarnation: 2, heard: reachable });
+    harness.give({ type: "watched", node: 3, incarnation: 2, heard });
     assert.equal(harness.outcomes[0]?.ok, true);
-    assert.equal(harness.outcomes[0]?.life, reachable ? 1 : 2);
+    assert.equal(harness.outcomes[0]?.life, fencedIncarnation);
   }
 });
 
@@ -443,7 +453,7 @@ test("a fence whose device is stopped fails with the command that starts it", ()
   assert.match(harness.outcomes[0]?.record.text ?? "", /systole resource start bmc/);
 });
 
-test("on is read as on", () => {
+test("the action on succeeds when the power reads on", () => {
   const harness = new Harness(cib(device("power")));
   harness.fence("on");
   harness.done();

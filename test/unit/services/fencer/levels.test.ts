@@ -1,4 +1,6 @@
 // Tests fencing levels: which devices they may use, and levels that fail halfway.
+//
+// In the `Rig` (rig.ts), devices answer by themselves. Its `switches` and `outcomes` begin with the time in ms.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -52,7 +54,7 @@ test("the advice for a node whose device is merely stopped is to start it", () =
   assert.deepEqual([gap?.code, gap?.advice.command], ["device-stopped", "systole resource start bmc"]);
 });
 
-/** The outlet "first" goes off, and "broken" fails. */
+/** A rig whose first level fails halfway: the outlet "first" goes off, and "broken" fails. `more` are later levels. */
 function halfway(...more: readonly string[]): Rig {
   const rig = new Rig(device("first") + device("broken") + device("bmc"), levels("first,broken", ...more));
   rig.timings.set("first", OUTLET);
@@ -66,7 +68,7 @@ test("an outlet of a level that failed halfway comes on when a later level has r
   assert.deepEqual(ons, ["0 bmc on", "5000 first on"]);
 });
 
-test("otherwise it stays off, and the history names it", () => {
+test("an outlet of a level that failed halfway stays off if no level reboots the node, and the history names it", () => {
   for (const rig of [fenced(halfway(), "reboot"), fenced(halfway("bmc"), "off")]) {
     assert.equal(rig.power.get("first"), "off");
     assert.match(rig.fencer.history[0]?.text ?? "", /\bfirst\b/);

@@ -1,4 +1,7 @@
-// Tests the check of a node's key while the parameters of its device change.
+// Tests how a node checks its storage key before an unfencing that changes the key from a1 to a2.
+//
+// `answer` gives the device's readings in order, where ON means that the key is registered. `steps` lists the calls to
+// the device, and any answer to the fencer.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +15,7 @@ const ON: DeviceOutcome = { outcome: "power", power: "on" };
 const OFF: DeviceOutcome = { outcome: "power", power: "off" };
 const FAILURE: DeviceOutcome = { outcome: "error", reason: "no such disk" };
 
-/** A process that finds `memory`, and is asked to register the key a2. */
+/** A process that is asked to register the key a2. By default, it remembers that it has registered a1. */
 function unfencing(memory: FencingMemory = { ...NO_MEMORY, registrations: [{ key: { device, target: "a1" } }] }) {
   const seen = { memory, steps: [] as string[] };
   const registrations = new Registrations({

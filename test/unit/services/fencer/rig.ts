@@ -29,7 +29,7 @@ type Effect<Type extends FencerEffect["type"]> = Extract<FencerEffect, { type: T
 export class Rig {
   nowMs = 0;
   readonly fencer: Fencer;
-  /** What the devices declare, by id. */
+  /** The settle time and minimum off time that each device declares, by id. */
   readonly timings = new Map<string, OffTiming>();
   readonly power = new Map<string, "on" | "off">();
   /** How long a call takes. */
@@ -51,7 +51,7 @@ export class Rig {
     this.give({ type: "established", coordinator: 1, primary: true });
   }
 
-  /** The others have fallen silent. */
+  /** Sets the members of the view. The other nodes have fallen silent. */
   members(ids: readonly number[]): void {
     const gone = [1, 2, 3].filter((id) => !ids.includes(id));
     this.give({

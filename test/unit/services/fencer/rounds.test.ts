@@ -1,4 +1,7 @@
 // Tests which node calls a device after a failure.
+//
+// In the `Rig` (rig.ts), n1 coordinates, n2 is a member and n3 is lost. `instead` makes a device fail for chosen
+// callers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

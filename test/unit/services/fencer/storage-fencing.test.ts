@@ -1,4 +1,7 @@
 // Tests storage fence devices: which node calls them, and each way in which a node could wrongly count as off.
+//
+// A test answers each device call itself. The input "watched" is the network thread's verdict on the target's
+// heartbeats.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +12,7 @@ import { Fencer, type FencerEffect, type FencerInput } from "../../../../runtime
 
 type Effect<Type extends FencerEffect["type"]> = Extract<FencerEffect, { type: Type }>;
 
-function cutting(id: string, map = ""): string {
+function storageDevice(id: string, map = ""): string {
   const hosts = map === "" ? "" : `<nvpair id="${id}-h" name="pcmk_host_map" value="${map}"/>`;
   return `<primitive id="${id}" class="stonith" type="fence_scsi"><meta_attributes id="${id}-m"><nvpair id="${id}-p" name="provides" value="unfencing"/></meta_attributes><instance_attributes id="${id}-i">${hosts}</instance_attributes></primitive>`;
 }
@@ -51,6 +54,7 @@ class Harness {
     return this.effects.filter((effect): effect is Effect<Type> => effect.type === type);
   }
 
+  /** "CALLER DEVICE VERB WANT TARGET" of each call. A reading has the verb `power`, and no WANT. */
   get log(): string[] {
     return this.all("plugin-call").map(
       ({ node, call }) => `n${node} ${call.device.id} ${call.verb} ${call.want ?? ""} ${call.target}`,
@@ -63,42 +67,43 @@ const OFF = { outcome: "power", power: "off" } as const;
 const ON = { outcome: "power", power: "on" } as const;
 
 test("a node unfences itself through all storage devices, and through no power switch", () => {
-  const harness = new Harness(cutting("disk1") + POWER + cutting("disk2"));
+  const harness = new Harness(storageDevice("disk1") + POWER + storageDevice("disk2"));
   harness.fence("n3", "on");
   harness.answer(DONE, ON);
   assert.equal(harness.all("fence-outcome").length, 0, "one of two is not enough");
   harness.answer(DONE, ON);
-  const calls = ["setPower on", "power "].map((words) => (id: string) => `n3 ${id} ${words} n3`);
-  assert.deepEqual(
-    harness.log,
-    ["disk1", "disk2"].flatMap((id) => calls.map((call) => call(id))),
-  );
+  assert.deepEqual(harness.log, [
+    "n3 disk1 setPower on n3",
+    "n3 disk1 power  n3",
+    "n3 disk2 setPower on n3",
+    "n3 disk2 power  n3",
+  ]);
   assert.equal(harness.all("fence-outcome")[0]?.ok, true);
   assert.equal(harness.all("plugin-call")[0]?.call.device.parameters["provides"], "unfencing");
 });
 
 test("nodes unfence themselves concurrently, although one agent fences one node at a time", () => {
-  const harness = new Harness(cutting("disk"));
+  const harness = new Harness(storageDevice("disk"));
   for (const target of ["n1", "n2", "n3"]) harness.fence(target, "on");
   assert.deepEqual(harness.log, ["n1 disk setPower on n1", "n2 disk setPower on n2", "n3 disk setPower on n3"]);
 });
 
 test("a node that is away is switched on with its power", () => {
-  const harness = new Harness(cutting("disk") + POWER);
+  const harness = new Harness(storageDevice("disk") + POWER);
   harness.give({ type: "members", members: [{ id: 1, incarnation: 1 }] });
   harness.fence("n3", "on");
   assert.deepEqual(harness.log, ["n1 power setPower on n3"]);
 });
 
 test("not off: the agent reports success, but the node still has access", () => {
-  const harness = new Harness(cutting("disk"));
+  const harness = new Harness(storageDevice("disk"));
   harness.fence("n3");
   harness.answer(DONE, ON);
   assert.deepEqual(harness.all("fence-outcome"), []);
 });
 
 test("not off: a node that is cut off but reachable is told to exit, and counts as off once it is silent", () => {
-  const harness = new Harness(cutting("disk"));
+  const harness = new Harness(storageDevice("disk"));
   harness.fence("n3", "reboot");
   harness.answer(DONE, OFF);
   for (let count = 0; count < 3; count += 1) {
@@ -117,7 +122,7 @@ test("not off: a node that is cut off but reachable is told to exit, and counts 
 });
 
 test("not off: the node does not exit; the next device is used, and the first is not blamed for lying", () => {
-  const harness = new Harness(cutting("disk") + cutting("other"));
+  const harness = new Harness(storageDevice("disk") + storageDevice("other"));
   harness.fence("n3");
   harness.answer(DONE, OFF);
   harness.give({ type: "watched", node: 3, incarnation: 1, heard: true });
@@ -129,7 +134,7 @@ test("not off: the node does not exit; the next device is used, and the first is
 });
 
 test("not off: the coordinator itself is cut off; it exits, and the next one fences it", () => {
-  const harness = new Harness(cutting("disk"));
+  const harness = new Harness(storageDevice("disk"));
   harness.fence("n1");
   harness.answer(DONE, OFF);
   assert.deepEqual(harness.log, ["n2 disk setPower off n1", "n2 disk power  n1"]);
@@ -139,7 +144,7 @@ test("not off: the coordinator itself is cut off; it exits, and the next one fen
 
 test("not off: the power switch of the same level has not switched", () => {
   const level = `<fencing-topology><fencing-level id="l" target="n3" index="1" devices="disk,power"/></fencing-topology>`;
-  const harness = new Harness(cutting("disk") + POWER, level);
+  const harness = new Harness(storageDevice("disk") + POWER, level);
   harness.fence("n3", "reboot");
   harness.answer(DONE, OFF, DONE, ON);
   assert.deepEqual([...harness.all("fence-outcome"), ...harness.all("watch")], []);
@@ -151,14 +156,14 @@ test("not off: the power switch of the same level has not switched", () => {
   assert.equal(harness.log.at(-1), "n1 power setPower on n3", "only its power is switched on again");
 });
 
-test("not off: the report comes from a node that the device does not cover, which could not detect storage that lost its keys", () => {
-  const harness = new Harness(cutting("disk", "n2:2;n3:3"));
+test("a node that the device does not cover delegates the call, since it could not detect storage that lost its keys", () => {
+  const harness = new Harness(storageDevice("disk", "n2:2;n3:3"));
   harness.fence("n3");
   assert.deepEqual(harness.log, ["n2 disk setPower off 3"]);
 });
 
 test("no node is unfenced outside a primary view, and pending unfencing ends with that view", () => {
-  const harness = new Harness(cutting("disk"));
+  const harness = new Harness(storageDevice("disk"));
   harness.fence("n1", "on");
   harness.give({ type: "established", coordinator: 1, primary: false });
   harness.fence("n1", "on");

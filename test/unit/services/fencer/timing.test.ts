@@ -1,4 +1,7 @@
 // Tests fence timing: when "off" counts, device timeouts, and the "on" of a reboot.
+//
+// In the `Rig` (rig.ts), devices answer by themselves. "5000 pdu on" is a command at 5,000 ms, and "2000 done" a fence
+// that was confirmed at 2,000 ms.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,6 +13,7 @@ const REFUSED: DeviceOutcome = { outcome: "error", reason: "409" };
 const LATER_MS = 10 * TIMEOUT_MS;
 const CONFIRMED: FenceRecord = { target: "n3", action: "off", state: "done", epochMs: 3_000 };
 
+/** A rig with the device `pdu`, which settles for 2 s and must stay off for 5 s. */
 function outlet(settings: Readonly<Record<string, string>> = {}, more = "", self = 1): Rig {
   const rig = new Rig(device("pdu", settings), more, self);
   rig.timings.set("pdu", OUTLET);
@@ -190,7 +194,7 @@ test("an on that is in flight is aborted by a confirmation, also on another node
   }
 });
 
-/** n2, which has received all that n1 has sent so far, and has lost n1 at that moment. */
+/** The fencer of n2, which has received all that the coordinator n1 has sent so far, and has then lost n1. */
 function successorOf(coordinator: Rig): Rig {
   const rig = outlet({}, "", 2);
   rig.power.set("pdu", "off");
@@ -230,7 +234,7 @@ test("a confirmation without quorum cancels the on that would be taken over when
   assert.deepEqual(rig.switches, []);
 });
 
-test("so does a confirmation that only another member knows of", () => {
+test("a confirmation that only another member knows of cancels the on that the next coordinator takes over", () => {
   const member = outlet();
   member.give({ type: "fence-confirmed", record: { ...CONFIRMED, cause: { code: "confirmed", text: "by hand" } } });
   const before = member.sent.length;

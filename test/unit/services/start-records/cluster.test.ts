@@ -1,5 +1,8 @@
 // Tests whole clusters whose nodes keep start records: no change of the configuration, cleanup or restart leads to a
 // second copy or a fence.
+//
+// Each node calls its agents through a real dispatcher, on a `Machine` (machine.ts). A service is identified by its
+// agent and port: "script:1 n3" is the script's service with port 1, running on n3.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,9 +33,12 @@ function configuration(resources: string, home: string, options: Readonly<Record
     <rsc_defaults><meta_attributes id="d"><nvpair id="s" name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>`;
 }
 
+/**
+ * Three nodes that have settled with this configuration. `done` lists the calls since then, and `actions` any fence.
+ */
 class Rig extends Cluster {
   readonly machines = new Map(["n1", "n2", "n3"].map((name) => [name, new Machine()]));
-  /** `start db n3`, with the time at which the call began. */
+  /** Each agent call other than a monitor, such as `start db n3`, with the time at which it began. */
   readonly changes: { readonly what: string; readonly atMs: number }[] = [];
 
   constructor(...args: Parameters<typeof configuration>) {

@@ -1,4 +1,7 @@
 // Tests when a start record is kept and when it is forgotten, alike for plugins and scripts.
+//
+// Calls go through a real dispatcher to the agents of a `Machine` (machine.ts). The provider "systole" is a plugin, and
+// "lab" a script. The exit codes are 0 for running, 1 for failed, 7 for stopped and 190 for degraded.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,14 +10,14 @@ import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { Machine } from "./machine.ts";
 
 for (const provider of ["systole", "lab"]) {
-  /** `db` was started on port 1. */
+  /** A machine on which `db` was started with port 1. The helpers take the port that is configured by then. */
   function started() {
     const machine = new Machine();
     const resource = { id: "db", class: "ocf", provider, type: "db" };
     const call = (verb: AgentCall["verb"], port = "1", more: Partial<AgentCall> = {}) =>
       machine.call({ id: 1, resource, verb, parameters: { port }, meta: {}, timeoutMs: 1, intervalMs: 0, ...more });
     const rc = (...args: Parameters<typeof call>) => exitStatusOf(call(...args), false).rc;
-    /** As the executor does it, which reads a plugin's stop back. */
+    /** Stops the service as the executor does, which reads a plugin's stop back. */
     const stops = (port = "1") => rc("stop", port) === 0 && (provider === "lab" || rc("monitor", port) === 7);
     assert.equal(rc("start"), 0);
     return { machine, call, rc, stops, mayRun: () => machine.records.mayRun("db") };
@@ -59,7 +62,7 @@ for (const provider of ["systole", "lab"]) {
       assert.deepEqual(reports, ["slow", "slow", undefined]);
     });
 
-    it("is not stopped by a probe that cannot run, until the machine has rebooted", () => {
+    it("fails in a probe that cannot run, instead of counting as stopped, until the machine has rebooted", () => {
       for (const [outcome, refusal] of [
         [{ outcome: "error", code: "not-installed", reason: "" }, 5],
         [{ outcome: "exit", code: 2, reason: "" }, 2],

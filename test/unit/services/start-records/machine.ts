@@ -15,14 +15,14 @@ import {
 import { type RecordStorage, StartRecords, secretKey } from "../../../../runtime/services/start-records/records.ts";
 
 export class Machine {
-  /** `TYPE:PORT` */
+  /** The running services, as `TYPE:PORT`. */
   readonly services = new Set<string>();
   readonly invoked: AgentCall[] = [];
   /** Replaces parts of an agent's answer. With an outcome, the agent has no effect. */
   override: (call: AgentCall) => Partial<Attempt> | undefined = () => undefined;
   /** The current values, by reference. A value is its own revision. Those of `secret:cluster:` outlast a restart. */
   readonly secrets = new Map<string, string>();
-  /** Of the last call. */
+  /** The report of the last call. */
   report: Attempt["report"];
   records: StartRecords;
   readonly #valuesInMemory = new Set<string>();
@@ -36,7 +36,7 @@ export class Machine {
     [this.records, this.#dispatcher] = this.#open();
   }
 
-  /** The node's next process. */
+  /** Restarts the node's process. The services and records stay, and the secrets in memory are lost. */
   restart(): void {
     this.#valuesInMemory.clear();
     [this.records, this.#dispatcher] = this.#open();

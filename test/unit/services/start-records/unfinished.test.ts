@@ -1,4 +1,7 @@
-// Tests what the next process reports of an operation that its predecessor has not seen succeed.
+// Tests what a restarted node reports about an operation whose success its previous process had not seen.
+//
+// `call` goes through a real dispatcher (machine.ts), and can replace the agent's outcome. The provider "systole" is a
+// plugin, and "lab" a script.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,6 +11,7 @@ import type { AgentCall, AgentOutcome } from "../../../../runtime/services/calls
 import { exitStatusOf } from "../../../../runtime/services/executor/ocf.ts";
 import { Machine } from "./machine.ts";
 
+/** The exit code of the first probe after the restart, by the verb that was left unfinished. */
 const FAILURES = {
   start: OCF.genericError,
   stop: OCF.genericError,

@@ -43,7 +43,9 @@ class Armed extends Cluster {
     return ALL.filter((id) => promiseOfNode(this.node(3).machine.cib, `${id}`) !== undefined);
   }
 
-  /** Armed, busy and without quorum: nothing feeds it. */
+  /**
+   * True if nothing feeds the node's watchdog, so that it will be reset: the node is armed, busy and without quorum.
+   */
   isStarving(id: NodeId): boolean {
     const terms = this.#terms.get(id);
     return terms !== undefined && !terms.idle && terms.view === undefined;

@@ -1,4 +1,6 @@
-// Tests whole nodes, one of which loses its watchdog or the shared disk.
+// Tests clusters in which n3 loses its watchdog or the shared disk: its mark, its promise, and where the service runs.
+//
+// `Site` runs three whole nodes in virtual time (../cluster.ts), and plays their watchdog devices and leases.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -66,7 +68,7 @@ class Site extends Cluster {
     return this.actions.filter(({ action, resource }) => action === "stop" && resource === "web").length;
   }
 
-  /** A watchdog that is back shows only when n3 tries to arm it. */
+  /** Breaks or repairs n3, and lets time pass. n3 notices a repaired watchdog only when it tries to arm it again. */
   setFault(fault: Fault | undefined): void {
     const isOfDisk = this.#fault === "disk" || fault === "disk";
     this.#fault = fault;
@@ -89,12 +91,16 @@ class Site extends Cluster {
   }
 }
 
-for (const fault of ["disk", "watchdog"] as const) {
+// A node without the disk keeps its promise, because its lease from the other members still ends in time.
+for (const { fault, keepsPromise } of [
+  { fault: "disk", keepsPromise: true },
+  { fault: "watchdog", keepsPromise: false },
+] as const) {
   test(`a node that boots without its ${fault} gets its service only when that is back`, () => {
     const site = new Site();
     site.rebootWith(fault);
     assert.deepEqual([site.where("web"), site.mark, site.stops], [["n2"], fault, 1]);
-    assert.equal(site.isPromised, fault === "disk", "the lease of the others still ends in time");
+    assert.equal(site.isPromised, keepsPromise);
     assert.equal(site.node(3).machine.fencingProblems.length, 1);
     assert.equal(site.whenEvent({ code: "watchdog-usable" }), undefined);
 

@@ -1,3 +1,9 @@
+// Tests the watchdog machine of n1, one of three nodes: when it promises self-fencing, and when another node counts as
+// off.
+//
+// The test plays the network thread (`answer`) and the fencer (`call`). `order` is the last order for the watchdog
+// device. `changes` lists the promises that n1 has written, which are acknowledged at once.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseXml } from "../../../../runtime/formats/xml.ts";
@@ -82,7 +88,7 @@ class Harness {
     }
   }
 
-  /** The device is armed, and the others grant this node a lease, or not. */
+  /** Reports that the device is armed, and whether the lease is held under the latest terms. */
   answer(held: boolean): void {
     this.give({ type: "watchdog-device", device: { timeoutMs: this.order?.timeoutMs ?? 0 } });
     for (let number = 0; number !== (this.order?.terms?.number ?? 0); ) {
@@ -133,7 +139,7 @@ test("Without quorum a node that has promised counts as idle only once nothing r
   assert.equal(harness.order?.terms?.idle, true);
 });
 
-test("A promise that cannot be kept is taken back, and nothing starts before", () => {
+test("A promise that cannot be kept is withdrawn, and nothing starts until that is committed", () => {
   const harness = new Harness(cib({ promised: [1] }));
   harness.give({ type: "watchdog-device", device: { problem: "This machine has no /dev/watchdog." } });
   assert.equal(harness.watchdogs.gate(true), undefined);
@@ -144,7 +150,7 @@ test("A promise that cannot be kept is taken back, and nothing starts before", (
   assert.match(harness.watchdogs.problems.join(), /n1 cannot be fenced by its watchdog\. This machine has no/);
 });
 
-test("Conditions that forbid the use of watchdogs", () => {
+test("Where self-fencing would be unsafe, nothing is armed or promised, and the problem is named", () => {
   const cases: readonly (readonly [string, Partial<QuorumConfig>, RegExp])[] = [
     [cib({ options: property("no-quorum-policy", "freeze") }), {}, /no-quorum-policy is freeze/],
     [cib(), { mode: "fence" as const, nodes: QUORUM.nodes.slice(0, 2) }, /arbiter/],
@@ -225,7 +231,7 @@ test("A node that is to be reset never feeds its watchdog again; a request for a
   assert.equal(harness.order?.terms?.resetRequested, true);
 });
 
-test("With a shared disk, a node promises only when it reads its slot, and so do two nodes alone", () => {
+test("With a shared disk, a node promises once it reads its slot, even in the quorum mode for two nodes", () => {
   const harness = new Harness(cib({ device: WITH_DISK }), { mode: "fence" as const });
   harness.give({ type: "standing", standing: quorumState(1, [1, 2]) });
   harness.answer(true);
