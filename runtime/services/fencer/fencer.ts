@@ -7,6 +7,8 @@
 // A device may lie or control the wrong machine, so "off" does not count while the target still sends heartbeats. Then
 // the next level is tried and the device is distrusted (trust.ts). If the target turns up alive later, all members and
 // the target itself are notified.
+//
+// README.md has the terms and a worked example.
 
 import { assert } from "../../kernel/assert.ts";
 import type { Element } from "../../kernel/cib/element.ts";
@@ -18,8 +20,9 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import { Callers } from "./callers.ts";
 import { FenceCauses } from "./causes.ts";
 import type { FencerConfig, FencerEffect, FencerInput } from "./contract.ts";
+import { beginDelay } from "./delay.ts";
 import { blockingUsers, type DeviceUser, queueOf } from "./device-queue.ts";
-import { deviceAttempts, deviceDelayMs, deviceTimeoutMs, type FenceDevice, readDevices } from "./devices.ts";
+import { deviceAttempts, deviceTimeoutMs, type FenceDevice, readDevices } from "./devices.ts";
 import {
   announcementOf,
   currentEntry,
@@ -30,7 +33,6 @@ import {
   newFence,
   recordOf,
 } from "./fence.ts";
-import { raceDelayMs } from "./fence-race.ts";
 import { FencedNodes, onlyWatchdogs } from "./fenced-nodes.ts";
 import { formatLeftOff, isKeptOff, noteLeftOff, powerOnsAfter } from "./left-off.ts";
 import { tryMergeRequest, type UsableLevels, usableLevels } from "./levels.ts";
@@ -60,7 +62,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
   readonly #powerOns: PowerOns;
   readonly #peers: FencerPeers;
   #cib: Element | undefined;
-  /** For date rules. The CIB input is repeated whenever one changes its result. */
+  /** The time at which date rules are evaluated. The CIB input is repeated whenever a rule changes its result. */
   #moment: Moment | undefined;
   #isPrimary = true;
   #nowMs = 0;
@@ -169,6 +171,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
+  /** Merges the fence records of another node, and cancels the power-ons that a later fence has made obsolete. */
   #learn(records: readonly FenceRecord[]): void {
     const learned = this.#records.learn(records);
     this.#peers.forward(learned);
@@ -200,13 +203,16 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     } while (this.#users.some(({ switching }) => switching?.result !== undefined));
   }
 
-  /** Another partition may just have cut the node off, and relies on that. */
+  /**
+   * Fails an unfencing outside a primary view. Another partition may just have cut the node off, and relies on that.
+   */
   #refuseUnfencing(fence: Fence): void {
     const why = "this partition has no quorum, so it cannot unfence a node";
     fence.switching?.abort(why);
     this.#fail(fence, why);
   }
 
+  /** Merges a request into the target's running fence, or else begins a new fence. */
   #begin(received: FenceOrder): void {
     const requested = this.#causes.requestedFor(received);
     const order = { ...received, action: requested ?? received.action };
@@ -241,16 +247,22 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
 
     assert(!this.#fences.has(target), `two fences of ${target} at once`);
     this.#fences.set(target, fence);
-    const delayMs = order.delayMs + this.#delayMs(fence, order.isDecided === true);
-    if (delayMs > 0) {
-      fence.phase = "delay";
-      fence.wakeMs = nowMs + delayMs;
-    }
+    beginDelay(fence, order, {
+      config: this.#config,
+      callers: this.#callers,
+      cib: this.#cib,
+      moment: this.#moment,
+      users: this.#users,
+      nowMs,
+      note: (text) => this.#note(target, text, "info"),
+    });
   }
 
-  /** Cancels whatever is in progress for the node, before its next fence. */
+  /** Cancels the node's running fence and its power-ons, to make way for a new fence. */
   #preempt(target: string, running: Fence | undefined): void {
     const why = "another fence of this node was requested";
+
+    // An operator's "on" that was sent already must finish first, like the power-on of a reboot.
     const byHand = running && asPowerOn(running);
     if (byHand !== undefined) this.#fences.delete(target);
     this.#drop(target, why);
@@ -266,7 +278,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return usableLevels(this.#cib, order, this.trust, callerOf, this.#moment);
   }
 
-  /** Re-reads the configuration, which may have been corrected while the fence waited. */
+  /**
+   * Starts the next device of a queued fence. Before the first device, reads the levels again, because the
+   * configuration may have been corrected while the fence waited.
+   */
   #startQueued(fence: Fence): void {
     if (!fence.hasBegun && fence.levelIndex === 0 && fence.timings.length === 0) {
       const { levels, refusal } = this.#levelsFor(fence);
@@ -276,33 +291,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#startDevice(fence);
   }
 
-  /** The first device's configured delay, or the default for a fence race. */
-  #delayMs(fence: Fence, isDecided: boolean): number {
-    const { self, random, raceDelays } = this.#config;
-    const device = currentEntry(fence)?.device;
-    const cib = this.#cib;
-    if (device === undefined || cib === undefined) return 0;
-    const isRace = !isDecided && fence.isForAbsence && fence.action !== "on";
-    const delays = isRace ? raceDelays?.(cib) : undefined;
-    const waitMs = raceDelayMs(delays, self, this.#callers.idOf(fence.target), cib, this.#moment);
-    if (delays === undefined || waitMs === 0) return deviceDelayMs(device, fence.target, random);
-    if (waitMs > Math.min(delays.lowerMs, delays.higherMs)) this.#startEarlyReading(fence, device, waitMs);
-    const why = "so that two partitioned nodes do not fence each other";
-    this.#note(fence.target, `it begins in ${waitMs / 1000} s, ${why}`, "info");
-    return waitMs;
-  }
-
-  /**
-   * A node without power is in no race, so the later of the two looks while it waits. One of several supplies proves
-   * nothing.
-   */
-  #startEarlyReading(fence: Fence, device: FenceDevice, timeoutMs: number): void {
-    const isBusy = blockingUsers(this.#users, device, "off").length > 0;
-    if (isBusy || device.type === WATCHDOG || levelOf(fence).length > 1) return;
-    const reading = { device, target: fence.target, timeoutMs, attempts: 0, backoffMs: POLL_FIRST_MS };
-    fence.switching = new Switching({ ...reading, want: "off" }, this.#callers, this.#nowMs);
-  }
-
+  /** Ends the delay of a fence race if the target has no power (delay.ts). */
   #earlyReadingEnded(fence: Fence, { ok: isOff }: SwitchResult): void {
     fence.switching = undefined;
     if (!isOff) return;
@@ -310,6 +299,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     this.#waitEnded(fence);
   }
 
+  /** Reports self-fenced nodes that are back, and drops each fence whose target has rejoined before any switching. */
   #membersChanged(): void {
     const incarnations = new Map(this.#callers.members.map(({ id, incarnation }) => [id, incarnation]));
     this.#effects.push(...this.#fenced.returned(incarnations));
@@ -320,7 +310,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     }
   }
 
-  /** Starts the next device, if it has capacity. */
+  /**
+   * Starts the fence's current device. The fence stays queued while the device is busy, or while an earlier "on" for
+   * the target is under way.
+   */
   #startDevice(fence: Fence): void {
     const { target, want, action } = fence;
     const device = currentEntry(fence)?.device;
@@ -347,6 +340,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       target,
       want,
       timeoutMs: deviceTimeoutMs(device, action, fence.timeoutMs),
+
+      // After the settle time, the device is only read.
       attempts: fence.offSinceMs === undefined ? deviceAttempts(device, action, isLast) : 0,
       backoffMs: POLL_FIRST_MS,
     };
@@ -354,6 +349,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.by = fence.switching.by ?? fence.by;
   }
 
+  /** Goes on after a device has finished: with the level's next device, the settle time, or the next level. */
   #deviceEnded(fence: Fence, switching: Switching, result: SwitchResult): void {
     const { order, caller, by } = switching;
     fence.switching = undefined;
@@ -368,6 +364,8 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       if (!this.#tryNextLevel(fence, formatFailures([failure]))) this.#fail(fence, formatFailures(fence.failures));
       return;
     }
+
+    // This was the second reading, after the settle time.
     if (fence.offSinceMs !== undefined) {
       this.#verifyStillOff(fence, fence.entryIndex + 1);
       return;
@@ -382,7 +380,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     else this.#settle(fence);
   }
 
-  /** Called when all devices of the level read "off". */
+  /** Begins the settle time, once all devices of the level read "off". */
   #settle(fence: Fence): void {
     const settleMs = longest(fence, "settleMs");
     fence.offSinceMs = this.#nowMs;
@@ -394,6 +392,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.wakeMs = this.#nowMs + settleMs;
   }
 
+  /** Goes on after the initial delay or the settle time. */
   #waitEnded(fence: Fence): void {
     fence.wakeMs = undefined;
     fence.switching?.abort("the delay is over");
@@ -402,7 +401,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     else fence.phase = "queue";
   }
 
-  /** The power must have stayed off: an earlier "on" may have arrived late, or from an unreachable node. */
+  /**
+   * Queues a second reading of the next device that has a settle time, from the index `from` on. The power must have
+   * stayed off: an earlier "on" may have arrived late, or from an unreachable node.
+   */
   #verifyStillOff(fence: Fence, from: number): void {
     const next = fence.timings.findIndex(({ settleMs }, at) => at >= from && settleMs > 0);
     if (next < 0) {
@@ -413,6 +415,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     fence.phase = "queue";
   }
 
+  /**
+   * Asks the network thread whether the target has fallen silent. A remote node, or a node that this fencer has never
+   * seen, has no heartbeats to check, so its fence is confirmed at once.
+   */
   #awaitSilence(fence: Fence): void {
     const node = this.#callers.idOf(fence.target);
     if (node === this.#config.self) {
@@ -440,14 +446,20 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
       this.#confirm(fence);
       return;
     }
+
+    // No fence waits for this verdict. If the incarnation was fenced earlier, it has survived.
     if (isAlive) this.#effects.push(...this.#fenced.foundAlive(target, { id: node, incarnation }, this.#nowMs));
   }
 
-  /** The device reads "off", but the target is alive. */
+  /**
+   * Handles a target that is alive although its devices read "off". After storage fencing, the target gets time to
+   * terminate. Otherwise, or after that time, the level has failed.
+   */
   #contradicted(fence: Fence, incarnation: NodeIncarnation): void {
     const ending = requestTermination(fence, incarnation, incarnation.id === this.#config.self, this.#nowMs);
     this.#effects.push(...(ending ?? []));
     if (ending !== undefined) return;
+
     const text = this.trust.contradicted(levelOf(fence), fence.target);
     this.#note(fence.target, text, "error");
     if (!this.#tryNextLevel(fence, text)) this.#fail(fence, text);
@@ -463,6 +475,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     if (fence.want === "off") this.#fenced.note(this.#callers.idOf(target), fence);
     const powerOns = powerOnsAfter(fence, this.#nowMs);
     if (isKeptOff(fence)) fence.action = "off";
+
     const before = fence.failures.length === 0 ? "" : `. Earlier attempts failed: ${formatFailures(fence.failures)}`;
     const text = `${fence.cause.text}${before}${formatLeftOff(fence, [...levelOf(fence), ...powerOns])}`;
     const record = { ...recordOf(fence, "done", this.#nowMs - fence.startedMs), text };
@@ -471,7 +484,7 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     for (const powerOn of powerOns) this.#powerOns.add(powerOn);
   }
 
-  /** Returns false if nothing is left to try. */
+  /** Moves on to the next level whose devices are trusted. Returns false if nothing is left to try. */
   #tryNextLevel(fence: Fence, failure: string): boolean {
     const isNext = (level: readonly LevelEntry[], at: number) =>
       at > fence.levelIndex && this.trust.objection(level) === undefined;
@@ -492,7 +505,10 @@ export class Fencer implements Machine<FencerInput, FencerEffect> {
     return true;
   }
 
-  /** Members call devices only for the coordinator. */
+  /**
+   * Appends the failed levels again, to be tried from other nodes (rounds.ts). Only the coordinator does that, because
+   * members call devices for no other node.
+   */
   #addRound(fence: Fence): void {
     if (!this.#peers.isCoordinator || !allowsRound(fence, this.#callers, this.#isPrimary, this.#nowMs)) return;
 
