@@ -1,9 +1,11 @@
-// The ending of a node that is still running after it was cut off from its storage, or was read as off by mistake
+// Ends a node that is still running after its fence: it was cut off from its storage, or read as off by mistake
 // (Pacemaker's fence-reaction).
 //
-// It learns of that from the coordinator, from its mark in the configuration, from the device, or from its own memory.
-// The others may already have started its services. So it stops them all, kills what is left, and exits with a code
-// that its unit does not restart. With fence-reaction=panic it reboots the machine first, if it can.
+// The other nodes may already have started its services. So the node stops them all, kills what is left, and exits with
+// a code that its systemd unit does not restart. With fence-reaction=panic it reboots the machine first, if it can.
+//
+// The node learns of its fence from the coordinator, from its cut-off mark in the configuration, from the storage
+// device (fencer/registrations.ts), or from what an earlier process has saved (fencer/memory.ts).
 
 import { childNamed, type Element } from "../kernel/cib/element.ts";
 import { EXIT } from "../kernel/error-codes.ts";
@@ -21,7 +23,10 @@ import type { OperationResult } from "./operation.ts";
 import type { Router } from "./router.ts";
 import type { NodeExit } from "./shutdown.ts";
 
-/** A node that starts after its cut-off has this long, plus the detection timeout, to hear of a confirmation. */
+/**
+ * A process that starts after its node's cut-off waits this long, plus the detection timeout, before it ends. Meanwhile
+ * it may learn of an operator's confirmation, which lifts the cut-off.
+ */
 export const CONFIRMATION_WAIT_MS = 10_000;
 
 export interface FenceReactionDeps {
@@ -39,9 +44,10 @@ export class FenceReaction {
   readonly #config: NodeMachineConfig;
   readonly #router: ReactionRouter;
   readonly #deps: FenceReactionDeps;
-  /** Undefined as long as nothing has been saved on this boot. */
+  /** What the node has saved about its fencing. Undefined if nothing has been saved on this boot. */
   #memory: FencingMemory | undefined;
   #stops: ForcedStops | undefined;
+  /** The end of the wait for a confirmation. */
   #waitsUntilMs: number | undefined;
   #followedConfiguration: Element | undefined;
 
@@ -60,7 +66,7 @@ export class FenceReaction {
     });
   }
 
-  /** From then on, the node obeys no coordinator. */
+  /** True once the node has begun to end. From then on, it obeys no coordinator. */
   get isEnding(): boolean {
     return this.#memory?.ending !== undefined;
   }
@@ -69,17 +75,19 @@ export class FenceReaction {
     return this.isEnding ? this.#stops?.deadlineMs() : this.#waitsUntilMs;
   }
 
-  /** Call in the first step. */
+  /** Acts on what an earlier process has left. Call it in the first step. */
   start(nowMs: number): void {
     const { recorded = [], detectionTimeoutMs } = this.#config;
     if (this.#memory?.cutOff !== undefined) this.#waitsUntilMs = nowMs + CONFIRMATION_WAIT_MS + detectionTimeoutMs;
+
+    // Start records without a memory come from a release that kept none.
     if (this.#memory !== undefined || recorded.length === 0 || !this.#properties.fencingEnabled) return;
 
     const inherited = inheritedMemory(this.#router.kernel.cib, this.#deps.name, this.#moment);
     if (inherited.registrations.length > 0) this.#save(inherited);
   }
 
-  /** The coordinator says that `device` has reported this node as off. */
+  /** Begins the ending, because the coordinator says that `device` has reported this node as off. */
   onSurvived(device: string): void {
     const { name } = this.#deps;
     const falseOff = `${device} reported ${name} as off, and the other nodes rely on that, but ${name} is still running. Check which machine ${device} switches for ${name}`;
@@ -91,7 +99,10 @@ export class FenceReaction {
     this.#stops?.onResult(result);
   }
 
-  /** Call after each step. Returns true if it has given the executor something to do. */
+  /**
+   * Checks for a cut-off, and drives the stops of an ending. Call it after each step. Returns true if it has given the
+   * executor something to do.
+   */
   advance(nowMs: number): boolean {
     if (!this.isEnding) this.#follow(nowMs);
     const why = this.#memory?.ending;
@@ -105,7 +116,7 @@ export class FenceReaction {
     return true;
   }
 
-  /** The exit, once the stops are over. */
+  /** How the node exits. Undefined until the stops are over. */
   decide(nowMs: number): NodeExit | undefined {
     const { ending, ...memory } = this.#memory ?? NO_MEMORY;
     if (this.#stops?.isOver(nowMs) !== true) return undefined;
@@ -115,7 +126,9 @@ export class FenceReaction {
       remaining.length === 0
         ? "All services here were stopped."
         : `${remaining.join(", ")} did not stop: everything that this node has started is killed now.`;
-    // A clean leave spares the others the detection timeout. But only a fence makes them mark a cut-off.
+
+    // A clean leave spares the others the detection timeout. But they mark a cut-off only after a fence, so a node
+    // whose cut-off is not marked yet must not leave cleanly.
     const isKnown = memory.cutOff === undefined || this.#isMarked;
     const leavesCleanly = isKnown && remaining.length === 0 && this.#router.executor.isQuiet;
 
@@ -129,6 +142,7 @@ export class FenceReaction {
     else if (!this.isEnding) this.#save({ ...memory, ending: why });
   }
 
+  /** Begins the ending if the configuration marks this node as cut off, or if no confirmation has come in time. */
   #follow(nowMs: number): void {
     const { name } = this.#deps;
     const { cib, standing } = this.#router.kernel;
@@ -137,6 +151,7 @@ export class FenceReaction {
       this.#waitsUntilMs = undefined;
       this.registrations.followConfirmation();
     }
+
     // Outside a primary view, the configuration may be outdated.
     const isCurrent = standing?.established === true && standing.primary;
     if (isCurrent) this.#followDevices(cib);
@@ -149,13 +164,14 @@ export class FenceReaction {
     this.#begin(this.#memory?.cutOff ?? formatOwnCutOff(device, name), true);
   }
 
+  /** Adapts the memory to the storage devices of a changed configuration. */
   #followDevices(cib: Element): void {
     const configuration = childNamed(cib, "configuration");
     if (configuration === this.#followedConfiguration) return;
     this.#followedConfiguration = configuration;
 
     if (this.#memory !== undefined) this.registrations.forgetDeleted(cib);
-    // Otherwise the next process would take its services for those of an earlier release, which has registered.
+    // Save an empty memory. Without one, the next process would assume that an earlier release has registered.
     else if (unfencingTasks(cib, this.#deps.name, this.#moment).length > 0) this.#save(NO_MEMORY);
   }
 

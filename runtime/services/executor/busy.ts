@@ -1,14 +1,14 @@
-// The set of resources with a running, queued or aborted operation. With hundreds of them, a step visits only those
-// that changed.
+// Tracks the busy resources: those with a running, queued or aborted operation. With hundreds of them, a step of the
+// executor visits only those that have changed, unless a deadline is due.
 
 import { isIdle, type ResourceState } from "./resource-state.ts";
 
-/** Up to this many are all visited in every step. */
+/** With at most this many busy resources, every step visits them all. */
 export const FEW_BUSY = 32;
 
 export class BusyResources {
   readonly #all = new Set<ResourceState>();
-  /** Changed since the last visit. */
+  /** The resources that have changed since the last visit. */
   readonly #dirty = new Set<ResourceState>();
   #dueMs = Number.POSITIVE_INFINITY;
 

@@ -15,7 +15,7 @@ export interface ExecutorConfig {
   readonly incarnation: Incarnation;
   readonly digest: OperationDigest;
   readonly nextCallId: () => number;
-  /** The ids of the results start above this. Default: 0. */
+  /** The ids of the results start above this number. The default is 0. */
   readonly lastResultId?: number;
   /** The start records that earlier incarnations have left. */
   readonly recorded?: readonly ResourceIdentity[] | undefined;
@@ -23,12 +23,13 @@ export interface ExecutorConfig {
   readonly gatherMonitors?: boolean;
   /** The names of the parameters that the configuration sets for single operations of a resource (outdated.ts). */
   readonly operationParameters?: (resource: string) => ReadonlySet<string>;
+  /** What an agent is told about its resource on this node (placement-meta.ts). */
   readonly placement?: (node: NodeName, resource: string) => Placement;
   /** How long the resource's monitor may be unable to tell, by the present configuration. 0 or absent: no limit. */
   readonly unknownTimeoutMs?: (resource: string) => number;
 }
 
-/** Operations of a stonith resource check its device. */
+/** The plugins that the executor calls. It calls fence devices only to check them, for their stonith resources. */
 type ExecutedKind = "resource-agent" | "fence-device";
 
 /** The permission to start and promote resources. */
@@ -44,7 +45,9 @@ export type ExecutorInput =
   | Tick
   | { readonly type: "operation"; readonly operation: Operation }
   | { readonly type: "operation-cancel"; readonly resource: string; readonly operationKey: string }
+  /** A cleanup. With `release`, an operator also declares that the resource does not run here. */
   | { readonly type: "history-clear"; readonly resource: string; readonly release?: true }
+  /** The coordinator acknowledges that the result with this id is committed. */
   | { readonly type: "operation-noted"; readonly callId: number }
   | { readonly type: "agent-request"; readonly request: ConfiguredRequest }
   /** The executor is about to be discarded, so its requests are refused. */

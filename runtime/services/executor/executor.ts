@@ -1,7 +1,8 @@
 // The executor: runs this node's resource operations, one at a time per resource, and its recurring monitors.
 //
-// It enforces all timeouts; the host performs single calls. A result is resent to each new coordinator until one
-// acknowledges its commit. A recurring monitor reports its first result and each change.
+// This file queues the operations, turns their steps (run.ts) into calls for the plugin host, and enforces all
+// timeouts. results.ts reports the results, and recurring.ts begins and ends recurring monitors. README.md has the
+// terms and a worked example.
 
 import type { Placement } from "../../../sdk/mod.ts";
 import { assert } from "../../kernel/assert.ts";
@@ -45,6 +46,7 @@ import { agentCall, type Next, OperationRun, observedAfter, releaseCall } from "
 import { Timetable } from "./timetable.ts";
 import { asAssumed, judgeOutcome } from "./unknown-states.ts";
 
+/** From this number of busy resources on, many results are expected. */
 const MANY_BUSY = 8;
 
 export type { ExecutorConfig, ExecutorEffect, ExecutorInput } from "./contract.ts";
@@ -53,8 +55,9 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   readonly #config: ExecutorConfig;
   readonly #resources = new Map<string, ResourceState>();
   readonly #busy = new BusyResources();
-  /** By call id. */
+  /** The resource of each outstanding call, by call id. */
   readonly #calls = new Map<number, ResourceState>();
+  /** Whether resources may be started and promoted. Undefined means that they wait (`Activation` in contract.ts). */
   #allowed: boolean | undefined = true;
   #obstacle: string | undefined;
   #effects: ExecutorEffect[] = [];
@@ -170,14 +173,14 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   }
 
   /**
-   * False until an operation has finished in this incarnation. Until then, nothing is known about what an earlier one
-   * left.
+   * True once an operation has finished in this incarnation. Until then, nothing is known about the services that an
+   * earlier incarnation has left.
    */
   hasProbed = false;
 
   /**
-   * No resource is active and no operation is running. A connection that waits for its daemon runs nothing, and may
-   * wait for a minute.
+   * True if no resource is active and no operation is running. The start of a connection to a remote node does not
+   * count: it runs nothing here, and may wait a minute for the daemon.
    */
   get isQuiet(): boolean {
     for (const { active, running, otherCall } of this.#resources.values()) {
@@ -193,7 +196,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#busy.all.size >= MANY_BUSY;
   }
 
-  /** Queued, running, or ended without an acknowledgement of the commit. A monitor that is not due may be missing. */
+  /**
+   * The operations that are queued, are running, or have a result that is not acknowledged yet. A recurring monitor
+   * that is not due may be missing.
+   */
   get uncommitted(): readonly Operation[] {
     return [...withoutResult(this.#busy.all), ...this.#results.unacknowledgedOperations];
   }
@@ -220,13 +226,17 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
   #accept(operation: Operation, nowMs: number): void {
     const state = this.#stateOf(operation.resource.id);
     if (this.#isKnown(state, operation.transitionKey)) return;
+
     if (state.queue.length >= MAX_QUEUED) {
       const reason = `${MAX_QUEUED} operations wait for ${state.id} on ${this.#config.name} already; a hung operation blocks them`;
       this.#results.reportWithoutRun(state, operation, { rc: OCF.genericError, status: "error", reason }, nowMs);
       return;
     }
+
+    // A change of state ends all recurring operations. A new probe replaces one that is being repeated.
     if (endsRecurring(operation)) this.#recurring.end(state, nowMs);
     else if (isProbeOperation(operation)) this.#recurring.end(state, nowMs, operation.operationKey);
+
     if (operation.intervalMs > 0) {
       this.#recurring.accept(state, operation, nowMs);
       return;
@@ -235,7 +245,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#busy.markDirty(state);
   }
 
-  /** Deduplicates a request that is running, queued, or has an unacknowledged result. */
+  /** True for a duplicate: the same operation is running, is queued, or has an unacknowledged result. */
   #isKnown(state: ResourceState, transitionKey: string): boolean {
     if (state.running?.run.operation.transitionKey === transitionKey) return true;
     if (state.queue.some((queued) => queued.operation.transitionKey === transitionKey)) return true;
@@ -246,7 +256,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     return this.#config.placement?.({ id: `${this.#config.self}`, name: this.#config.name }, resource);
   }
 
-  /** Maintenance cancels the monitors. Anything may happen meanwhile, so the last observation ends with them. */
+  /**
+   * Forgets the last observation if a monitor is cancelled because its resource is unmanaged. Anything may happen to
+   * the service during maintenance.
+   */
   #noteMaintenance(resource: string): void {
     const state = this.#resources.get(resource);
     if (state === undefined || this.#placementOf(resource)?.isUnmanaged !== true) return;
@@ -269,7 +282,10 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (isIdle(state) && !state.active) this.#resources.delete(resource);
   }
 
-  /** Follows `#clear`. An operation in progress keeps its record, since its result brings the history back. */
+  /**
+   * Ends the start record of a resource whose history `#clear` has just deleted. The record stays if an operation is
+   * changing the resource's state, because its result brings the history back.
+   */
   #release(id: string, nowMs: number): void {
     const state = this.#stateOf(id);
     state.releasedMs = nowMs;
@@ -282,12 +298,17 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#effects.push({ type: "plugin-call", kind: "resource-agent", call });
   }
 
+  /**
+   * Passes the outcome of a call to its request or operation. The late outcome of an aborted call only frees the
+   * resource.
+   */
   #outcome(id: number, outcome: AgentOutcome, nowMs: number): void {
     const state = this.#calls.get(id);
     if (state === undefined) return;
     this.#calls.delete(id);
     this.#busy.markDirty(state);
     state.notes = outcome.notes ?? state.notes;
+
     if (state.otherCall?.id === id) {
       state.otherCall = undefined;
       // Monitor soon, so that the status shows the action's effect.
@@ -295,6 +316,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       if (verb === "action" || verb === "reload") this.#timetable.request(state, { afterMs: 0 }, nowMs);
       return;
     }
+
     const { running } = state;
     if (running === undefined || running.callId !== id) return;
     running.callId = undefined;
@@ -321,16 +343,19 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     });
   }
 
+  /** Begins the resource's next queued operation, unless an operation or another call is outstanding. */
   #startNext(state: ResourceState, nowMs: number): void {
     // Each round ends an operation or starts a call, so the queue size bounds the loop.
     for (let round = 0; round <= MAX_QUEUED; round++) {
       if (state.running !== undefined || state.otherCall !== undefined) return;
       const queued = state.queue.shift();
       if (queued === undefined) return;
+
       const run = new OperationRun(queued.operation, state.promoted, nowMs);
       state.running = { run, queued, callId: undefined, pauseUntilMs: undefined, held: undefined };
       state.latest = queued.operation;
       if (queued.recurring) Object.assign(state, { recheckAtMs: undefined, eventAtMs: undefined });
+
       const { observed } = state;
       // The action invalidates the observed state.
       if (queued.operation.action !== "monitor" && queued.operation.action !== "notify") state.observed = undefined;
@@ -338,6 +363,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
+  /** Takes the next step of the running operation: ends it, pauses it, or makes a call. */
   #proceed(state: ResourceState, next: Next, nowMs: number): void {
     const { running } = state;
     assert(running !== undefined, `a step of an operation of ${state.id} that is not running`);
@@ -351,6 +377,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       return;
     }
 
+    // Without permission, a call that activates the resource is held. In a view that is not primary, it is cancelled.
     if (this.#allowed !== true && activates(running.run.operation, next.verb)) {
       running.held = next;
       if (this.#allowed === false) this.#end(state, NOT_PRIMARY, nowMs);
@@ -375,7 +402,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
-  /** Resumes the activations that were held during view formation. */
+  /** Resumes or cancels the held operations, once it is known whether activation is allowed. */
   #decideHeld(nowMs: number): void {
     if (this.#allowed === undefined) return;
     for (const state of this.#resources.values()) {
@@ -388,6 +415,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     }
   }
 
+  /** Fails a running `migrate_to` that the coordinator has cancelled, because its target is lost. */
   #abortMigration(resource: string, operationKey: string, nowMs: number): void {
     const state = this.#resources.get(resource);
     const operation = state?.running?.run.operation;
@@ -397,6 +425,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#expire(state, nowMs, TARGET_LOST);
   }
 
+  /** Ends the running operation at its deadline, or earlier with `earlyExit`, and aborts its call. */
   #expire(state: ResourceState, nowMs: number, earlyExit?: ExitStatus): void {
     const { running } = state;
     assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
@@ -404,6 +433,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
       this.#end(state, heldTooLong(this.#obstacle), nowMs);
       return;
     }
+
     const exit = earlyExit ?? running.run.expire(nowMs);
     if (running.callId !== undefined) {
       const id = running.callId;
@@ -414,6 +444,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     this.#end(state, exit, nowMs);
   }
 
+  /** Ends the running operation: updates what is known of the resource, and reports the result. */
   #end(state: ResourceState, exit: ExitStatus, nowMs: number): void {
     const { running } = state;
     assert(running !== undefined, `the end of an operation of ${state.id} that is not running`);
@@ -430,6 +461,7 @@ export class Executor implements Machine<ExecutorInput, ExecutorEffect> {
     if (state.wasUnmanaged && operation.action !== "notify")
       state.wasUnmanaged = this.#placementOf(state.id)?.isUnmanaged === true;
 
+    // A recurring monitor reports only its first result and each change.
     if (!this.#timetable.follow(state, running, exit, nowMs)) return;
 
     const { startedMs, outdated } = running.run;

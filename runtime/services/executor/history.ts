@@ -24,7 +24,7 @@ import type { ParameterNotes } from "../calls.ts";
 import { isProbeOperation, type Operation, type OperationResult, type OperationStatus } from "../operation.ts";
 import { isSurvivedReload } from "./run.ts";
 
-/** That of Pacemaker 2.1.5. */
+/** The feature set of Pacemaker 2.1.5. */
 export const CRM_FEATURE_SET = "3.16.2";
 export const NODE_AUTHOR: Author = { origin: "do_update_resource", featureSet: CRM_FEATURE_SET };
 
@@ -40,7 +40,7 @@ export function statusNumber(status: OperationStatus): number {
   return STATUS_NUMBERS[status];
 }
 
-/** 7 for a probe, 8 for a monitor of the promoted role, otherwise 0. */
+/** The exit code that the plan expects: 7 for a probe, 8 for a monitor of the promoted role, otherwise 0. */
 export function expectedRc(operation: Operation): number {
   return parseTransitionKey(operation.transitionKey)?.expectedResult ?? 0;
 }
@@ -65,7 +65,7 @@ export function isFoundUnknown({ operation, rc }: OperationResult): boolean {
   return rc === OCF.unknown && UNKNOWN_NOTE in operation.meta;
 }
 
-/** Recurring monitors end with any deliberate state change. */
+/** True for an operation that changes the resource's state, and so ends its recurring monitors. */
 export function endsRecurring(operation: Operation): boolean {
   return operation.intervalMs === 0 && operation.action !== "monitor" && operation.action !== "notify";
 }
@@ -77,7 +77,10 @@ export function isRecorded(operation: Operation): boolean {
 /** Computes the digest of an operation's parameters (op-digest). */
 export type OperationDigest = (operation: Operation) => string;
 
-/** Carried as meta attributes, so that every release can decode the message. */
+/**
+ * Notes are facts that the executor adds to a result. They travel as meta attributes of the operation, so that every
+ * release can decode the message.
+ */
 const RESTART_NOTE = "restart_parameters";
 const SECRET_NOTE = "secret_parameters";
 export const PROGRESS_NOTE = "systole_progress";
@@ -93,8 +96,8 @@ export function withNotes(operation: Operation, notes: ParameterNotes | undefine
 }
 
 /**
- * Lets the scheduler distinguish changes that need a restart or affect only secrets. As in Pacemaker, each name is
- * enclosed in spaces.
+ * Turns the notes into attributes of a history entry. The extra digests let the scheduler recognise changes that need a
+ * restart, or that affect only secrets. As in Pacemaker, each name in a list is enclosed in spaces.
  */
 function noteAttributes(operation: Operation, digest: OperationDigest): Element["attributes"] {
   const { [RESTART_NOTE]: restart, [SECRET_NOTE]: secret, [PROGRESS_NOTE]: progress } = operation.meta;
@@ -102,6 +105,7 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
     const parameters = Object.entries(operation.parameters).filter(([name]) => isMeant(name));
     return digest({ ...operation, parameters: Object.fromEntries(parameters) });
   };
+
   const attributes: Record<string, string> = progress === undefined ? {} : { [PROGRESS]: progress };
   if (UNKNOWN_NOTE in operation.meta) attributes[ASSUMED] = "true";
   if (restart !== undefined && operation.intervalMs === 0) {
@@ -118,8 +122,8 @@ function noteAttributes(operation: Operation, digest: OperationDigest): Element[
 }
 
 /**
- * What an outdated start keeps, or keeps absent: the demotion's own restart digest would turn the restart into a
- * reload.
+ * The attributes that `withOutdatedStart` takes from the earlier entry. One that is absent there stays absent, because
+ * the demotion's own restart digest would turn the restart into a reload.
  */
 const AS_STARTED = [
   "call-id",
@@ -143,16 +147,21 @@ function withOutdatedStart(
   const { operation } = result;
   const id = operationKey(operation.resource.id, "start", 0);
   if (operation.action !== "demote") return entries.filter((entry) => entry.attributes["id"] !== id);
+
   const last = entries.find((entry) => entry.attributes["id"] === lastOperationId(operation.resource.id))?.attributes;
   const isOutdated = last !== undefined && last["operation"] !== "demote" && last["op-digest"] !== digest(operation);
   if (!isOutdated || isFailure(result) || isPending(last)) return [...entries];
+
   const kept = AS_STARTED.map((name) => [name, last[name]]);
   const start = { ...Object.fromEntries(kept), operation: "start", operation_key: id };
   const others = entries.filter((entry) => entry.attributes["id"] !== id);
   return [...others, withAttributes(entryOf(id, result, nodeName, digest), start)];
 }
 
-/** A probe replaces the last start or stop. The migrations before that, with their old digests, must not count again. */
+/**
+ * Removes the migrations before the last start or stop. A probe is about to replace that entry, and the migrations,
+ * with their old digests, would then count again.
+ */
 function withoutPastMigrations(entries: readonly Element[]): Element[] {
   const last = entries.find(isLastOperation)?.attributes;
   const lastCallId = last?.["operation"] === "monitor" ? 0 : Number(last?.["call-id"] ?? 0);
@@ -160,6 +169,7 @@ function withoutPastMigrations(entries: readonly Element[]): Element[] {
   return entries.filter((entry) => !(isMigration(entry.attributes["operation"] ?? "") && isPast(entry)));
 }
 
+/** Returns the resource's history (<lrm_resource>) with this result added. */
 export function recordResult(
   previous: Element | undefined,
   result: OperationResult,
@@ -197,14 +207,17 @@ export function recordResult(
   return element("lrm_resource", attributes, entries);
 }
 
-/** Pacemaker's call-id and rc-code for a pending operation. */
+/** Pacemaker's call-id for a pending operation. */
 export const PENDING_CALL_ID = -1;
 
 export function isPending(attributes: Element["attributes"]): boolean {
   return attributes["op-status"] === `${STATUS.pending}`;
 }
 
-/** The scheduler must know that these are pending. For other operations, the existing history is accurate enough. */
+/**
+ * The actions that activate a resource. The scheduler must know when one is pending. During any other operation, the
+ * existing history is accurate enough.
+ */
 export const ACTIVATING: ReadonlySet<string> = new Set(["start", "promote", "migrate_from"]);
 
 /** Adds a pending entry, if the operation activates the resource. */
@@ -216,6 +229,7 @@ export function recordPending(
 ): Element | undefined {
   const { operation } = pending;
   if (!ACTIVATING.has(operation.action)) return previous;
+
   const { resource, transitionKey } = operation;
   const id = operation.action === "migrate_from" ? operation.operationKey : lastOperationId(resource.id);
   const noResult = { rc: OCF.unknown, status: "cancelled", reason: "", callId: PENDING_CALL_ID } as const;
@@ -223,14 +237,16 @@ export function recordPending(
     entryOf(id, { ...pending, ...noResult, execTimeMs: 0, queueTimeMs: 0 }, nodeName, digest),
     { "op-status": `${STATUS.pending}`, "transition-magic": `${STATUS.pending}:${OCF.unknown};${transitionKey}` },
   );
+
   const attributes = { id: resource.id, class: resource.class, provider: resource.provider, type: resource.type };
   const others = previous?.children.filter((candidate) => candidate.attributes["id"] !== id) ?? [];
   return element("lrm_resource", attributes, [...others, entry]);
 }
 
 /**
- * A connection may have recovered by itself. Its failure goes with the monitor that shows this, or it would count again
- * and get the remote node fenced.
+ * Removes a cancelled recurring monitor from the history. For the connection to a remote node, also removes a failure
+ * of that monitor from which the connection has since recovered. Without the later result, the failure would count
+ * again, and get the remote node fenced.
  */
 export function forgetOperation(history: Element, operationKey: string): Element {
   const monitor = history.children.find(({ attributes }) => attributes["id"] === operationKey);
@@ -249,7 +265,10 @@ export function isRecurring(entry: Element): boolean {
   return interval !== undefined && interval !== "0" && !isLastFailure(entry);
 }
 
-/** A failed one-shot operation is recorded both as the last failure and as the last operation. */
+/**
+ * The ids of the entries that a result is written to. A failed one-shot operation has two: the last failure and the
+ * last operation.
+ */
 export function entryIds(result: OperationResult): string[] {
   const { operation } = result;
   const resource = operation.resource.id;
@@ -262,7 +281,11 @@ export function entryIds(result: OperationResult): string[] {
   return [operation.intervalMs > 0 ? key : lastOperationId(resource)];
 }
 
-/** A failed reload is recorded as a monitor, or as a start if its agent has answered. */
+/**
+ * The operation's name and key in the history. They differ from the action only for a reload, which is recorded as a
+ * start if the agent has reported a failure, as a monitor if the agent gave no answer, and otherwise as
+ * `recordedReload` says.
+ */
 function historyName(result: OperationResult, previous?: Element): { readonly task: string; readonly key: string } {
   const { operation } = result;
   let task = operation.action;

@@ -41,7 +41,9 @@ export interface ExitStatus {
   readonly reason: string;
 }
 
-/** `wasPromoted` selects exit code 9 for a failure. */
+/**
+ * The exit status for an agent's outcome. With `wasPromoted`, the state "failed" becomes exit code 9 (failed promoted).
+ */
 export function exitStatusOf(outcome: AgentOutcome, wasPromoted: boolean): ExitStatus {
   const reason = outcome.reason ?? "";
   switch (outcome.outcome) {
@@ -79,7 +81,10 @@ export function stateAfter(action: string): "running" | "stopped" | "promoted" |
   return action === "promote" ? "promoted" : undefined;
 }
 
-/** The executor verifies the actions of native agents. OCF scripts and systemd units do that themselves. */
+/**
+ * True if the agent is a plugin (`ocf:systole:*`). The executor verifies the actions of these native agents. OCF
+ * scripts and systemd units verify their own.
+ */
 export function isNative(resource: { readonly class: string; readonly provider?: string | undefined }): boolean {
   return resource.class === "ocf" && resource.provider === "systole";
 }

@@ -4,12 +4,12 @@ import { memoize } from "../../kernel/objects.ts";
 import { digestText, filterForDigest } from "../../model/history/digest-text.ts";
 import type { Operation } from "../operation.ts";
 
-/** Cached, because each operation's digest is needed several times. */
+/** Returns a function that computes an operation's digest once, because each digest is needed several times. */
 export function cachingDigest(md5Hex: (text: string) => string): (operation: Operation) => string {
   return memoize((operation) => digestOf(operation, md5Hex));
 }
 
-/** Must match the scheduler's computation. */
+/** The digest of the parameters and meta attributes. It must match the scheduler's computation. */
 function digestOf(operation: Operation, md5Hex: (text: string) => string): string {
   const all = new Map(Object.entries(operation.parameters));
   for (const [name, value] of Object.entries(operation.meta)) all.set(`CRM_meta_${name}`, value);

@@ -5,7 +5,10 @@ import type { Operation } from "../operation.ts";
 
 type Parameters = Operation["parameters"];
 
-/** Parameters in `ofOperations` differ between operations anyway, so they keep their own values. */
+/**
+ * The parameters of the start, for an operation that has the parameters `own`. Those named in `ofOperations` are
+ * configured for single operations, so they keep the values of `own`.
+ */
 export function parametersAsStarted(
   own: Parameters,
   start: Parameters,
@@ -18,8 +21,8 @@ export function parametersAsStarted(
 }
 
 /**
- * The form in which a probe is reported. It replaces the history, so the scheduler would otherwise miss a change that
- * needs a restart or reload.
+ * The probe as it is reported: with the agent and parameters of the start. Its result replaces the history, so with the
+ * configured ones the scheduler would miss a change that needs a restart or reload.
  */
 export function probeAsStarted(probe: Operation, start: Outdated, ofOperations?: ReadonlySet<string>): Operation {
   const parameters = parametersAsStarted(probe.parameters, start.parameters, ofOperations);

@@ -35,6 +35,7 @@ interface NodeIdentity {
   readonly version?: string | undefined;
 }
 
+/** The <node_state> that this node reports. It keeps the transient attributes only if they are of this incarnation. */
 export function ownNodeState(
   cib: Element,
   lrm: Element,
@@ -69,6 +70,7 @@ export function mergeNodeState(recorded: Element, own: Element): Element {
   if (lrm === undefined)
     return ownLrm === undefined ? recorded : withChildren(recorded, [...recorded.children, ownLrm]);
 
+  // Take the histories in which the node has something newer than the status.
   const recordedResources = childNamed(lrm, "lrm_resources");
   const newest = newestCallId(recordedResources);
   const resources = [...(recordedResources?.children ?? [])];
@@ -80,6 +82,7 @@ export function mergeNodeState(recorded: Element, own: Element): Element {
     else resources[at] = merged;
   }
 
+  // Drop the resources and operations that the node no longer knows.
   const remembered = resources.flatMap((resource) => {
     const reported = childNamed(ownResources, "lrm_resource", resource.attributes["id"] ?? "");
     return reported === undefined ? [] : [withoutEnded(resource, reported)];
@@ -92,7 +95,10 @@ export function mergeNodeState(recorded: Element, own: Element): Element {
   return replaced(recorded, lrm, withRecords(replaced(lrm, recordedResources, histories), [lrm, ownLrm]));
 }
 
-/** Lists what may be running by either of the `sources`, but has no history in the merged <lrm>. */
+/**
+ * Adds a <start_record> for each resource that may be running according to one of the `sources`, but has no history in
+ * the merged <lrm>.
+ */
 function withRecords(merged: Element, sources: readonly (Element | undefined)[]): Element {
   const listed = new Set(childNamed(merged, "lrm_resources")?.children.map(({ attributes }) => attributes["id"]));
   const children = merged.children.filter(({ name }) => name !== START_RECORD);
@@ -150,7 +156,9 @@ function replaced(parent: Element, child: Element, by: Element): Element {
   return mapChildren(parent, (candidate) => (candidate === child ? by : candidate));
 }
 
-/** `unobserved`: the resources that may be running, but have no history. */
+/**
+ * The node's <lrm>, with pending operations. `unobserved` are the resources that may be running, but have no history.
+ */
 export function lrmOf(
   resources: Iterable<ResourceState>,
   unobserved: Iterable<ResourceIdentity>,

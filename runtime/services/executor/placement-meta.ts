@@ -1,5 +1,8 @@
-// Carries `ctx.placement` in the meta attributes of a call, which the daemons of all releases accept. It is added to each
-// call, and not to the operation: so it is current in a recurring monitor, and enters no plan, digest or history.
+// Encodes the placement, which an agent reads as `ctx.placement`, in the meta attributes of a call. The remote daemons
+// of all releases accept those.
+//
+// The placement is added to each call, and not to the operation. So it is current in a recurring monitor, and enters no
+// plan, digest or history.
 
 import type { Placement } from "../../../sdk/mod.ts";
 import type { AgentCall } from "../calls.ts";
@@ -24,7 +27,8 @@ export function placementMeta(placement: Placement): Record<string, string> {
 export function withPlacement(call: AgentCall, placement: Placement | undefined, wasUnmanaged = false): AgentCall {
   if (placement === undefined) return call;
 
-  // Any other verb shows that the cluster acts on the resource, as in the stop of a deleted one.
+  // Only a monitor is told "unmanaged". Any other verb shows that the cluster acts on the resource, as in the stop of a
+  // deleted one.
   const isUnmanaged = placement.isUnmanaged && call.verb === "monitor";
   const meta = placementMeta({ ...placement, isUnmanaged, ...(wasUnmanaged && { wasUnmanaged }) });
   return { ...call, meta: { ...call.meta, ...meta } };

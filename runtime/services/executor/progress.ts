@@ -1,5 +1,8 @@
-// Tracks how far this node has come with each service, for the result of a failed stop or monitor. Unlike the history,
-// that outlasts a cleanup.
+// Tracks the stage that each service has reached on this node: only probed, started, or seen running. Unlike the
+// history, the stage outlasts a cleanup.
+//
+// Until the service is seen running, the results of its stops and monitors name the stage. The scheduler needs that to
+// decide whether a failed stop spares the node (model/history/stop-rules.ts).
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { ResourceIdentity } from "../calls.ts";
@@ -8,14 +11,14 @@ import { ACTIVATING, PROGRESS_NOTE } from "./history.ts";
 import type { ExitStatus } from "./ocf.ts";
 
 export class ServiceProgress {
-  /** Without those that have only been probed. */
+  /** The stage, by resource id. A resource that has only been probed has no entry. */
   readonly #stages: Map<string, "start" | "running">;
 
   constructor(recorded: readonly ResourceIdentity[] = []) {
     this.#stages = new Map(recorded.map(({ id }) => [id, "start"]));
   }
 
-  /** Takes note of a result, and returns the operation to report. */
+  /** Updates the stage after a result. Returns the operation to report, with the stage as a note where it is needed. */
   follow(operation: Operation, { rc, status }: ExitStatus): Operation {
     const { action, intervalMs, resource, meta } = operation;
     const stage = this.#stages.get(resource.id) ?? "probe";

@@ -1,7 +1,7 @@
 // Begins and ends recurring operations, which are usually monitors. timetable.ts decides when each run is due.
 //
-// The coordinator waits for the first result of a recurring operation. So each one reports a first result, even if it is
-// cancelled before it has run.
+// The coordinator waits for the first result of a recurring operation. So each one reports a first result, even if it
+// is cancelled before it has run.
 
 import { type Operation, sameParameters } from "../operation.ts";
 import { expectedRc, forgetOperation } from "./history.ts";

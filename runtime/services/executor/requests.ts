@@ -1,5 +1,5 @@
-// Operator actions and reloads, vetoes, unrecorded monitors and stops of stray copies: single agent calls that leave no
-// history and cannot fail the resource.
+// Runs requests: single agent calls that are not operations, so they leave no history and cannot fail the resource.
+// They are an operator's actions and reloads, vetoes, unrecorded monitors, and stops of stray copies.
 //
 // A request runs only while its resource is idle, and is aborted if it delays an operation: the coordinator would time
 // that out, and a failed stop gets the node fenced.
@@ -20,7 +20,10 @@ export const MAX_REQUESTS = 64;
 /** How long a request may delay an operation that the coordinator waits for. */
 export const YIELD_AFTER_MS = 5000;
 
-/** An active service gets a recurring monitor, because a probe that finds it stopped would end its start record. */
+/**
+ * A requested monitor of an active service is sent with this interval, so that it does not count as a probe. A probe
+ * that finds the service stopped would end its start record.
+ */
 const MONITOR_INTERVAL_MS = 10_000;
 
 const STATES: ReadonlyMap<number, string> = new Map([
@@ -31,7 +34,7 @@ const STATES: ReadonlyMap<number, string> = new Map([
 
 /** A request with the resource's configured parameters on this node. */
 export interface ConfiguredRequest extends AgentRequest {
-  /** Undefined if no such service is configured. */
+  /** The configured parameters. Undefined if no such service is configured. */
   readonly parameters: Readonly<Record<string, string>> | undefined;
 }
 
@@ -75,7 +78,7 @@ export class Requests {
     else this.#refuse(pending, "busy", `${MAX_REQUESTS} requests wait on ${this.#deps.nodeName}. Try again later.`);
   }
 
-  /** The verb of the request that this call belonged to, if any. */
+  /** Answers the request that this call belonged to, if any, and returns its verb. */
   outcome(id: number, outcome: AgentOutcome): AgentRequest["verb"] | undefined {
     const pending = [...this.#pending].find(({ call }) => call?.id === id);
     if (pending !== undefined) this.#respond(pending, responseOf(pending, outcome));
@@ -86,7 +89,10 @@ export class Requests {
     for (const pending of this.#pending) this.#refuse(pending, "interrupted", reason);
   }
 
-  /** `isPrimary` is undefined while a view forms. */
+  /**
+   * Begins the requests that can run, and aborts those that have timed out or delay an operation. `isPrimary` is
+   * undefined while a view forms.
+   */
   advance(isPrimary: boolean | undefined, nowMs: number): void {
     for (const pending of this.#pending) {
       const { resource, timeoutMs } = pending.request;
@@ -105,7 +111,9 @@ export class Requests {
     const { request, deadlineMs } = pending;
     const { nodeName, resources } = this.#deps;
     const { stray } = request;
-    // The new owner of a remote node knows nothing of what is stopped there.
+
+    // The stop of a stray copy needs no earlier operation. The new owner of a remote node has no state for the
+    // resources that are stopped there.
     if (stray !== undefined && !resources.has(stray.id)) resources.set(stray.id, newResourceState(stray.id));
 
     const state = this.#instanceOf(request.resource);
@@ -143,7 +151,7 @@ export class Requests {
     }
   }
 
-  /** For a globally unique clone, prefers an active instance. */
+  /** The resource's state. For a globally unique clone, that of an active instance if there is one. */
   #instanceOf(resource: string): ResourceState | undefined {
     const { resources } = this.#deps;
     const instances = [...resources.values()].filter(({ id }) => id === resource || baseId(id) === resource);
@@ -170,7 +178,10 @@ export class Requests {
   }
 }
 
-/** Nobody waits for the later results of a recurring monitor. */
+/**
+ * When a running request must be aborted, because the coordinator waits for a queued operation. It does not wait for a
+ * recurring monitor that has had its first result.
+ */
 function yieldAtMs({ call }: PendingRequest): number | undefined {
   const awaited = call?.state.queue.find(
     ({ recurring, operation }) => !recurring || call.state.recurring.get(operation.operationKey)?.last === undefined,
@@ -187,7 +198,10 @@ function withoutNotification(meta: Operation["meta"]): Operation["meta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !name.startsWith("notify_")));
 }
 
-/** As with a probe, an agent that cannot run here has started nothing here. */
+/**
+ * The answer to a requested monitor. If the agent cannot run here and the resource was not active, the answer is
+ * "stopped", as for a probe.
+ */
 function monitorResponse({ rc, reason }: ExitStatus, wasActive: boolean): RequestOutcome {
   const isUnusable = !wasActive && (rc === OCF.notInstalled || rc === OCF.invalidParameter);
   const text = isUnusable ? "stopped" : STATES.get(withoutDegradation(rc));

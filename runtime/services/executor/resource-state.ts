@@ -21,12 +21,13 @@ interface QueuedOperation {
 /** A recurring monitor, or a probe that is repeated until it can tell. */
 export interface Recurring {
   readonly operation: Operation;
-  /** Set by the timetable, like `isRecheck`. */
+  /** When the next run is due. The timetable sets it, and `isRecheck` too. */
   dueMs: number;
+  /** The last result. Undefined before the first. */
   last: ExitStatus | undefined;
-  /** That result was assumed. */
+  /** The last result was assumed, because the monitor could not tell (unknown-states.ts). */
   wasAssumed?: boolean;
-  /** The agent requested this time. */
+  /** The next run was moved forward, on the agent's request or for an event. */
   isRecheck?: boolean;
 }
 
@@ -36,8 +37,9 @@ export interface Running {
   readonly queued: QueuedOperation;
   callId: number | undefined;
   pauseUntilMs: number | undefined;
+  /** The call that waits for the permission to activate resources. */
   held: Next | undefined;
-  /** Its monitor could not tell. */
+  /** The result is assumed, because the monitor could not tell. */
   isAssumed?: boolean;
 }
 
@@ -50,18 +52,20 @@ export interface ResourceState {
   readonly recurring: Map<string, Recurring>;
   /** The agent wants its next recurring monitor by then. */
   recheckAtMs: number | undefined;
-  /** The same, for an event. */
+  /** An event, such as the exit of a daemon, calls for the next recurring monitor by then. */
   eventAtMs: number | undefined;
+  /** The operation that began last. */
   latest: Operation | undefined;
+  /** The state that the last result has proved, until an action or maintenance invalidates it. */
   observed: Observation | undefined;
-  /** The first of the answers in a row with which its monitor could not tell. */
+  /** Since when the monitor has been unable to tell the state, without a break. */
   unknownSinceMs: number | undefined;
-  /** When an operator last declared that it does not run here. */
+  /** When an operator last declared that the resource does not run here. */
   releasedMs?: number;
   promoted: boolean;
-  /** It may be running here. */
+  /** The resource may be running here. */
   active: boolean;
-  /** It is unmanaged, or no operation but notifications has ended since it was. */
+  /** The resource is unmanaged, or was until recently: no operation other than a notification has ended since. */
   wasUnmanaged: boolean;
   history: Element | undefined;
   notes: ParameterNotes | undefined;

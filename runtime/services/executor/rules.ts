@@ -16,8 +16,8 @@ export const NOT_PRIMARY: ExitStatus = {
 };
 
 /**
- * An activation has timed out before it could begin. During view formation it has not failed. Without a watchdog lease
- * it has, or it would be planned on this node again and again.
+ * The result of a start or promotion that was held until its timeout. If it waited for a view to form, it is only
+ * cancelled. If it waited for a watchdog lease, it fails, or it would be planned on this node again and again.
  */
 export function heldTooLong(obstacle: string | undefined): ExitStatus {
   return obstacle === undefined ? NOT_PRIMARY : { rc: OCF.genericError, status: "error", reason: obstacle };
@@ -32,7 +32,10 @@ export const ENDED_BEFORE: ExitStatus = {
 
 export const TARGET_LOST: ExitStatus = { rc: OCF.genericError, status: "error", reason: "aborted: the target is lost" };
 
-/** A fence device is only checked, by its start and recurring monitor. Its other operations complete at once. */
+/**
+ * The result of an operation that needs no call. Only fence devices have such operations: a start and a recurring
+ * monitor check the device, and all others complete at once.
+ */
 export function immediateResult(operation: Operation): Next | undefined {
   if (operation.resource.class !== "stonith") return undefined;
   const { action, intervalMs } = operation;
@@ -42,11 +45,13 @@ export function immediateResult(operation: Operation): Next | undefined {
   return { next: "end", exit: { rc, status: "done", reason: "" } };
 }
 
+/** Translates the outcome of a device's check, so that its operation goes on like that of any resource. */
 export function asAgentOutcome(outcome: DeviceOutcome): AgentOutcome {
   if (outcome.outcome === "error") return { outcome: "error", code: "generic", reason: outcome.reason };
   return outcome.outcome === "timeout" ? outcome : { outcome: "done" };
 }
 
+/** True if the resource counts as promoted after the operation. */
 export function promotedAfter(before: boolean, operation: Operation, exit: ExitStatus): boolean {
   if (operation.action === "monitor") {
     const rc = withoutDegradation(exit.rc);

@@ -1,18 +1,22 @@
-// Executes one operation as a sequence of agent calls.
+// Executes one operation as a sequence of agent calls. A script verifies its own result, so its operation is usually a
+// single call. The operation of a native agent (a plugin) has up to three phases:
 //
-// For native agents, start, stop, promote and demote are verified by polling `monitor` with backoff until the state is
-// reached or time runs out. "failed" is tolerated while starting or stopping, but ends a role change at once.
+// 1. Precheck. A start is preceded by a monitor, unless the resource was last seen stopped in this incarnation.
+// Omitting it saves a call during failover. If somebody has started the service meanwhile, no harm is done, because
+// agents are idempotent. A demote is preceded by a monitor if the state is not known.
 //
-// A start is preceded by a monitor, unless the resource was last seen stopped in this incarnation. That saves a call
-// during failover; the read-back and idempotent agents cover a manual start in between.
+// 2. Action. If the agent gives no response, or cannot be called, the call is repeated while there is time.
 //
-// A failed stop gets the node fenced, so the monitor decides rather than the stop's own result. An agent that gave no
-// response, or could not be called, is tried again while there is time. So is, once, a stop after which the service stays
-// failed: an administrator may have started it meanwhile. The sandbox's startup time extends the deadline, because a slow
-// machine is no service failure.
+// 3. Read-back. After a start, stop, promote or demote, `monitor` is polled with backoff until the state is reached or
+// time runs out. "failed" is tolerated while starting or stopping, but ends a role change at once.
+//
+// A failed stop gets the node fenced, so the read-back decides, and not the stop's own result. If the service stays
+// failed, the stop is repeated once, because an administrator may have started the service meanwhile.
 //
 // If the service still runs after a failed reload, recovery would only stop it and fail to start it with the same
-// configuration. So the operation counts as done, and keeps the error as its reason (model/failed-reload.ts).
+// configuration. So the reload counts as done, and keeps the error as its reason (model/history/failed-reload.ts).
+//
+// The time that the sandbox needs to start extends the deadline, because a slow machine is no failure of the service.
 
 import { backoff } from "../../kernel/backoff.ts";
 import { isPlainState, OCF } from "../../model/cib/ocf-codes.ts";
@@ -27,7 +31,7 @@ export const DEFAULT_OPERATION_TIMEOUT_MS = 20_000;
 /** Backoff between read-backs; the first is immediate. */
 export const READ_BACK_FIRST_MS = 20;
 export const READ_BACK_MAX_MS = 1000;
-/** The last read before a deadline gets less time than this. */
+/** A read-back that had less time than this was cut short by the operation's deadline. */
 const SHORT_READ_MS = 2 * READ_BACK_MAX_MS;
 /** Added to a reload's timeout, so that the service is checked even if the reload used all of it. */
 export const RELOAD_READ_BACK_MS = 10_000;
@@ -42,6 +46,7 @@ export interface Observation {
   readonly atMs: number;
 }
 
+/** The next step of an operation, for the executor to take. */
 export type Next =
   | { readonly next: "call"; readonly verb: AgentVerb; readonly timeoutMs: number }
   | { readonly next: "pause"; readonly untilMs: number }
@@ -60,18 +65,24 @@ export class OperationRun {
   #calledMs = 0;
   #startupMs = 0;
   readonly #wasPromoted: boolean;
-  /** Of the agent that serves the calls. After a change of agent, that is not the one that the operation names. */
+  /**
+   * Whether the agent that serves the calls is native. After a change of agent, that is the agent of the start record,
+   * and not the one that the operation names.
+   */
   #native: boolean;
   /** Time before the deadline that is reserved for the read-back. */
   readonly #reserveMs: number;
   #phase: "precheck" | "action" | "read-back" = "action";
   #pauseMs = READ_BACK_FIRST_MS;
+  /** The last state or error that was read, for the reason of a failure. */
   #lastRead = "";
   /** What the host has found out during the current call. */
   #diagnosis = "";
-  /** The observed state before this operation, if known. */
+  /** The exit code that was observed before this operation, if any. */
   #rcBefore: number | undefined;
-  /** The failure of a stop or reload, until the read-back shows whether it matters. */
+  /**
+   * The failure of a stop, kept until the read-back shows whether it matters. `#failedReload` is the same for a reload.
+   */
   #failedStop: ExitStatus | undefined;
   #failedReload: ExitStatus | undefined;
   /** The last action had no response, and is repeated unless the read-back shows it done. */
@@ -98,7 +109,8 @@ export class OperationRun {
   begin(observed: Observation | undefined, nowMs: number): Next {
     this.#rcBefore = observed?.rc;
     const { action } = this.operation;
-    // The goal of a demote depends on whether the service still runs.
+
+    // A demote needs the state before it, because its goal depends on whether the service still runs (`#isReached`).
     const needsPrecheck =
       action === "start" ? observed?.rc !== OCF.notRunning : action === "demote" && observed === undefined;
     if (this.#native && needsPrecheck) {
@@ -159,7 +171,8 @@ export class OperationRun {
   }
 
   /**
-   * The agent could not be called. The last attempt ends the operation itself: at the deadline, nothing would tell
+   * Handles a call that could not reach the agent: repeats it after a pause, or skips a precheck. If no action has
+   * reached the agent and time is short, the operation fails before its deadline. At the deadline, nothing would tell
    * whether a call has reached the agent.
    */
   #retry(reason: string, nowMs: number): Next {
@@ -171,6 +184,7 @@ export class OperationRun {
     return isLast ? { next: "end", exit: { rc: OCF.genericError, status: "error", reason } } : this.#pause(nowMs);
   }
 
+  /** Repeats a call for which the sandbox was still starting, and extends the deadline by the lost time. */
   #repeatAfterStartup(reason: string, nowMs: number): Next {
     const addedMs = Math.min(nowMs - this.#calledMs, MAX_STARTUP_MS - this.#startupMs);
     this.#startupMs += addedMs;
@@ -198,13 +212,19 @@ export class OperationRun {
       const { state } = outcome.outdated;
       return { next: "end", exit: exitStatusOf(state ? { outcome: "state", state } : outcome, this.#wasPromoted) };
     }
-    // The host answers this itself if the resource was never started.
+
+    // The dispatcher answers a stop with this state if the resource was never started. There is nothing to read back.
     if (outcome.outcome === "state" && action === "stop" && outcome.state === "stopped") return SUCCESS;
     if (this.#native && isReload(action)) return this.#afterReload(outcome, nowMs);
+
+    // A script's result is final, and so is that of an action without a state to read back.
     if (!this.#native || (stateAfter(action) === undefined && action !== "monitor"))
       return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
+
     if (outcome.outcome === "unknown") return this.#unanswered(outcome.reason, nowMs);
     if (action === "monitor") return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
+
+    // A failed action ends the operation, except for a stop, which the read-back decides.
     const succeeded = outcome.outcome === "done" || outcome.outcome === "state";
     if (!succeeded && action !== "stop") return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
     this.#failedStop = succeeded ? undefined : exitStatusOf(outcome, this.#wasPromoted);
@@ -228,6 +248,10 @@ export class OperationRun {
     return { next: "end", exit: { rc: OCF.ok, status: "done", reason: failure.reason || "no reason given" } };
   }
 
+  /**
+   * Handles a call without a response. A monitor is repeated. After an action, the read-back shows whether it has
+   * worked.
+   */
   #unanswered(reason: string, nowMs: number): Next {
     this.#lastRead = reason;
     if (this.operation.action === "monitor") return this.#pause(nowMs);
@@ -246,20 +270,28 @@ export class OperationRun {
     if (outcome.outcome === "state" && this.#isReached(outcome.state)) return SUCCESS;
     if (this.#failedStop !== undefined && outcome.outcome !== "unknown") return { next: "end", exit: this.#failedStop };
     if (isPermanentError(outcome)) return { next: "end", exit: exitStatusOf(outcome, this.#wasPromoted) };
-    // The operation's deadline cuts the last read short. Its timeout would hide what the earlier ones have found.
+
+    // If the operation's deadline has cut the last read short, keep what the earlier reads have found as the reason.
     if (outcome.outcome === "timeout" && this.#lastRead !== "" && this.#deadlineMs - this.#calledMs < SHORT_READ_MS)
       return this.#pause(nowMs);
+
     this.#lastRead = outcome.outcome === "state" ? outcome.state : (outcome.reason ?? outcome.outcome);
     if (outcome.outcome === "state" && outcome.reason) this.#lastRead += ` (${outcome.reason})`;
     if (outcome.outcome === "state" && isFinalFailure(action, outcome.state))
       return { next: "end", exit: this.#readAsFailed() };
-    // Before an unanswered start has acted, the failure may be an old one.
+
+    // A failure that the agent calls final ends a start. But if the start had no response, the failure may be an old
+    // one.
     if (outcome.outcome === "state" && outcome.final && action === "start" && !this.#isUnanswered)
       return { next: "end", exit: this.#readAsFailed() };
+
+    // The action had no response and has not reached its goal, so it is repeated after the pause.
     if (this.#isUnanswered && outcome.outcome === "state") {
       if (action !== "stop" && this.#unansweredActs > 1) return { next: "end", exit: this.#diedTwice() };
       this.#phase = "action";
     }
+
+    // The service counts as staying failed once the backoff has reached its maximum.
     const staysFailed = outcome.outcome === "state" && outcome.state === "failed" && this.#pauseMs === READ_BACK_MAX_MS;
     if (action === "stop" && staysFailed && !this.#isStopRepeated) {
       this.#isStopRepeated = true;
@@ -268,7 +300,10 @@ export class OperationRun {
     return this.#pause(nowMs);
   }
 
-  /** A dead promoted instance is demoted before its restart, so "stopped" is enough then. */
+  /**
+   * True if the state is the operation's goal. For the demotion of an instance that was already dead or failed,
+   * "stopped" is enough: the plan demotes such an instance before it restarts it.
+   */
   #isReached(state: AgentState): boolean {
     const { action } = this.operation;
     const wasDown = this.#rcBefore === OCF.notRunning || this.#rcBefore === OCF.failedPromoted;
@@ -281,7 +316,10 @@ export class OperationRun {
     return { rc: OCF.genericError, status: "error", reason };
   }
 
-  /** A stop is retried until its timeout; any other action that loses its agent twice is better tried elsewhere. */
+  /**
+   * The failure of an action that had no response twice, and is better tried on another node. A stop never ends this
+   * way: it is repeated until its timeout.
+   */
   #diedTwice(): ExitStatus {
     const { action, resource } = this.operation;
     const reason = `${action} of ${resource.id} had no answer twice; last read: ${this.#lastRead}`;
@@ -327,6 +365,7 @@ export function agentCall(id: number, operation: Operation, verb: AgentVerb, tim
   return isPartOfStart ? { isPartOfStart, ...call } : call;
 }
 
+/** The call that ends a start record without stopping the service. */
 export function releaseCall(id: number, resource: ResourceIdentity): AgentCall {
   const timeoutMs = DEFAULT_OPERATION_TIMEOUT_MS;
   return { id, resource, verb: "release", parameters: {}, meta: {}, timeoutMs, intervalMs: 0 };

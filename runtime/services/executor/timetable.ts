@@ -1,5 +1,7 @@
-// Timer coalescing for recurring monitors. Waking two sleeping processes costs several times as much as a monitor, so
-// monitors that are due at nearly the same time start together, and stay aligned from then on.
+// Decides when each recurring monitor runs.
+//
+// Waking two sleeping processes costs several times as much as a monitor. So the timers are coalesced: monitors that
+// are due at nearly the same time start together, and stay aligned from then on.
 
 import { isProbeOperation, type Operation, type Recheck } from "../operation.ts";
 import { endsRecurring } from "./history.ts";
@@ -9,23 +11,26 @@ import type { Recurring, ResourceState, Running } from "./resource-state.ts";
 /** A monitor may start early or late by this share of its interval, up to `MAX_SLACK_MS`. */
 export const SLACK_SHARE = 0.05;
 export const MAX_SLACK_MS = 500;
-/** Limits a group, because agents may spawn programs. */
+/** The most monitors that are aligned in one group. There is a limit because their agents may spawn programs. */
 export const MAX_COALESCED = 24;
 
-/** Limits one step, because thousands may be due after a long pause. */
+/** The most monitors that start in one step. Thousands may be due after a long pause. */
 export const MAX_PER_STEP = 100;
 
 /** Minimum delay of a monitor that the agent requested. */
 export const MIN_RECHECK_PAUSE_MS = 100;
 
-/** For a probe that could not tell: the default interval of a monitor. */
+/** The interval at which a probe that could not tell is repeated. It is the default interval of a monitor. */
 export const REPROBE_MS = 10_000;
 
 export function periodMs({ intervalMs }: Operation): number {
   return intervalMs > 0 ? intervalMs : REPROBE_MS;
 }
 
-/** No slack for a first result or a recheck, which are awaited, nor for scripts, which spawn a process anyway. */
+/**
+ * How early or late the monitor may start. A first result and a recheck have no slack, because somebody waits for them.
+ * Nor has a script, which spawns a process anyway.
+ */
 function slackMs({ operation, last, isRecheck }: Recurring): number {
   if (last === undefined || isRecheck === true || !isNative(operation.resource)) return 0;
   return Math.min(operation.intervalMs * SLACK_SHARE, MAX_SLACK_MS);
@@ -33,9 +38,9 @@ function slackMs({ operation, last, isRecheck }: Recurring): number {
 
 export class Timetable {
   readonly #coalesces: boolean;
-  /** Sorted by due time. */
+  /** The scheduled monitors, sorted by due time. */
   readonly #waiting: Recurring[] = [];
-  /** Cached, because it is read after every step. */
+  /** The cached result of `#findStart`, which is needed after every step. */
   #startMs: number | undefined;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
 
@@ -56,6 +61,9 @@ export class Timetable {
     const { operation } = queued;
     const { operationKey, transitionKey } = operation;
     const isProbe = isProbeOperation(operation);
+
+    // A one-shot operation is reported as it is. A probe that could not tell also becomes recurring, unless a queued
+    // operation supersedes it.
     if (!queued.recurring) {
       const isSuperseded = state.queue.some(
         (next) => endsRecurring(next.operation) || isProbeOperation(next.operation),
@@ -65,7 +73,8 @@ export class Timetable {
     }
 
     const recurring = state.recurring.get(operationKey);
-    // Cancelled or replaced while it ran.
+
+    // The operation was cancelled or replaced while it ran.
     if (recurring?.operation.transitionKey !== transitionKey) return false;
 
     if (isProbe && !isAssumed) state.recurring.delete(operationKey);
@@ -77,7 +86,10 @@ export class Timetable {
     return last?.rc !== exit.rc || last.status !== exit.status || wasAssumed !== isAssumed;
   }
 
-  /** Also applies to a monitor that is running now, or is not scheduled yet. */
+  /**
+   * Requests the resource's next monitor within `afterMs`. The request is kept, so it also applies to a monitor that is
+   * running or is not scheduled yet.
+   */
   request(state: ResourceState | undefined, { afterMs, isEvent }: Omit<Recheck, "type" | "resource">, nowMs: number) {
     if (state === undefined) return;
     const kind = isEvent === true ? "eventAtMs" : "recheckAtMs";
@@ -104,7 +116,10 @@ export class Timetable {
     }
   }
 
-  /** The due time of the last monitor that the first can wait for; infinity if there are none. */
+  /**
+   * When the next group starts: the due time of the last monitor that the earlier ones can wait for. Infinity if no
+   * monitor is scheduled.
+   */
   get startMs(): number {
     this.#startMs ??= this.#findStart();
     return Math.max(this.#startMs, this.#notBeforeMs);
@@ -127,6 +142,7 @@ export class Timetable {
     this.#startMs = undefined;
     const due = this.#waiting.splice(0, Math.min(this.#dueBy(nowMs), MAX_PER_STEP));
     if (due.length === MAX_PER_STEP) this.#notBeforeMs = nowMs + 1;
+
     if (!this.#coalesces || due.length >= MAX_COALESCED) return due;
     const soon = this.#waiting.slice(0, this.#dueBy(nowMs + MAX_SLACK_MS));
     const early = soon.filter((one) => one.dueMs - slackMs(one) <= nowMs).slice(0, MAX_COALESCED - due.length);

@@ -1,4 +1,5 @@
-// Monitors that cannot tell. Such an answer counts as the last known state.
+// Decides the result of a monitor whose agent answers that it cannot tell the state. In general, the last known state
+// is assumed:
 //
 //   last known state   operation          result                                              after `unknown-timeout`
 //   running, promoted  any monitor        that state, degraded                                failed
@@ -6,8 +7,9 @@
 //   none               probe              unknown: the scheduler starts and promotes no copy  the same
 //   none               recurring monitor  what the plan expects                               failed, if it should run
 //
-// The limit is only for a service that runs. A failure on a standby would count as a second copy, so the cluster would
-// stop the healthy one, and fence the standby on a guess. Only an operator, by a release, says that nothing runs there.
+// `unknown-timeout` applies only where the service should run. A failure on a standby would count as a second copy, and
+// the cluster would stop the healthy one and fence the standby on a guess. Only an operator, with
+// `systole resource release`, can declare that nothing runs there.
 //
 // The history marks these results, and the executor repeats such a probe. A read-back is no monitor operation: it goes
 // on until it gets a state.
@@ -21,7 +23,10 @@ import { expectedRc, UNKNOWN_NOTE } from "./history.ts";
 import { stateCode } from "./ocf.ts";
 import type { ResourceState } from "./resource-state.ts";
 
-/** The probe that follows a release begins within this time, unless the resource is deleted. */
+/**
+ * A probe that begins within this time after a release counts as the probe of that release. One follows every release,
+ * unless the resource is deleted.
+ */
 const RELEASE_MS = 60_000;
 
 type UnknownAnswer = Extract<AgentOutcome, { outcome: "unknown" }>;
@@ -30,7 +35,10 @@ export function isUnknownAnswer(outcome: AgentOutcome): outcome is UnknownAnswer
   return outcome.outcome === "unknown" && outcome.isAnswer === true;
 }
 
-/** The outcome by which the running operation goes on. Notes in the resource's state what it has assumed. */
+/**
+ * Replaces a monitor's answer "cannot tell" by an exit code, as the table above says, and notes in the resource's state
+ * that the result is assumed. Returns any other outcome unchanged.
+ */
 export function judgeOutcome(
   outcome: AgentOutcome,
   resource: ResourceState,
@@ -45,7 +53,9 @@ export function judgeOutcome(
   const { operation } = running.run;
   const shouldRun = lastState !== undefined || expectedRc(operation) !== OCF.notRunning;
   const isReleased = running.run.startedMs - (resource.releasedMs ?? Number.NEGATIVE_INFINITY) < RELEASE_MS;
-  // From a probe, this code means that nothing runs, and bans the resource from the node until a cleanup.
+
+  // The operator has declared that nothing runs. From a probe, this code means "not running", and bans the resource
+  // from the node until a cleanup.
   if (isReleased && !shouldRun && isProbeOperation(operation))
     return { ...notes, outcome: "exit", code: OCF.invalidParameter, reason: unknownText(reason) };
 

@@ -1,4 +1,4 @@
-// Selects the member that calls a fence device, and routes calls to it.
+// Tracks the members of the view, selects the one that calls a fence device (the caller), and routes calls to it.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Departure, Incarnation, NodeId } from "../../kernel/membership/view.ts";
@@ -11,6 +11,7 @@ import type { FenceDevice } from "./device.ts";
 import { canFence, deviceOn } from "./devices.ts";
 import { isResponsible } from "./storage-fencing.ts";
 
+/** A device call that awaits its outcome from this incarnation of the caller. */
 export interface PendingCall {
   readonly id: number;
   readonly node: NodeId;
@@ -18,6 +19,7 @@ export interface PendingCall {
   readonly deadlineMs: number;
 }
 
+/** Whether the node `name` may use the device against `target`. */
 export function mayCall(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   const own = deviceOn(device, name);
   if (device.byNode !== undefined && !canFence(own, target)) return false;
@@ -31,7 +33,7 @@ function keyOf(device: FenceDevice, target: string): string {
 export class Callers {
   readonly #config: FencerConfig;
   readonly #emit: (effect: FencerEffect) => void;
-  /** Sorted by id. */
+  /** The members of the view, sorted by id. */
   #members: ReadonlyMap<NodeId, NodeIncarnation> = new Map();
   readonly #lastIncarnations = new Map<NodeId, Incarnation>();
   #departures: readonly Departure[] = [];
@@ -72,14 +74,14 @@ export class Callers {
     return this.#departures.find(({ id }) => id === this.idOf(name));
   }
 
-  /** The latest incarnation seen, or 0. */
+  /** The latest incarnation of the node that this fencer has seen, or 0. */
   lastIncarnationOf(name: string): Incarnation {
     return this.#lastIncarnations.get(this.idOf(name) ?? 0) ?? 0;
   }
 
   /**
-   * The member whose turn it is: one that has not failed, or else the one whose failure is oldest. Among equals, those
-   * on which the device has no fail count come first, and then this node.
+   * The member that should call the device next: one that has not failed with it, or else the one whose failure is
+   * oldest. Among equals, members on which the device has no fail count come first, and then this node.
    */
   callerFor(device: FenceDevice, target: string, want: "off" | "on"): NodeId | undefined {
     const { self } = this.#config;

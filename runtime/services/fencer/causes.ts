@@ -10,7 +10,7 @@ import type { AnnouncedFence, FenceOrder, FenceRecord } from "./types.ts";
 
 /** The cause code if nothing more is known. */
 export const LOST = "node-lost";
-/** An announcement expires if the node is still a member after this time. */
+/** An announcement expires if its target is still a member after this time. */
 export const CAUSE_EXPIRY_MS = 120_000;
 
 const SILENT: Cause = { code: "silent", text: "it had stopped responding" };
@@ -37,9 +37,11 @@ type TimedAnnouncement = AnnouncedFence & { readonly atMs: number };
 
 export class FenceCauses {
   readonly #callers: Callers;
-  /** By node name. */
+  /** The causes that a coordinator or a failing node has announced, by target. */
   readonly #announced = new Map<string, TimedAnnouncement>();
-  /** Operator requests; separate, so that the earlier cause applies again when one is withdrawn. */
+  /**
+   * Operators' requests, by target. They are kept apart, so that an earlier cause applies again when one is withdrawn.
+   */
   readonly #requested = new Map<string, TimedAnnouncement>();
 
   constructor(callers: Callers) {
@@ -50,12 +52,12 @@ export class FenceCauses {
     (fence.requested === undefined ? this.#announced : this.#requested).set(fence.target, { ...fence, atMs: nowMs });
   }
 
-  /** The request failed or was superseded, and says nothing about a later loss of the node. */
+  /** Forgets an operator's request that has failed or was superseded. It does not explain a later loss of the node. */
   withdraw(target: string): void {
     this.#requested.delete(target);
   }
 
-  /** A record from another coordinator, which announces any retry again. */
+  /** Withdraws the request if another coordinator has recorded the fence as failed. A retry is announced anew. */
   learn({ target, state }: FenceRecord): void {
     if (state === "failed") this.withdraw(target);
   }
@@ -68,7 +70,7 @@ export class FenceCauses {
     return request?.life === (incarnation ?? this.#callers.lastIncarnationOf(target)) ? request.requested : undefined;
   }
 
-  /** Call before the members change. */
+  /** Drops the announcements whose target has stayed a member for too long. Call it before the members change. */
   expire(nowMs: number): void {
     for (const remembered of [this.#announced, this.#requested]) {
       for (const [target, { life: incarnation, atMs }] of remembered) {
@@ -81,10 +83,13 @@ export class FenceCauses {
   /** The most specific known cause. */
   of({ target, why, code = "unknown", life: incarnation }: FenceOrder): Cause {
     if (code !== LOST) return { code, text: why };
+
     const lastIncarnation = this.#callers.lastIncarnationOf(target);
     const known = [this.#requested.get(target), this.#announced.get(target)];
     const announced = known.find((one) => one?.life === (incarnation ?? lastIncarnation));
     if (announced !== undefined) return announced.cause;
+
+    // Nothing was announced, so only the way in which the node left the view tells.
     if (lastIncarnation === 0) return NEVER_SEEN;
     const departure = this.#callers.departureOf(target)?.cause;
     if (lastIncarnation > (incarnation ?? lastIncarnation) || departure === "restarted") return RESTARTED;

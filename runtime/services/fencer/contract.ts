@@ -9,7 +9,7 @@ import type { PluginAbort, PluginCall, PluginOutcome } from "../calls.ts";
 import type { Cause } from "../transition.ts";
 import type { DevicesInUse, FenceAction, FenceOrder, FenceRecord, FencerMessage, StillAlive } from "./types.ts";
 
-/** For the lower and the higher id. */
+/** The default delays of a fence race, for the node with the lower id and for the one with the higher id. */
 export interface RaceDelays {
   readonly lowerMs: number;
   readonly higherMs: number;
@@ -18,13 +18,14 @@ export interface RaceDelays {
 export interface FencerConfig {
   readonly self: NodeId;
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly nextCallId: () => number;
-  /** See fence-race.ts. */
+  /** The current delays of the fence race, or undefined if there can be no race (fence-race.ts). */
   readonly raceDelays?: (cib: Element) => RaceDelays | undefined;
 }
 
+/** A view is established, with this coordinator. */
 export interface Established {
   readonly type: "established";
   readonly coordinator: NodeId;
@@ -39,22 +40,22 @@ export type FencerInput =
   | Established
   /** The network thread's verdict on an incarnation that was read as off. */
   | { readonly type: "watched"; readonly node: NodeId; readonly incarnation: Incarnation; readonly heard: boolean }
-  /** The target incarnation has certainly ended, and a later one is a member. */
+  /** Drops a fence: the target incarnation has certainly ended, and a later one is a member. */
   | { readonly type: "needless"; readonly target: string; readonly why: string }
   /** An operator has restored trust in a device, or in all. */
   | { readonly type: "trust"; readonly device?: string }
-  /** `by`: the node that made the call. */
+  /** The outcome of a device call that the node `by` has made. */
   | (PluginOutcome<"fence-device"> & { readonly by: NodeId })
   | Extract<FencerMessage, { readonly type: "fence-records" }>
   | (Extract<FencerMessage, { readonly type: "fences-under-way" }> & { readonly from: NodeId })
-  /** This incarnation exits without stopping its services. */
+  /** A node announces that this incarnation exits without stopping its services. */
   | { readonly type: "node-failing"; readonly node: NodeId; readonly incarnation: Incarnation; readonly cause: Cause }
   /** An operator has confirmed that the node is off. */
   | { readonly type: "fence-confirmed"; readonly record: FenceRecord }
   | { readonly type: "wall-clock"; readonly epochMs: number };
 
 export type FencerEffect =
-  /** `node`: the member that makes the call. */
+  /** A device call for the member `node` to make. */
   | (PluginCall<"fence-device"> & { readonly node: NodeId })
   | (PluginAbort<"fence-device"> & { readonly node: NodeId })
   | { readonly type: "send"; readonly to: NodeId; readonly message: FencerMessage }
@@ -70,6 +71,7 @@ export type FencerEffect =
     }
   /** The target rejoined before anything was switched. */
   | { readonly type: "fence-dropped"; readonly target: string }
+  /** Asks the network thread whether the incarnation still sends heartbeats. The input "watched" answers. */
   | { readonly type: "watch"; readonly node: NodeId; readonly incarnation: Incarnation }
   | StillAlive
   | {

@@ -14,13 +14,13 @@ export function queueOf(fences: Iterable<Fence>): readonly Fence[] {
   return queued.sort((one, other) => compareText(one.want, other.want));
 }
 
-/** The users that exhaust the device's pcmk_action_limit, if they do. */
+/** The fences and power-ons that keep the device at its pcmk_action_limit. Empty if it can take another action. */
 export function blockingUsers(
   all: readonly DeviceUser[],
   device: FenceDevice,
   want: "off" | "on",
 ): readonly DeviceUser[] {
-  // Each node unfences itself, with its own agent.
+  // Unfencing does not count towards the limit, because each node unfences itself with its own agent.
   const isShared = (wanted: "off" | "on"): boolean => !device.cutsOff || wanted === "off";
   const users = all.filter(({ switching }) => {
     const order = switching?.result === undefined ? switching?.order : undefined;

@@ -7,13 +7,13 @@ export interface FenceDevice {
   readonly parameters: Readonly<Record<string, string>>;
   /** All parameters, including pcmk_*. */
   readonly settings: Readonly<Record<string, string>>;
-  /** Per-node values, if the parameters have rules. The calling node's apply (`deviceOn`). */
+  /** The values for each node, if the parameters have rules. A call uses those of the calling node (`deviceOn`). */
   readonly byNode?: ReadonlyMap<string, Pick<FenceDevice, "parameters" | "settings">>;
-  /** Higher first, unless there is a topology. */
+  /** Devices with a higher priority are tried first, unless the target has a fencing topology. */
   readonly priority: number;
-  /** Node names, from location constraints. */
+  /** The names of the nodes that a location constraint forbids to call the device. */
   readonly bannedFrom: readonly string[];
-  /** A storage fencing device (storage-fencing.ts). */
+  /** True if the device cuts a node off from its storage instead of switching its power (storage-fencing.ts). */
   readonly cutsOff: boolean;
   /** How long it takes to cut the power. Absent unless that is longer than `USUAL_SWITCH_MS`. */
   readonly slowSwitchMs?: number;

@@ -100,7 +100,7 @@ export function ownParameters(
   settings: Readonly<Record<string, string>>,
 ): Readonly<Record<string, string>> {
   if (!type.startsWith("systole:")) {
-    // The host would mistake it for the meta attribute.
+    // The plugin host would mistake this parameter for the meta attribute `provides`.
     const { [PROVIDES]: _provides, ...others } = settings;
     return others;
   }
@@ -109,7 +109,10 @@ export function ownParameters(
   );
 }
 
-/** Only plain -INFINITY locations count; rules merely choose where a device is monitored. */
+/**
+ * The nodes that may not call each device, by device id. Only a plain -INFINITY location bans a node. A location with
+ * rules merely chooses where the device is monitored.
+ */
 function readBans(configuration: Element | undefined): Map<string, string[]> {
   const names = childrenNamed(childNamed(configuration, "nodes"), "node").map((node) => node.attributes["uname"] ?? "");
   const bans = new Map<string, string[]>();
@@ -123,7 +126,7 @@ function readBans(configuration: Element | undefined): Map<string, string[]> {
   return bans;
 }
 
-/** Applies pcmk_host_list, pcmk_host_map and pcmk_host_check. */
+/** Whether the device covers the target, according to pcmk_host_list, pcmk_host_map and pcmk_host_check. */
 export function canFence(device: Pick<FenceDevice, "settings">, target: string): boolean {
   const list = splitList(device.settings["pcmk_host_list"]);
   const written = device.settings["pcmk_host_map"] ?? "";
@@ -131,6 +134,7 @@ export function canFence(device: Pick<FenceDevice, "settings">, target: string):
   const name = target.toLowerCase();
   // An ambiguous mapping could power off another node.
   if (map.doubtful.has(name)) return false;
+
   const isListed = map.plugs.has(name) || list.some((listed) => sameText(listed, target));
   const hasList = list.length > 0 || written.trim() !== "";
   const check = device.settings["pcmk_host_check"] ?? (hasList ? "static-list" : "none");
@@ -139,7 +143,7 @@ export function canFence(device: Pick<FenceDevice, "settings">, target: string):
   return check === "static-list" || hasList ? isListed : true;
 }
 
-/** Like `canFence`, with the parameters of any calling node. */
+/** Whether the device covers the target with the parameters of at least one calling node. */
 export function serves(device: FenceDevice, target: string): boolean {
   const variants = [...(device.byNode?.values() ?? [])];
   return (variants.length === 0 ? [device] : variants).some((own) => canFence(own, target));
@@ -166,7 +170,7 @@ export function switchesOnAgain({ type, settings, cutsOff }: FenceDevice, action
   return mapped === "reboot" || (action === "reboot" && mapped !== "off" && mapped !== "on");
 }
 
-/** The declared timing, unless the resource overrides it. */
+/** The settle time and minimum off time: those that the device declares, unless its resource overrides them. */
 export function offTiming(device: FenceDevice, declared: OffTiming | undefined): OffTiming {
   return {
     settleMs: durationMs(device.settings["pcmk_settle_time"]) ?? declared?.settleMs ?? 0,
@@ -174,7 +178,7 @@ export function offTiming(device: FenceDevice, declared: OffTiming | undefined):
   };
 }
 
-/** Undefined if malformed: a typo must not turn a settle time into 0. */
+/** Parses a duration. Returns undefined if it is malformed, so that a typo does not turn a settle time into 0. */
 function durationMs(text: string | undefined): number | undefined {
   const ms = parseIntervalMs(text);
   return ms > 0 || /^\s*0+\s*[a-z]*\s*$/i.test(text ?? "") ? ms : undefined;
@@ -184,19 +188,22 @@ export function powerOnTimeoutMs(device: FenceDevice, stonithTimeoutMs: number):
   return deviceTimeoutMs(device, "on", deviceTimeoutMs(device, "reboot", stonithTimeoutMs));
 }
 
-/** Unlimited until the timeout, unless pcmk_on_retries is set. */
+/** The number of attempts for the power-on of a reboot. Without pcmk_on_retries, only the timeout limits them. */
 export function powerOnAttempts(device: FenceDevice): number {
   const isLimited = device.settings["pcmk_on_retries"] !== undefined;
   return isLimited ? deviceAttempts(device, "on", true) : Number.POSITIVE_INFINITY;
 }
 
-/** Includes retries and read-back. By default, each attempt of a slow device has time to take effect. */
+/**
+ * The time that a device gets for an action, including retries and read-back. The default is long enough for each
+ * attempt of a slow device to take effect.
+ */
 export function deviceTimeoutMs(device: FenceDevice, action: FenceAction, stonithTimeoutMs: number): number {
   const configured = parseIntervalMs(device.settings[`pcmk_${action}_timeout`]);
   return configured > 0 ? configured : Math.max(stonithTimeoutMs, DEFAULT_ATTEMPTS * (device.slowSwitchMs ?? 0));
 }
 
-/** Defaults to one attempt if another level is left to try. */
+/** The number of attempts for an action (pcmk_*_retries). Unless the level is the last to try, the default is one. */
 export function deviceAttempts(device: FenceDevice, action: FenceAction, isLast: boolean): number {
   const preset = isLast ? DEFAULT_ATTEMPTS : 1;
   const configured = Number(device.settings[`pcmk_${action}_retries`] ?? preset);
@@ -219,7 +226,7 @@ export function deviceDelayMs(device: FenceDevice, target: string, random: () =>
   return maxMs > baseMs ? Math.floor(baseMs + random() * (maxMs - baseMs)) : baseMs;
 }
 
-/** "5s" for all, or "node1:0s;node2:10s". */
+/** The target's entry in pcmk_delay_base, which is either "5s" for all nodes, or "node1:0s;node2:10s". */
 function delayBaseFor(text: string | undefined, target: string): string | undefined {
   if (text === undefined || !text.includes(":")) return text;
   for (const entry of text.split(/[\s;]+/)) {
@@ -254,16 +261,19 @@ export function fenceSetup(cib: Element): string {
   return JSON.stringify([devices, childNamed(configuration.element, "fencing-topology") ?? null, properties]);
 }
 
-/** The fence timeout as a multiple of stonith-watchdog-timeout, because each new view restarts the wait. */
+/**
+ * The timeout of a watchdog fence, as a multiple of the longest wait. It allows for new views, which restart the wait.
+ */
 const WATCHDOG_TIMEOUT_FACTOR = 4;
 
 /**
- * Presents watchdog self-fencing as a fence device. Any node may wait for any other's watchdog. As in Pacemaker, the
- * property alone enables it.
+ * Presents watchdog self-fencing as a fence device that any node may call. As in Pacemaker, the property
+ * stonith-watchdog-timeout alone enables it: without a watchdog resource, an implicit device is added.
  */
 function withWatchdogs(devices: readonly FenceDevice[], cib: Element, moment: Moment): FenceDevice[] {
   const use = watchdogUse(cib, moment);
   if (use === undefined) return [...devices];
+
   const timeout = `${WATCHDOG_TIMEOUT_FACTOR * longestWaitMs(cib, use)}ms`;
   const waits = {
     pcmk_off_timeout: timeout,
@@ -271,12 +281,14 @@ function withWatchdogs(devices: readonly FenceDevice[], cib: Element, moment: Mo
     pcmk_off_retries: "1",
     pcmk_reboot_retries: "1",
   };
+
   const nothing = { parameters: {}, settings: {}, priority: 0, bannedFrom: [], cutsOff: false };
   const implicit = { id: IMPLICIT_WATCHDOG, type: WATCHDOG, ...nothing };
   const named = devices.map((one) =>
     one.type === PACEMAKER_WATCHDOG ? { ...one, type: WATCHDOG, parameters: {} } : one,
   );
   const all: readonly FenceDevice[] = named.some(({ type }) => type === WATCHDOG) ? named : [...named, implicit];
+
   return all.map((device) => {
     if (device.type !== WATCHDOG) return device;
     const { byNode: _byNode, ...common } = device;

@@ -1,12 +1,14 @@
-// Default delays that decide the fence race of two partitioned nodes, unless pcmk_delay_* or priority-fencing-delay do.
-// The node that runs more services goes first, and in a tie the lower id. Even the first waits briefly, so that a node
-// which was only frozen can rejoin.
+// Computes the default delays of the fence race, in which two partitioned nodes try to fence each other. A configured
+// pcmk_delay_* or priority-fencing-delay replaces them.
 //
-// Two nodes with the same delay would power each other off, and they learn of a move at different times. So they never
-// swap their turns at once: one changes at a time, by way of a third turn. See docs/internals/quorum.md.
+// Each node waits for its turn. The node that runs more services has the first turn, and in a tie the one with the
+// lower id. Even the first waits briefly, so that a peer which was only frozen can rejoin. A turn lasts until the
+// devices have cut the power. That time comes from the configuration and the release alone, so no plugin has to be
+// loaded for it.
 //
-// A turn lasts until the devices have cut the power. That time comes from the configuration and the release alone, so
-// no plugin has to be loaded for it.
+// When services move, the nodes swap their turns. But they learn of the move at different times, and two nodes with the
+// same turn would power each other off. So the swap goes in steps, by way of a third turn, and only one node changes in
+// each step. docs/internals/quorum.md has the table.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId, View, ViewMember } from "../../kernel/membership/view.ts";
@@ -39,7 +41,10 @@ export class FenceRace {
   readonly #config: FenceRaceConfig;
   #view: View | undefined;
   #peer: ViewMember | undefined;
-  /** The progress of the swap at `#sinceMs`. It moves towards `#goalMs` with the clock. */
+  /**
+   * The progress of the swap at `#sinceMs`: 0 if the lower id is first, two steps if the higher id is. It moves towards
+   * `#goalMs` as fast as the clock.
+   */
   #swapMs = 0;
   #goalMs = 0;
   #sinceMs = 0;
@@ -48,7 +53,7 @@ export class FenceRace {
     this.#config = config;
   }
 
-  /** Call after every change of the CIB or the quorum state. */
+  /** Updates the goal of the swap. Call it after every change of the CIB or the quorum state. */
   observe(cib: Element, quorumState: QuorumState | undefined, nowMs: number): void {
     if (quorumState === undefined) return;
     const { view, established, primary } = quorumState;
@@ -56,7 +61,7 @@ export class FenceRace {
     this.#swapMs = this.#swapAt(nowMs);
     this.#sinceMs = nowMs;
 
-    // A peer that has restarted begins at 0.
+    // A peer that has restarted begins at 0, so this node does too.
     const peer = view.members.find(({ id }) => id !== this.#config.self);
     if (peer !== undefined && peer.incarnation !== this.#peer?.incarnation) {
       this.#peer = peer;
@@ -67,7 +72,7 @@ export class FenceRace {
     this.#goalMs = isTogether ? swapGoalMs(cib, view, this.#config.detectionTimeoutMs) : this.#swapMs;
   }
 
-  /** Undefined unless two_node applies. */
+  /** The current delays of both nodes. Undefined unless two_node applies. */
   delays(cib: Element, nowMs: number): RaceDelays | undefined {
     if (!this.#isTwoNode(cib)) return undefined;
 
@@ -86,7 +91,7 @@ export class FenceRace {
   }
 }
 
-/** The delays in a view of both nodes, once the services have stayed where they are. */
+/** The delays in a view of both nodes, once any swap is complete. */
 export function settledDelays(setup: RaceSetup, view: View): RaceDelays {
   return delaysAt(swapGoalMs(setup.cib, view, setup.detectionTimeoutMs), setup);
 }
@@ -96,7 +101,10 @@ export function turnMs(setup: RaceSetup): number {
   return setup.detectionTimeoutMs + switchMs(setup);
 }
 
-/** Also one step of a swap, whatever the devices: nodes that differ about those still agree on who is first. */
+/**
+ * The length of a turn with usual devices. It is also the length of one step of a swap, whatever the devices are, so
+ * nodes that disagree about the devices still agree on which is first.
+ */
 function usualTurnMs(detectionTimeoutMs: number): number {
   return detectionTimeoutMs + USUAL_SWITCH_MS;
 }
@@ -124,7 +132,10 @@ function swapGoalMs(cib: Element, { members: [lower, higher] }: View, detectionT
   return runsMoreServices(cib, [higher], [lower]) ? 2 * usualTurnMs(detectionTimeoutMs) : 0;
 }
 
-/** The nodes can have the same turn only if their progress differs by a whole step. */
+/**
+ * The delays at this progress of the swap. Two nodes can have the same turn only if their progress differs by a whole
+ * step.
+ */
 function delaysAt(swapMs: number, setup: RaceSetup): RaceDelays {
   const { detectionTimeoutMs } = setup;
   const stepMs = usualTurnMs(detectionTimeoutMs);
@@ -139,7 +150,10 @@ function delaysAt(swapMs: number, setup: RaceSetup): RaceDelays {
   return swapMs < 2 * stepMs ? turns(2, 0) : turns(1, 0);
 }
 
-/** 0 if any device has a configured delay, even the other node's. */
+/**
+ * This node's default delay before it fences `target`. It is 0 if any device has a configured delay, even a device that
+ * only the other node uses.
+ */
 export function raceDelayMs(
   delays: RaceDelays | undefined,
   self: NodeId,
@@ -157,12 +171,13 @@ function hasDeviceDelays(cib: Element, moment: Moment | undefined): boolean {
     .some(({ settings }) => settings["pcmk_delay_base"] !== undefined || settings["pcmk_delay_max"] !== undefined);
 }
 
+/** The time by which a configured delay lets one node fence before the other. */
 export interface HeadStart {
   readonly durationMs: number;
   readonly source: "device-delay" | "priority-delay";
 }
 
-/** The head start, if something replaces the default with less than the devices need. */
+/** The head start from configured delays, if it is shorter than the time that the devices need to cut the power. */
 export function shortHeadStart(setup: RaceSetup, moment: Moment): HeadStart | undefined {
   const { priorityFencingMs } = propertiesOf(setup.cib, moment);
   const hasDelays = hasDeviceDelays(setup.cib, moment);
@@ -175,7 +190,7 @@ export function shortHeadStart(setup: RaceSetup, moment: Moment): HeadStart | un
     : undefined;
 }
 
-/** On average, two random delays differ by a third of their range. */
+/** The expected head start from the devices' delays. On average, two random delays differ by a third of their range. */
 function deviceHeadStartMs(setup: RaceSetup): number {
   const delays = firstLevels(setup).map(({ target, devices: [device] }) => {
     const delayMs = (share: number): number => (device === undefined ? 0 : deviceDelayMs(device, target, () => share));

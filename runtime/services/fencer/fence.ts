@@ -12,15 +12,18 @@ import { type AnnouncedFence, deviceIds, type FenceOrder, type FenceRecord, type
 
 export interface DeviceFailure {
   readonly device: string;
-  /** Undefined if no member may use the device. */
+  /** The node that called the device. Undefined if no member may use it. */
   readonly by: string | undefined;
   readonly reason: string;
 }
 
-/** Ends when it is confirmed; the power-on of a reboot is separate (power-ons.ts). */
+/**
+ * A fence in progress. It ends when it is confirmed or has failed. The power-on of a reboot is separate (power-ons.ts).
+ */
 export interface Fence {
   readonly target: string;
   action: FenceAction;
+  /** The power state that completes the fence: "off" for a reboot too. */
   readonly want: "off" | "on";
   readonly timeoutMs: number;
   readonly cause: Cause;
@@ -38,27 +41,34 @@ export interface Fence {
   levels: readonly (readonly LevelEntry[])[];
   levelIndex: number;
   entryIndex: number;
-  /** A command was sent to some device. */
+  /** A command was sent to a device. The wait for a watchdog does not count. */
   hasBegun: boolean;
   /** The only cause is the target's absence. */
   isForAbsence: boolean;
   /**
-   * "queue": the device is busy. "settle": all devices read "off", but the machine may still run. "silence": waiting
-   * for its heartbeats to stop.
+   * What the fence waits for. "delay": the end of its initial delay. "queue": a free device. "device": the device's
+   * answer. "settle": the end of the settle time, because the machine may still run although all devices read "off".
+   * "silence": the end of the target's heartbeats.
    */
   phase: "delay" | "queue" | "device" | "settle" | "silence";
-  /** Present in the phase "device". */
+  /**
+   * The work on the current device. Present in the phase "device", and during an early reading in the phase "delay".
+   */
   switching: Switching | undefined;
   /** End of the delay or of the settle time. */
   wakeMs: number | undefined;
-  /** Of the level's devices that have read "off", in order. */
+  /** The settle time and minimum off time of each device of the level that has read "off", in order. */
   timings: OffTiming[];
   /** When the level's last device read "off". After that, devices are only read, to verify that the power stays off. */
   offSinceMs: number | undefined;
   /** The target's incarnation at the last off command. It and all earlier ones have ended once the power reads off. */
   incarnation: Incarnation;
-  /** Its incarnation at the last power reading. A later one has ended too if it is silent. */
+  /**
+   * The target's incarnation at the last power reading. It may be later than `incarnation`, and then counts as ended
+   * only if it is silent.
+   */
   incarnationAtReading: Incarnation;
+  /** The node that made the last call. */
   by: string | undefined;
   readonly failures: DeviceFailure[];
   /** The levels of the current round in which a device has failed, as `deviceIds`. */
@@ -79,7 +89,10 @@ export function currentEntry(fence: Fence): LevelEntry | undefined {
   return levelOf(fence)[fence.entryIndex];
 }
 
-/** With redundant supplies, power is lost only with the last one, so the longest time counts from then. */
+/**
+ * The longest settle time or minimum off time among the level's devices. It counts from the last "off", because a
+ * machine with redundant supplies loses power only then.
+ */
 export function longest({ timings }: Fence, time: keyof OffTiming): number {
   return Math.max(0, ...timings.map((timing) => timing[time]));
 }

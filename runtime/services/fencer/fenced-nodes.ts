@@ -1,4 +1,5 @@
-// Remembers fenced incarnations and their devices. If one turns up alive, its device has lied.
+// Remembers the incarnation that each fence has ended, and the devices that were used. If such an incarnation turns up
+// alive, a power device has lied, or the node was only cut off from its storage.
 
 import type { Incarnation, NodeId } from "../../kernel/membership/view.ts";
 import type { NodeIncarnation } from "../../kernel/messages.ts";
@@ -15,6 +16,7 @@ interface FencedNode {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly level: readonly LevelEntry[];
+  /** When the incarnation was first found alive after its fence. */
   aliveSinceMs: number | undefined;
 }
 
@@ -30,7 +32,10 @@ export class FencedNodes {
     this.#fenced.set(target, { node: node ?? 0, incarnation, level: levels[level] ?? [], aliveSinceMs: undefined });
   }
 
-  /** Handles a fenced incarnation that is still reachable. */
+  /**
+   * Handles a fenced incarnation that is still reachable. Returns the report "still-alive" when it is first found and
+   * when `SURVIVOR_MS` has passed, and until then a request to go on watching it.
+   */
   foundAlive(
     target: string,
     { id: node, incarnation }: NodeIncarnation,
@@ -40,15 +45,20 @@ export class FencedNodes {
     if (off?.incarnation !== incarnation) return [];
     const device = deviceIds(off.level);
     const about = { type: "still-alive", node, incarnation, device } as const;
-    // It stopped its resources instead of being reset.
+
+    // A node that was fenced by its watchdog may rightly be alive: it has stopped its resources instead of being reset.
     if (onlyWatchdogs(off.level)) return [];
+
     const isCutOff = isStorageLevel(off.level);
-    // A cut-off node must reboot first, so it is told again.
+
+    // A cut-off node must reboot before it is treated like any member, so it is told again to terminate.
     if (isCutOff && nowMs - (off.aliveSinceMs ?? nowMs) >= SURVIVOR_MS) off.aliveSinceMs = undefined;
+
     const isFirst = off.aliveSinceMs === undefined;
     off.aliveSinceMs ??= nowMs;
     const isStaying = nowMs - off.aliveSinceMs >= SURVIVOR_MS;
     if (isStaying) this.#fenced.delete(target);
+
     const text = isFirst ? this.#trust.contradicted(off.level, target) : formatFalseOff(device, target);
     const alive: StillAlive = { ...about, isStaying, text };
     return [

@@ -1,4 +1,7 @@
-// Tracks power supplies that were left off by a fencing level that failed halfway.
+// Decides which power supplies are switched on after a fence, and tracks those that a failed level has left off.
+//
+// Suppose that a level switches supply A off, and then fails on supply B. A is left off. If a later level reboots the
+// node, A is switched on too. Otherwise the fence's message tells the operator about A.
 
 import { WATCHDOG } from "../../model/watchdog.ts";
 import type { FenceDevice } from "./device.ts";
@@ -10,10 +13,11 @@ function switchesPower({ cutsOff, type }: FenceDevice): boolean {
   return !cutsOff && type !== WATCHDOG;
 }
 
-/** Call when a device fails, and its level with it. */
+/** Notes the supplies that the current level has switched off. Call it when a device fails, and its level with it. */
 export function noteLeftOff(fence: Fence, nowMs: number): void {
   if (fence.want === "on") return;
-  // During the second reading, the failing device may have been found on.
+
+  // The failing device is excluded: it may have read "off" first, and "on" after the settle time.
   const done = levelOf(fence).filter((_entry, at) => at < fence.timings.length && at !== fence.entryIndex);
   const notBeforeMs = nowMs + longest(fence, "minOffMs");
   for (const { device } of done) if (switchesPower(device)) fence.leftOff.set(device.id, { device, notBeforeMs });
@@ -44,7 +48,7 @@ export function isKeptOff(fence: Fence): boolean {
   return fence.action === "reboot" && levelOf(fence).every(({ device }) => isKeeping(device));
 }
 
-/** A suffix for the fence's message; empty if only `except` are left off. */
+/** The sentence that a fence's message gets about supplies that stay off. Devices in `except` are not named. */
 export function formatLeftOff({ target, leftOff }: Fence, except: readonly { readonly device: FenceDevice }[]): string {
   const ids = [...leftOff.keys()].filter((id) => !except.some(({ device }) => device.id === id));
   if (ids.length === 0) return "";

@@ -9,13 +9,13 @@ import { unfencingTasks } from "./storage-fencing.ts";
 import type { DeviceTrust } from "./trust.ts";
 import type { FenceOrder, LevelEntry } from "./types.ts";
 
-/** `refusal` explains an empty list. */
+/** The levels to try, in order. If there are none, `refusal` says why. */
 export interface UsableLevels {
   readonly levels: readonly (readonly LevelEntry[])[];
   readonly refusal: string;
 }
 
-/** `callerOf` names the member that would call a device, if any may. */
+/** The levels that can perform the action now. `callerOf` names the member that would call a device, if any may. */
 export function usableLevels(
   cib: Element | undefined,
   { target, action }: { readonly target: string; readonly action: FenceAction },
@@ -25,14 +25,17 @@ export function usableLevels(
 ): UsableLevels {
   const isReachable = (device: FenceDevice): boolean => callerOf(device) !== undefined;
   const asCalled = (device: FenceDevice): FenceDevice => deviceOn(device, callerOf(device) ?? "");
+
+  // For a member, "on" means unfencing. An absent node cannot unfence itself, so for it "on" means power.
   const unfencing = cib === undefined || action !== "on" ? [] : unfencingTasks(cib, target, moment);
-  // For a member, "on" means unfencing; an absent node cannot unfence itself.
   if (unfencing.some(({ device }) => isReachable(device))) return { levels: [unfencing], refusal: "" };
+
   const isUsable = (device: FenceDevice): boolean => isReachable(device) && canFence(asCalled(device), target);
   const found = (cib === undefined ? [] : levelsFor(cib, target, isUsable, moment)).map((level) =>
     level.map((entry) => ({ ...entry, device: asCalled(entry.device) })),
   );
   const all = action === "on" ? found.map(withPower).filter((level) => level.length > 0) : found;
+
   const whyUnusable = (level: readonly LevelEntry[]): string | undefined =>
     level.map(({ device }) => agentRefusal(device.type)).find((text) => text !== undefined) ?? trust.objection(level);
   const levels = all.filter((level) => whyUnusable(level) === undefined);

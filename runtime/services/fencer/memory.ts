@@ -5,13 +5,18 @@ import { closed } from "../../model/values/schema.ts";
 import { deviceCallSchema } from "../wire/fencer.ts";
 import type { Infer } from "../wire/fields.ts";
 
-/** A device with the parameters of one unfencing, and its name for this node. */
+/**
+ * A storage key, by which a node is registered: the device with the parameters of one unfencing, and the device's name
+ * for this node.
+ */
 const keySchema = closed({ device: deviceCallSchema.properties.device, target: Type.String() });
 
 export const fencingMemorySchema = Type.Object({
-  /** One for each device. `next` is a change that was sent to the device, and has not been read back. */
+  /** One entry for each device. `next` is a changed key that was sent to the device, and has not been read back. */
   registrations: Type.Array(closed({ key: keySchema, next: Type.Optional(keySchema) })),
-  /** When a key was last read as registered. Only a later confirmation of an operator counts. */
+  /**
+   * When a key was last read as registered. An operator's confirmation that the node is off counts only if it is later.
+   */
   registeredEpochMs: Type.Number(),
   /** Present once the node knows that it was cut off: the message for the operator. */
   cutOff: Type.Optional(Type.String()),
@@ -25,7 +30,7 @@ export interface FencingMemory extends Infer<typeof fencingMemorySchema> {}
 
 export const NO_MEMORY: FencingMemory = { registrations: [], registeredEpochMs: 0 };
 
-/** The node's next process finds it once the effect has been performed. */
+/** Stores the memory. Once this effect has been performed, the node's next process will find it. */
 export interface SaveFencingMemory {
   readonly type: "save-fencing-memory";
   readonly memory: FencingMemory;

@@ -11,10 +11,13 @@ import type { PowerOn, PowerOns } from "./power-ons.ts";
 import type { FenceRecord, FencesUnderWay } from "./types.ts";
 
 const EMPTY_REPORT: FencesUnderWay = { causes: [], uses: [], powerOns: [] };
-/** Time for the members of a new view to report confirmations, which may cancel an inherited power-on. */
+/**
+ * An inherited power-on waits this long, so that the members of the new view can report an operator's confirmation,
+ * which would cancel it.
+ */
 const CONFIRMATIONS_MS = 1_000;
 
-/** Ignores times, so it changes only when something begins or ends. */
+/** A fingerprint of the list. It ignores times, so it changes only when something begins or ends. */
 function keyOf(list: readonly { readonly target: string; readonly device: string }[]): string {
   return list.map(({ target, device }) => `${target} ${device},`).join("");
 }
@@ -30,8 +33,9 @@ export class FencerPeers {
   readonly #devices: () => readonly FenceDevice[];
   #isCoordinator = false;
   #hasReported = false;
-  /** Keys of the last reports to the members and the host. */
+  /** The fingerprint of the last report to the members. */
   #reported = reportKey(EMPTY_REPORT);
+  /** The fingerprint of the last report to the plugin host. */
   #inUse = "";
   /** The last report of another coordinator. */
   #received = { from: 0, report: EMPTY_REPORT, atMs: 0 };
@@ -53,8 +57,8 @@ export class FencerPeers {
   }
 
   /**
-   * Returns the power-ons inherited from the last coordinator. None without quorum: the other partition may have fenced
-   * the node again.
+   * Handles a new view: exchanges fence records, and returns the power-ons that this node inherits from the previous
+   * coordinator. Without quorum it inherits none, because the other partition may have fenced the node again.
    */
   established({ coordinator, primary }: Established, records: readonly FenceRecord[], nowMs: number): PowerOn[] {
     const { from, report, atMs } = this.#received;
@@ -68,6 +72,8 @@ export class FencerPeers {
     }
 
     if (coordinator === from) return [];
+
+    // A power-on is obsolete if its node has been fenced again since.
     const open = report.powerOns.filter(({ target, epochMs }) =>
       records.every((record) => record.target !== target || record.action === "on" || record.epochMs <= epochMs),
     );
@@ -89,13 +95,13 @@ export class FencerPeers {
     });
   }
 
-  /** An operator may have confirmed them in another partition. */
+  /** Sends the coordinator the fences that an operator has confirmed, perhaps in another partition. */
   #sendConfirmations(to: NodeId, all: readonly FenceRecord[]): void {
     const records = all.filter(({ cause }) => cause?.code === "confirmed");
     if (records.length > 0) this.#emit({ type: "send", to, message: { type: "fence-records", records } });
   }
 
-  /** Forwards records that were new to this node. */
+  /** On the coordinator, passes newly learned records on to the members. */
   forward(records: readonly FenceRecord[]): void {
     if (this.#isCoordinator) this.sendRecords(records);
   }
@@ -110,7 +116,10 @@ export class FencerPeers {
       this.#emit({ type: "send", to, message: { type: "fence-records", records: [...records] } });
   }
 
-  /** Reports changes to the members and the host, after each step. */
+  /**
+   * Tells the members what is under way, and the plugin host which devices are in use. Call it after each step. Only
+   * changes are reported.
+   */
   publish(fences: readonly Fence[], powerOns: PowerOns, nowMs: number): void {
     const uses = [...fences, ...powerOns.all].flatMap(({ target, switching }) => {
       if (switching === undefined || switching.order.device.type === WATCHDOG) return [];
@@ -118,6 +127,7 @@ export class FencerPeers {
     });
     const causes = fences.filter(({ want }) => want === "off").map(announcementOf);
     this.#report({ causes, uses, powerOns: powerOns.report(nowMs) });
+
     const { report, atMs } = this.#received;
     const elsewhere = report.uses.map((use) => ({ ...use, forMs: Math.max(0, atMs + use.forMs - nowMs) }));
     this.#reportToHost([...uses, ...elsewhere]);

@@ -16,7 +16,7 @@ export const POWER_ON_BACKOFF_MS = 500;
 export interface PowerOn {
   readonly target: string;
   readonly device: FenceDevice;
-  /** When its fence began. A later fence of the node cancels it. */
+  /** When the fence of this reboot began. A later fence of the node cancels the power-on. */
   readonly epochMs: number;
   readonly sinceMs: number;
   /** The end of the minimum off time. */
@@ -29,7 +29,10 @@ export class PowerOns {
   readonly #callers: Callers;
   readonly #note: (target: string, text: string) => void;
   #pending: PowerOn[] = [];
-  /** Superseded after their command was sent. The newer fence waits for them, because a late "on" would undo it. */
+  /**
+   * Power-ons whose command was sent before a newer fence was requested. That fence waits for them, because a late "on"
+   * would undo it.
+   */
   #superseded: PowerOn[] = [];
 
   constructor(callers: Callers, note: (target: string, text: string) => void) {
@@ -57,7 +60,10 @@ export class PowerOns {
     this.#note(target, `it is not switched on again: ${why}${caveat}`);
   }
 
-  /** Makes way for a new fence. `byHand` is an operator's "on" for the same node. */
+  /**
+   * Makes way for a new fence: cancels the node's unsent power-ons, and lets the sent ones finish their attempt.
+   * `byHand` is an operator's "on" for the same node.
+   */
   supersede(target: string, why: string, byHand?: PowerOn): void {
     const sent = [...this.#pending, ...(byHand === undefined ? [] : [byHand])].filter(
       (one) => one.target === target && one.switching !== undefined,
@@ -70,17 +76,20 @@ export class PowerOns {
       this.#note(target, 'an earlier "on" is under way: the next fence begins when that has ended');
   }
 
+  /** True while a new fence of the node must wait for an "on" that was sent earlier. */
   awaitsSuperseded(target: string): boolean {
     return this.#superseded.some((one) => one.target === target && one.switching?.result === undefined);
   }
 
-  /** A due power-on that waits for its device needs no deadline: it starts in the step that frees the device. */
+  /**
+   * The next timer. A due power-on that waits for its device needs none: it starts in the step that frees the device.
+   */
   deadlineMs(nowMs: number): number | undefined {
     const dueMs = ({ notBeforeMs }: PowerOn) => (notBeforeMs > nowMs ? notBeforeMs : undefined);
     return earliest(...this.all.map((one) => one.switching?.deadlineMs() ?? dueMs(one)));
   }
 
-  /** Removes finished power-ons. */
+  /** Removes the finished power-ons, and warns of those that have failed. */
   collect(): void {
     for (const { target, switching } of this.#pending) {
       if (switching?.result?.ok !== false) continue;
@@ -111,7 +120,7 @@ export class PowerOns {
   }
 }
 
-/** Converts a fence that is powering its node on. */
+/** A running fence with the action "on" as a power-on, if it is switching a power device. */
 export function asPowerOn({ target, epochMs, startedMs, switching }: Fence): PowerOn | undefined {
   if (switching?.order.want !== "on" || switching.order.device.cutsOff) return undefined;
   const { device, timeoutMs } = switching.order;

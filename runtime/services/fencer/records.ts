@@ -3,7 +3,7 @@
 import { MESSAGE_LIMITS } from "../../kernel/limits.ts";
 import type { FenceRecord } from "./types.ts";
 
-/** Oldest first. */
+/** The latest fence records, oldest first. */
 export class FenceRecords {
   readonly #records: FenceRecord[] = [];
 

@@ -1,7 +1,9 @@
-// This node's registrations with storage devices. A node that has lost its key never registers again on that boot.
+// Guards this node's unfencing. Unfencing registers the node's key with a storage device, and a fence removes the key.
+// A node that has lost its key never registers again until it has rebooted.
 //
-// The coordinator may not know of a cut-off: it may have been lost before its mark was committed, or have had no
-// quorum. So the node asks the device before each unfencing but the first, with the parameters of its registration.
+// The coordinator may order an unfencing without knowing of a cut-off: the coordinator that fenced may have been lost
+// before it committed the cut-off mark, or may have had no quorum. So before each unfencing but the first, the node
+// asks the device whether its key is still registered.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { Moment } from "../../model/cib/moment.ts";
@@ -25,7 +27,10 @@ export interface RegistrationsDeps {
   readonly onCutOff: (why: string) => void;
 }
 
-/** An unfencing that waits for readings. They use its id one after the other, so that an abort reaches them. */
+/**
+ * An unfencing that waits while the node's keys are read. The readings use the id of the unfencing call, one after the
+ * other, so that an abort of that call reaches them.
+ */
 interface Check {
   readonly call: DeviceCall;
   readonly untilMs: number;
@@ -79,7 +84,10 @@ export class Registrations {
     this.#deps.respond(id, outcome);
   }
 
-  /** An operator's confirmation stands for a reboot, if it is the node's last fence. Returns true if there was one. */
+  /**
+   * Clears the memory, as a reboot would, if the node's last fence is an operator's confirmation that it was off, and
+   * is later than its last registration. Returns true if it has cleared the memory.
+   */
   followConfirmation(): boolean {
     const { memory, save } = this.#deps;
     const last = this.#lastFence;
@@ -89,7 +97,10 @@ export class Registrations {
     return true;
   }
 
-  /** The operator may clear the keys of a deleted device, and then create it again. */
+  /**
+   * Forgets the registrations with deleted devices. The operator may clear such a device's keys, and then create it
+   * again.
+   */
   forgetDeleted(cib: Element): void {
     const memory = this.#deps.memory();
     const registrations = memory.registrations.filter(({ key }) => areStorageDevices(cib, key.device.id));
@@ -144,6 +155,7 @@ export class Registrations {
     else this.#onMissingKey(check, nowMs);
   }
 
+  /** Answers an unfencing for which no key was read as registered. Unless a reading has failed, that is a cut-off. */
   #onMissingKey({ call, failure, untilMs }: Check, nowMs: number): void {
     const { name, memory, respond } = this.#deps;
     // The record of a confirmation may have arrived during the reading.
@@ -156,7 +168,10 @@ export class Registrations {
     }
   }
 
-  /** A key that is in place is not registered again: that could undo a cut-off just after the reading. */
+  /**
+   * Completes an unfencing whose check has found the key `present`. Only a changed key is sent to the device.
+   * Registering the same key again could undo a cut-off that came just after the reading.
+   */
   #register(call: DeviceCall, present: StorageKey): void {
     const next = keyOf(call);
     const { ending } = this.#deps.memory();
@@ -186,7 +201,10 @@ export class Registrations {
   }
 }
 
-/** Releases up to 0.3.0 keep no memory. Where one of them has started services, it has registered before. */
+/**
+ * The memory to assume if a release up to 0.3.0, which keeps none, has started services on this boot: the node has
+ * registered with all configured storage devices.
+ */
 export function inheritedMemory(cib: Element, name: string, moment: Moment): FencingMemory {
   const registrations = unfencingTasks(cib, name, moment).map(({ device }) => {
     const { id, type, parameters } = device;
@@ -203,7 +221,7 @@ function keyOf({ device, target = "" }: DeviceCall): StorageKey {
   return { device, target };
 }
 
-/** The lists of nodes concern this node only through its `target`. */
+/** Compares two keys. The lists of nodes are ignored, because they concern this node only through its `target`. */
 function isSameKey(key: StorageKey, other: StorageKey | undefined): boolean {
   if (other === undefined || key.target !== other.target || key.device.type !== other.device.type) return false;
 

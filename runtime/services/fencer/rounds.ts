@@ -1,19 +1,20 @@
-// Repeats the failed levels of a fence from other nodes.
+// Repeats the failed levels of a fence from other nodes, which may reach a device that the first caller cannot.
 //
 // A round tries each level once, so a dead BMC delays the next level by one timeout, however many nodes there are.
-// `Callers` remembers who has failed, so the next fence continues where this one has to end.
+// `Callers` remembers which nodes have failed, so if a fence runs out of time, the next fence continues with the
+// others.
 
 import { groupBy } from "../../kernel/objects.ts";
 import type { Callers } from "./callers.ts";
 import type { DeviceFailure, Fence } from "./fence.ts";
 import { deviceIds, type LevelEntry } from "./types.ts";
 
-/** Bounds a record's text if each node fails in other words. */
+/** The most failures that a record's text lists. Each node may report the same failure in other words. */
 const MAX_LISTED_FAILURES = 8;
 
 /**
- * Without a further round the fence fails: that raises the alert, and lets the scheduler decide again. Nobody repeats
- * an operator's request, so it has no time limit.
+ * Whether the fence may have another round. If not, it fails, which raises the alert and lets the scheduler decide
+ * again. An operator's fence has no time limit, because nobody would request it again.
  */
 export function allowsRound(fence: Fence, callers: Callers, isPrimary: boolean, nowMs: number): boolean {
   const member = callers.memberNamed(fence.target);
@@ -33,7 +34,7 @@ export function levelsToRepeat(fence: Fence, usable: Fence["levels"], callers: C
   return usable.filter((level) => fence.failedLevels.has(deviceIds(level)) && level.every(hasCaller));
 }
 
-/** "bmc: no route (tried from n1, n2); pdu: …" */
+/** Lists the failures by reason: "bmc: no route (tried from n1, n2); pdu: …" */
 export function formatFailures(failures: readonly DeviceFailure[]): string {
   const texts = [...groupBy(failures, ({ reason }) => reason)].map(([reason, group]) => {
     const names = new Set(group.flatMap(({ by }) => by ?? []));

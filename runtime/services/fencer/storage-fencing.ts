@@ -17,14 +17,14 @@ export function isStorageLevel(level: readonly LevelEntry[]): boolean {
   return level.length > 0 && level.every(({ device }) => device.cutsOff);
 }
 
-/** The same for a record's comma-separated device ids. */
+/** True if all of these comma-separated device ids, as a fence record has them, are storage devices. */
 export function areStorageDevices(cib: Element, ids: string | undefined): boolean {
   // Disabled devices count too, because their effect remains.
   const cutting = fenceDevicesOf(configurationAt(cib, lastWritten(cib))).filter(providesUnfencing);
   return ids?.split(",").every((id) => cutting.some((device) => device.id === id)) === true;
 }
 
-/** False for a storage device and a node that is not unfenced yet. */
+/** Whether the device should read a running node as "on". A storage device does so only once the node is unfenced. */
 export function mustReadOn(cib: Element, device: string, node: NodeId | string): boolean {
   return !areStorageDevices(cib, device) || transientAttribute(cib, `${node}`, "#node-unfenced") !== undefined;
 }
@@ -38,15 +38,16 @@ export function unfencingTasks(cib: Element, target: string, moment?: Moment): L
 }
 
 /**
- * A node unfences itself; other nodes do everything else. Only a node that is registered with the device can cut
- * another off, because only it can distinguish a fenced node from storage that has lost all registrations.
+ * Whether the node `name` is the kind of node that calls this device. No node switches its own power or cuts itself
+ * off, but each node unfences itself. Only a node that a storage device covers can cut another off, because only a
+ * registered node can distinguish a fenced node from storage that has lost all registrations.
  */
 export function isResponsible(name: string, device: FenceDevice, target: string, want: "off" | "on"): boolean {
   if (!device.cutsOff) return name !== target;
   return canFence(device, name) && (name === target) === (want === "on");
 }
 
-/** For a running node that a storage device reads as off. */
+/** The message for a running node that a storage device reads as off. */
 export function formatLostKey(device: string, node: string): string {
   return `${node} has lost its registration with ${device}, so it cannot use that storage. Reboot ${node}.`;
 }

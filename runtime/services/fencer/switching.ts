@@ -16,7 +16,7 @@ import { deviceOn, type FenceDevice, offTiming, targetName } from "./devices.ts"
 /** Backoff between readings. */
 export const POLL_FIRST_MS = 20;
 export const POLL_MAX_MS = 1000;
-/** Minimum time for a reading, even if the command used up the timeout. */
+/** A reading gets at least this time, even if the command has used up the timeout. */
 export const LAST_READ_MS = 2000;
 /** The longest backoff between two attempts. */
 export const RETRY_MAX_MS = 5000;
@@ -28,7 +28,7 @@ export interface SwitchOrder {
   readonly target: string;
   readonly want: "off" | "on";
   readonly timeoutMs: number;
-  /** Infinity: until the timeout. 0: only verify the power state. */
+  /** How often the command may be sent. Infinity means until the timeout, and 0 means that the power is only read. */
   readonly attempts: number;
   /** Initial backoff between attempts. */
   readonly backoffMs: number;
@@ -42,7 +42,7 @@ export class Switching {
   readonly order: SwitchOrder;
   /** Undefined while in progress. */
   result: SwitchResult | undefined;
-  /** The node that made the last call. It makes all of them, unless it leaves. */
+  /** The node that made the last call. The same node makes all calls, unless it leaves. */
   caller: NodeId | undefined;
   /** The target's latest incarnation at the last command, and at the last reading. */
   incarnation: Incarnation = 0;
@@ -52,13 +52,14 @@ export class Switching {
   readonly endsMs: number;
   readonly #callers: Callers;
   #attempt = 0;
-  /** Of the pending call, or the next one. */
+  /** The verb of the pending call, or of the next one. */
   #verb: "setPower" | "power" = "setPower";
   #call: PendingCall | undefined;
   #wakeMs: number | undefined;
   #pauseMs = POLL_FIRST_MS;
   /** The attempt fails if no reading matches by then. */
   #readUntilMs: number;
+  /** The last command returned an error, so the power is read only once. */
   #isRefused = false;
   /** The device reported a permanent error. */
   #isPermanent = false;
@@ -80,7 +81,7 @@ export class Switching {
     return earliest(this.#wakeMs, this.#call?.deadlineMs);
   }
 
-  /** "try 1 of 2, 60 s left" */
+  /** The progress for the operator, such as "try 1 of 2, 60 s left". */
   progress(nowMs: number): string {
     const { attempts } = this.order;
     const left = `${Math.max(0, Math.ceil((this.endsMs - nowMs) / 1000))} s left`;
@@ -94,7 +95,10 @@ export class Switching {
     this.#wakeMs = undefined;
   }
 
-  /** Unlike `abort`, leaves no command behind that the device may still execute. */
+  /**
+   * Lets the current attempt finish, and makes no other. Unlike `abort`, this leaves no command behind that the device
+   * may still execute.
+   */
   endAfterAttempt(): void {
     this.isLastAttempt = true;
     const isInBackoff = this.#call === undefined && this.#verb === "setPower";
@@ -117,7 +121,7 @@ export class Switching {
     }
   }
 
-  /** Ignores the outcomes of other calls. */
+  /** Handles the outcome of the pending call, and ignores any other. */
   outcome(by: NodeId, id: number, outcome: DeviceOutcome, nowMs: number): void {
     if (this.#call?.id !== id || this.#call.node !== by) return;
     this.#call = undefined;
@@ -160,14 +164,18 @@ export class Switching {
   #onSwitched(outcome: DeviceOutcome, nowMs: number): void {
     const { device, attempts } = this.order;
     this.#isPermanent = outcome.outcome === "error" && outcome.isPermanent === true;
-    // A fence agent reads the power itself, so its failure is final. A plugin may have switched and lost only the
-    // reply.
+
+    // A fence agent reads the power itself, so its error ends the attempt. After a plugin's error the power is read,
+    // because the plugin may have switched and lost only the reply.
     if (outcome.outcome === "timeout" || (outcome.outcome === "error" && isFenceAgent(device.type))) {
       this.#attemptFailed(outcome.reason, nowMs);
       return;
     }
+
     this.#isRefused = outcome.outcome === "error";
     if (outcome.outcome === "error") this.#lastFailure = outcome.reason;
+
+    // The remaining attempts share the remaining time equally.
     const shareMs = Number.isFinite(attempts) ? (this.endsMs - nowMs) / (attempts - this.#attempt + 1) : REPEAT_MS;
     this.#readUntilMs = Math.min(nowMs + shareMs, this.endsMs);
     this.#start("power", nowMs);
@@ -183,12 +191,15 @@ export class Switching {
       this.#fail("the power came back before the settle time was over");
       return;
     }
+
+    // Keep the most telling reason: "unknown", or a reading after a refused command, does not replace an earlier one.
     if (outcome.outcome === "power") {
       if (this.#lastFailure === "" || (outcome.power !== "unknown" && !this.#isRefused))
         this.#lastFailure = `the power is still read as ${outcome.power}`;
     } else if ("reason" in outcome) {
       this.#lastFailure = outcome.reason;
     }
+
     if (this.#isRefused || nowMs + this.#pauseMs >= this.#readUntilMs) {
       this.#attemptFailed(this.#lastFailure, nowMs);
       return;

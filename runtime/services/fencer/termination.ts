@@ -8,8 +8,9 @@ import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
 import { deviceIds } from "./types.ts";
 
 /**
- * Undefined for power fencing, or after the time limit. A coordinator that is its own target terminates, and the next
- * one fences it.
+ * Returns the effects that tell a cut-off target to terminate, and that watch for its silence. Returns undefined if the
+ * level switches power, or if the target's time is up. A coordinator that is its own target watches nothing: it
+ * terminates, and the next coordinator fences it.
  */
 export function requestTermination(
   fence: Fence,
@@ -19,9 +20,11 @@ export function requestTermination(
 ): readonly FencerEffect[] | undefined {
   const level = levelOf(fence);
   if (!isStorageLevel(level)) return undefined;
+
   const isFirst = fence.endsByMs === undefined;
   fence.endsByMs ??= nowMs + SURVIVOR_MS;
   if (nowMs >= fence.endsByMs) return undefined;
+
   fence.phase = "silence";
   const device = deviceIds(level);
   const text = formatCutOff(device, fence.target);

@@ -1,14 +1,14 @@
 // Distrusts fence devices that reported "off" for a node that kept running.
 //
-// Either the device lies or pcmk_host_map is wrong. It is not used again until its configuration changes or an operator
-// cleans it up.
+// Either such a device lies, or pcmk_host_map is wrong. The device is not used again until its configuration changes or
+// an operator cleans it up.
 
 import type { FenceDevice } from "./devices.ts";
 import { formatCutOff, isStorageLevel } from "./storage-fencing.ts";
 import { deviceIds, type LevelEntry } from "./types.ts";
 
 export class DeviceTrust {
-  /** By device id: its configuration at that time, and the target. */
+  /** By device id: the configuration with which the device was wrong, and the node that it reported as off. */
   readonly #distrusted = new Map<string, { readonly setup: string; readonly target: string }>();
 
   /** Distrusts the level's devices, unless they only fence storage, and returns the message. */
@@ -19,7 +19,7 @@ export class DeviceTrust {
     return formatFalseOff(devices, target);
   }
 
-  /** Without an id, restores all devices. */
+  /** Trusts a device again, or all devices if no id is given. */
   restore(id: string | undefined): void {
     if (id === undefined) this.#distrusted.clear();
     else this.#distrusted.delete(id);

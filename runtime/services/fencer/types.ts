@@ -8,19 +8,21 @@ import type { FenceDevice } from "./device.ts";
 
 export type FenceAction = FenceRecord["action"];
 
+/** A request to fence a node, from the plan or from an operator. */
 export interface FenceOrder {
   readonly target: string;
   readonly action: FenceAction;
-  /** Per device (stonith-timeout). */
+  /** The default timeout of each device (stonith-timeout). */
   readonly timeoutMs: number;
   /** priority-fencing-delay, added to the device's own delay. */
   readonly delayMs: number;
   /** The cause as a clause. For a node that is merely lost, the fencer finds a better one (causes.ts). */
   readonly why: string;
+  /** The code of the cause. */
   readonly code?: string;
   /** The incarnation that the cause refers to; default: the latest. */
   readonly life?: Incarnation;
-  /** `delayMs` decides the fence race, even if it is 0. */
+  /** True if `delayMs` decides the fence race, even if it is 0. The default delay then does not apply. */
   readonly isDecided?: boolean;
   /** Requested by an operator, so there is no fence race. */
   readonly byHand?: true;
@@ -54,7 +56,7 @@ export interface StillAlive {
   readonly incarnation: Incarnation;
   readonly device: string;
   readonly text: string;
-  /** It was found alive before, and has not terminated since. */
+  /** The incarnation has stayed alive, and is treated like any member from here on. */
   readonly isStaying: boolean;
 }
 
@@ -69,9 +71,10 @@ export interface FencesUnderWay extends Infer<typeof fencesUnderWaySchema> {}
 /** Messages between fencers. */
 export type FencerMessage = Infer<(typeof fencerMessageSchemas)[number]>;
 
+/** A device that a fence or power-on uses against `target`, for at most `forMs`. */
 export type DeviceUse = Pick<DeviceCall, "device" | "target"> & { readonly forMs: number };
 
-/** Tells the host to keep monitors off these devices' BMCs. Replaces the previous list. */
+/** Tells the plugin host to keep monitors off these devices' BMCs. Replaces the previous list. */
 export interface DevicesInUse {
   readonly type: "devices-in-use";
   readonly uses: readonly DeviceUse[];

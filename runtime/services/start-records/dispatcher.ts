@@ -1,8 +1,8 @@
 // The dispatcher of agent calls, for plugins and scripts alike: chooses the agent and parameters of each call, and
 // maintains the start records.
 //
-// Only a start or reload uses the configuration. Whatever has a record is monitored and stopped as it was started, and
-// stays recorded until it was seen stopped or is released. docs/internals/start-records.md has the reasons.
+// Only a start or reload uses the configuration. A resource that has a record is monitored and stopped as it was
+// started, and stays recorded until it is seen stopped or is released. README.md has the terms and the reasons.
 
 import { given } from "../../kernel/objects.ts";
 import { type AgentCall, type AgentOutcome, REQUESTED_RELOAD, STRAY_STOP } from "../calls.ts";
@@ -17,7 +17,7 @@ import { isStarting, recordFailedReload, reload, start } from "./starts.ts";
 import { end, nothingToStop, stop } from "./stops.ts";
 import { unfinishedAfter } from "./unfinished.ts";
 
-/** One call of the executor. */
+/** One call of the executor, as steps for the plugin host to perform. */
 export interface Dispatch {
   readonly steps: Steps;
   /** The outcome if the call times out or is aborted. `steps` must not be resumed then. */
@@ -38,6 +38,7 @@ export class Dispatcher {
 }
 
 function* perform(job: Job): Steps {
+  // A stray copy has no record, so its stop uses the configuration. If there is a record, the copy is no stray.
   if (STRAY_STOP in job.call.meta) {
     if (job.mayRun) return { outcome: { outcome: "error", code: "generic", reason: "The cluster runs it there." } };
     return yield* invokeConfigured(job, configuredAs(job.call));
@@ -81,6 +82,7 @@ function interrupted(job: Job, outcome: AgentOutcome & { readonly reason: string
   return isUntriedStop ? nothingToStop(job, outcome.reason) : outcome;
 }
 
+/** Writes to the record what the outcome says about the service's state and its unfinished operation. */
 function recordState(job: Job, outcome: AgentOutcome): void {
   const { call, record } = job;
   if (record === undefined) return;

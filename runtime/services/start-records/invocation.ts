@@ -5,10 +5,10 @@ import type { Report } from "../../model/records/resource-report.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
 import type { StartRecord } from "./records.ts";
 
-/** By `secretKey`. A revision stands for a value, which only the host has. */
+/** A revision of each secret, by `secretKey`. A revision stands for a value, which only the host has. */
 export type Revisions = NonNullable<StartRecord["secrets"]>;
 
-/** In place of a revision: the parameter is left out. */
+/** Stands in place of a revision if the parameter is to be left out. */
 export const OMITTED = "";
 
 /** The part of a record that comes from the agent. */
@@ -17,7 +17,7 @@ export type AgentTerms = Pick<StartRecord, "permissions" | "defaults" | "code">;
 /** Asks for a reading of each secret among the parameters. Their revisions stay usable until the call ends. */
 export interface SecretQuery {
   readonly parameters: AgentCall["parameters"];
-  /** Absent if the parameters are not those of a record. */
+  /** The revisions that the start record has pinned. Absent if the parameters are not those of a record. */
   readonly pins?: Revisions;
 }
 
@@ -35,13 +35,13 @@ export interface SecretReading {
 
 /** One run of an agent's function or script. */
 export interface Invocation {
-  /** With the agent and the parameters to use. */
+  /** The call, with the agent and the parameters to use. */
   readonly call: AgentCall;
-  /** Those of the start, which a plugin keeps beside its current ones. */
+  /** The permissions of the start, which a plugin keeps beside its current ones. */
   readonly permissions: StartRecord["permissions"];
-  /** Those of the start, which replace a plugin's current ones. */
+  /** The defaults of the start, which replace a plugin's current ones. */
   readonly defaults?: StartRecord["defaults"];
-  /** Serves the call if the node no longer has the plugin. */
+  /** The pinned code, which serves the call if the node no longer has the plugin. */
   readonly code?: StartRecord["code"];
   readonly secrets: Revisions;
   /** The part of the call's remaining time after which the host ends this run, with a timeout. */
@@ -58,13 +58,16 @@ export interface Invocation {
   begin(terms: AgentTerms): void;
 }
 
-/** What the host knows without the agent: that the node is broken, that the service has died, or neither. */
+/**
+ * Why the agent could not be called, and what the host knows without it: that the node is broken, that the service has
+ * died, or neither ("agent").
+ */
 export type Obstacle = "agent" | "broken-node" | "dead-service";
 
 /** The result of an invocation. */
 export interface Attempt {
   readonly outcome: AgentOutcome;
-  /** Monitors only. */
+  /** The agent's report on the service. Only a monitor has one. */
   readonly report?: Report;
   /** The agent is known to have had no side effect. */
   readonly isHarmless?: boolean;
@@ -73,13 +76,16 @@ export interface Attempt {
   /** The host has seen the service end. */
   readonly hasDied?: boolean;
   /**
-   * The parameters whose meaning differs in `configured`, if the agent's schema tells. Empty if those are invalid: a
-   * restart would only fail.
+   * The parameters whose meaning differs in the invocation's `configured`, if the agent's schema tells. Empty if the
+   * configured parameters are invalid, because a restart would only fail.
    */
   readonly changed?: readonly string[];
   /** For a reload: the former names of the agent's parameters. */
   readonly renames?: Renames;
 }
 
-/** Is resumed with the attempt of each invocation, and with the readings of each query. */
+/**
+ * A generator that yields invocations and queries to the host. The host resumes it with the attempt of each invocation,
+ * and with the readings of each query.
+ */
 export type Steps<Result = Attempt> = Generator<Invocation | SecretQuery, Result, Attempt | SecretReading[]>;

@@ -10,11 +10,12 @@ import { identityOf, metaFor, recordedType, type StartRecord, type StartRecords 
 import { changingVerb } from "./unfinished.ts";
 
 /**
- * A plugin's stop or demotion that the executor has yet to read back. That monitor checks the result, not the fit with
- * the configuration.
+ * A plugin's stop or demotion that the executor has yet to read back. The monitor of that read-back checks only the
+ * result, and does not compare the record with the configuration.
  */
 export interface PendingReadBack {
   readonly verb: "stop" | "demote";
+  /** The record with which the agent was called. */
   readonly basis: StartRecord;
   /** The secrets with which the agent has seen the service just before. */
   readonly witness?: Revisions | undefined;
@@ -44,7 +45,7 @@ export class Job {
   readonly call: AgentCall;
   readonly id: string;
   readonly node: NodeMemory;
-  /** An agent that was never invoked has neither failed nor changed anything. */
+  /** True once the agent has run for this call. Until then, it has neither failed nor changed anything. */
   isInvoked = false;
 
   constructor(call: AgentCall, node: NodeMemory) {
@@ -61,7 +62,7 @@ export class Job {
     return this.node.records.mayRun(this.id);
   }
 
-  /** The record, with the parameters that belong to this operation alone. */
+  /** The record for this call: the parameters of the start, except those that are configured for single operations. */
   asStarted(): StartRecord | undefined {
     const { record, call, node, id } = this;
     if (record === undefined || sameParameters(record.parameters, call.parameters)) return record;
@@ -85,11 +86,17 @@ export class Job {
     return readings;
   }
 
+  /**
+   * Has the host run the agent once. `basis` supplies the agent, parameters, permissions and defaults: it is the start
+   * record, or the configuration in the form of one (`configuredAs`).
+   */
   *invoke(basis: StartRecord, secrets: Revisions, options: InvokeOptions): Steps<Invoked> {
     const { call } = this;
     const { verb = call.verb, isLenient = false, onBegin, ...rest } = options;
     const servedBy = basis.type === recordedType(call.resource) ? undefined : identityOf(this.id, basis.type);
-    // Pinned code activates nothing. A start or reload has none, because it uses the configuration.
+
+    // Pinned code serves no promotion and no operator's action. Nor does it serve a start or reload, whose basis is the
+    // configuration.
     const code = verb === "promote" || verb === "action" ? undefined : basis.code;
 
     let terms: AgentTerms | undefined;
@@ -119,6 +126,7 @@ export class Job {
     return { ...attempt, outcome, secrets, ...given({ terms }) };
   }
 
+  /** Notes the call in the record as unfinished, if it changes the service's state. */
   #noteBegun(): void {
     const { record } = this;
     const unfinished = changingVerb(this.call);

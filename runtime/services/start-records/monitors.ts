@@ -17,6 +17,7 @@ import { invokeConfigured, observe } from "./secrets.ts";
 import { readBack } from "./stops.ts";
 import { asInterrupted } from "./unfinished.ts";
 
+/** Performs a monitor. The report of a running service includes its last reload, if that has failed. */
 export function* monitor(job: Job): Steps {
   const attempt = withExitReport(yield* readState(job));
   const failedReload = job.record?.failedReload;
@@ -25,12 +26,14 @@ export function* monitor(job: Job): Steps {
   return { ...attempt, report: withFailedReload(attempt.report, failedReload.reason) };
 }
 
+/** Reads the service's state. Here, "probe" is any monitor without an interval, including a precheck or a read-back. */
 function* readState(job: Job): Steps {
   const { call } = job;
   const isProbe = call.intervalMs === 0;
   const pending = isProbe ? job.node.readBacks.get(job.id) : undefined;
   const basis = job.asStarted();
 
+  // An operation that the previous process has left unfinished is a failure, unless a fence has ended it since.
   const interrupted = isProbe && !call.isPartOfStart ? job.node.records.takeInterrupted(job.id) : undefined;
   if (interrupted !== undefined && basis !== undefined && !(FENCED_PROBE in call.meta)) {
     const isCurrent = !(DELETED_PROBE in call.meta) && isSame(basis, configuredAs(call));
@@ -53,7 +56,10 @@ function* readState(job: Job): Steps {
   return isRefused ? { ...attempt, outcome: { ...outcome, code: "arguments" } } : attempt;
 }
 
-/** A resource that is found running gets a record, as if it had been started here. */
+/**
+ * Monitors a resource without a record, using the configuration. If a probe finds the service, it gets a record, as if
+ * it had been started here.
+ */
 function* monitorConfigured(job: Job): Steps {
   const { call } = job;
   const configured = configuredAs(call);
@@ -63,12 +69,16 @@ function* monitorConfigured(job: Job): Steps {
   const { outcome, terms, secrets } = attempt;
   const reading = readingOf(outcome);
   if (reading === "stopped" && !call.isPartOfStart) job.forget();
-  // A script's failure may be that of the script, but a plugin's is that of a service.
+  // A plugin's "failed" means that there is a service. A script's failure may be only that of the script.
   else if (reading === "active" || (reading === "failed" && outcome.outcome === "state"))
     job.update({ ...configured, ...terms, secrets, by: "found" });
   return attempt;
 }
 
+/**
+ * Monitors a resource with its record. If the configuration differs and the record finds no healthy service, tries the
+ * configuration too.
+ */
 function* monitorRecorded(job: Job, basis: StartRecord): Steps {
   const { call } = job;
   const isProbe = call.intervalMs === 0;
@@ -79,6 +89,8 @@ function* monitorRecorded(job: Job, basis: StartRecord): Steps {
 
   const compared = mayDiffer && isSameAgent ? { configured: call.parameters } : {};
   const attempt = yield* observe(job, basis, compared);
+
+  // The agent could not be called, or cannot tell, so the record supplies the state.
   if (attempt.obstacle !== undefined || isUnknownAnswer(attempt.outcome)) {
     const assume = attempt.obstacle === undefined ? withLastState : asUnmonitored;
     const assumed = call.isPartOfStart ? attempt : assume(attempt, call, basis);
@@ -90,18 +102,19 @@ function* monitorRecorded(job: Job, basis: StartRecord): Steps {
   if (reading === "active") completeRecord(job, attempt);
   pinCode(job, attempt);
 
-  // A service that is starting may not be visible yet. One that has died keeps its record for the stop that recovers
-  // it.
+  // A probe that reads "stopped" ends the record. The read-back of a start does not, because the service may not be
+  // visible yet. Nor does a recurring monitor: a service that has died keeps its record for the stop that recovers it.
   if (reading === "stopped" && isProbe && (differs || !call.isPartOfStart)) job.forget();
   if (DELETED_PROBE in call.meta) return withStartParameters(attempt, basis);
   if (!differs || reading === "unknown") return attempt;
 
+  // From here on, the configuration differs from the record.
   if (reading === "active") return isProbe ? asOutdated(attempt, basis) : attempt;
   if (reading === "stopped" && isProbe) return yield* monitorConfigured(job);
   if (reading === "failed" && !isSameAgent) return attempt;
 
-  // It may have been restarted by hand with the new parameters. A stop with the earlier ones would then succeed
-  // without stopping anything.
+  // The service may have been restarted by hand with the new parameters. A stop with the earlier ones would then
+  // succeed without stopping anything.
   const second = yield* invokeConfigured(job, configured);
   if (isProbe && readingOf(second.outcome) === "stopped" && isCorrection(basis, configured, attempt)) {
     job.forget();
@@ -126,15 +139,16 @@ function isCorrection(started: StartRecord, configured: StartRecord, { outcome }
 }
 
 /**
- * The record of an earlier release lacks the defaults and the clone. An update can add parameters with defaults, and
- * a running resource can be cloned or uncloned.
+ * Adds missing defaults to the record, and updates its clone. A record of an earlier release has neither, an update of
+ * the plugin can add parameters with defaults, and a running resource can be cloned or uncloned.
  */
 function completeRecord(job: Job, { terms }: Invoked): void {
   const { call, record } = job;
   if (record === undefined) return;
 
   const { cloneMeta: recorded, ...rest } = record;
-  // Only a recurring monitor is sure to come from a configured resource.
+
+  // Only a recurring monitor is sure to come from a configured resource, so only it shows that a clone is gone.
   const cloneMeta = cloneMetaOf(call) ?? (call.intervalMs === 0 ? recorded : undefined);
   const hasDefaults = Object.keys(terms?.defaults ?? {}).every((name) => Object.hasOwn(record.defaults ?? {}, name));
   if (hasDefaults && (cloneMeta === undefined) === (recorded === undefined)) return;
@@ -143,14 +157,17 @@ function completeRecord(job: Job, { terms }: Invoked): void {
   job.update({ ...rest, ...given({ defaults, cloneMeta }) });
 }
 
-/** An update of the plugin replaces the pinned code. */
+/** Pins the version of the plugin that has just served the monitor, if the record has another. */
 function pinCode(job: Job, { terms }: Invoked): void {
   const { record } = job;
   if (record === undefined || terms?.code === undefined) return;
   if (JSON.stringify(terms.code) !== JSON.stringify(record.code)) job.update({ ...record, code: terms.code });
 }
 
-/** That change is reported already, and a restart would fail as the reload did. */
+/**
+ * True if a reload to this configuration has failed. The difference is then ignored: it is reported already, and a
+ * restart would fail as the reload did.
+ */
 function hasFailedToReload({ type, failedReload }: StartRecord, configured: StartRecord): boolean {
   return (
     failedReload !== undefined &&
@@ -159,15 +176,15 @@ function hasFailedToReload({ type, failedReload }: StartRecord, configured: Star
   );
 }
 
-/** The probe of a record has no parameters of its own, so its history gets those of the start. */
+/** Adds the agent and parameters of the start to a probe's outcome, so that the history gets those. */
 function withStartParameters(attempt: Attempt, { parameters }: StartRecord): Attempt {
   const outdated = { parameters, ...given({ resource: attempt.outcome.servedBy }) };
   return { ...attempt, outcome: { ...attempt.outcome, outdated } };
 }
 
 /**
- * A probe has found the service as it was started. A plugin's state reads "failed", so that a start does not take it
- * for its own result.
+ * The outcome of a probe that has found the service running with an earlier configuration. A plugin's state reads
+ * "failed", so that a start does not take the old service for its own result. `outdated` has the real state.
  */
 function asOutdated(attempt: Attempt, basis: StartRecord): Attempt {
   const { outcome, changed = ["its parameters"] } = attempt;

@@ -1,4 +1,5 @@
-// The decision table for a call that has not reached its agent, whatever was in the way.
+// Decides the answer to a call that has not reached its agent, whatever the obstacle was. Also keeps the last known
+// state in the record, on which that answer depends.
 //
 //   record  call                       the service and its node         answer
 //   none    stop                                                        stopped (stops.ts)
@@ -18,11 +19,12 @@ import type { Attempt } from "./invocation.ts";
 import { withOutcome } from "./readings.ts";
 import type { StartRecord } from "./records.ts";
 
-/** The executor repeats such a call. */
+/** Marks an attempt as one that could not call the agent. The executor repeats such a call until its timeout. */
 export function asRetried(attempt: Attempt): Attempt {
   return withOutcome(attempt, { outcome: "error", code: "generic", reason: reasonOf(attempt) });
 }
 
+/** The answer to a monitor of a recorded service whose agent cannot be called: the monitor rows of the table above. */
 export function asUnmonitored(attempt: Attempt, call: AgentCall, record: StartRecord): Attempt {
   const { state } = record;
   const reason = reasonOf(attempt);
@@ -36,7 +38,10 @@ export function asUnmonitored(attempt: Attempt, call: AgentCall, record: StartRe
   return withOutcome(attempt, { outcome: "exit", code, reason });
 }
 
-/** The state to assume while the agent cannot tell. A fence has ended whatever the record says. */
+/**
+ * Adds the record's last known state to the answer "cannot tell". The first probes after a fence get none, because the
+ * fence has ended whatever the record says.
+ */
 export function withLastState(attempt: Attempt, call: AgentCall, record: StartRecord): Attempt {
   const { outcome } = attempt;
   if (!isUnknownAnswer(outcome) || FENCED_PROBE in call.meta) return attempt;
@@ -58,7 +63,8 @@ export function recordedStateAfter(call: AgentCall, outcome: AgentOutcome, recor
   const { verb, isPartOfStart } = call;
   if (verb === "notify" || verb === "action" || verb === "veto" || verb === "reload") return record.state;
   if (verb === "stop" || verb === "migrateTo") return "failed";
-  // It was cancelled, has lost its sandbox, or cannot tell.
+
+  // The monitor was cancelled, has lost its sandbox, or cannot tell.
   if (verb === "monitor" && outcome.outcome === "unknown") return record.state;
 
   const seen = outcome.outdated?.state;

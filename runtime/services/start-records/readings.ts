@@ -14,7 +14,7 @@ import type { Attempt } from "./invocation.ts";
  */
 const UNUSABLE: ReadonlySet<number> = new Set([OCF.invalidParameter, OCF.notInstalled]);
 
-/** `failed` is the agent's own verdict. `unknown`: it gave none. */
+/** What a monitor has found. "failed" is the agent's own verdict, and "unknown" means that it gave none. */
 export type Reading = "active" | "stopped" | "failed" | "unknown";
 
 export function readingOf(outcome: AgentOutcome): Reading {
@@ -29,12 +29,15 @@ export function hasSucceeded({ outcome }: Attempt): boolean {
   return outcome.outcome === "done" || (outcome.outcome === "exit" && outcome.code === OCF.ok);
 }
 
+/** Replaces the attempt's outcome, but keeps its notes and the agent that served it. */
 export function withOutcome(attempt: Attempt, outcome: AgentOutcome): Attempt {
   const { notes, servedBy } = attempt.outcome;
   return { ...attempt, outcome: { ...outcome, ...given({ notes, servedBy }) } };
 }
 
-/** Reports a running service as degraded, because only its record keeps it manageable. */
+/**
+ * Reports a running service as degraded if `problem` would prevent its next start. Only its record keeps it manageable.
+ */
 export function asUnstartable<Result extends Attempt>(attempt: Result, problem: string | undefined): Result {
   if (problem === undefined || readingOf(attempt.outcome) !== "active") return attempt;
 
@@ -42,14 +45,17 @@ export function asUnstartable<Result extends Attempt>(attempt: Result, problem: 
   return { ...attempt, report: { ...attempt.report, degraded } };
 }
 
-/** An exit code that means "degraded" gives a report too, because the alerts follow the reports. */
+/** Adds a report if the exit code means "degraded", because alerts follow the reports and not the exit codes. */
 export function withExitReport(attempt: Attempt): Attempt {
   const { outcome, report } = attempt;
   if (outcome.outcome !== "exit" || withoutDegradation(outcome.code) === outcome.code) return attempt;
   return { ...attempt, report: { degraded: outcome.reason, ...report } };
 }
 
-/** Marks a probe in which the agent gave no verdict. A refusal that would count as "not running" becomes a failure. */
+/**
+ * Adjusts the probe of a recorded service if the agent gave no verdict: marks the reason as unreadable, and turns a
+ * refusal that would count as "not running" into a failure.
+ */
 export function withoutRefusal(attempt: Attempt): Attempt {
   const { outcome } = attempt;
   const reason = `${UNREADABLE} ${outcome.reason ?? ""}`.trim();

@@ -11,7 +11,7 @@ import { type AgentCall, DELETED_PROBE } from "../calls.ts";
 import { isNative } from "../executor/ocf.ts";
 import { sameParameters } from "../operation.ts";
 
-/** Present while the resource may run. The first release wrote only this key. */
+/** The storage key that is present while the resource may run. The first release wrote only this key. */
 export const STARTED_KEY = "host:started";
 const RECORD_KEY = "host:started-as";
 /** The boot id of the machine when the record was written. Earlier releases do not write it. */
@@ -31,28 +31,30 @@ const recordSchema = Type.Object({
   /** As in the CIB, with secret references unresolved. */
   parameters: parametersSchema,
   permissions: permissionsSchema,
-  /** The version of its plugin that has served it last, with its grants. Absent for the plugins of the release. */
+  /**
+   * The version of the plugin that served the resource last, with its grants. Absent for the plugins of the release.
+   */
   code: Type.Optional(
     Type.Object({ sha512: Type.String(), permissions: permissionsSchema, hasFullTrust: Type.Boolean() }),
   ),
-  /** By `secretKey`: the revision with which it was last seen running, or else started. */
+  /** The pins. By `secretKey`, the revision with which the service was last seen running, or else started. */
   secrets: Type.Optional(parametersSchema),
-  /** One of those is no longer the revision of the start. */
+  /** A pin has moved since the start. */
   isRotated: Type.Optional(Type.Boolean()),
-  /** The agent has failed its start with an error, and has not seen it running since. */
+  /** The start has failed with an error, and the agent has not seen the service running since. */
   isUnproven: Type.Optional(Type.Boolean()),
   /**
-   * The values that a plugin's schema gave to the other parameters, under each of their names. Earlier releases do not
-   * write it.
+   * The defaults that a plugin's schema gave to the parameters that were not set, under each of their names. Earlier
+   * releases do not write it.
    */
   defaults: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
-  /** The meta attributes of its clone, if it has one. Earlier releases do not write it. */
+  /** The meta attributes of the resource's clone, if it has one. Earlier releases do not write it. */
   cloneMeta: Type.Optional(parametersSchema),
-  /** `found`: it was already running at the first probe. */
+  /** How the record came about: by a start, or because a monitor found the service running. */
   by: Type.Enum(["start", "found"]),
   /**
-   * As it was last known, for when its agent cannot be called. Absent for a healthy service without roles. Earlier
-   * releases do not write it.
+   * The last known state, which is assumed when the agent cannot be called or cannot tell. Absent for a healthy service
+   * without roles. Earlier releases do not write it.
    */
   state: Type.Optional(Type.Enum(["promoted", "unpromoted", "failed"])),
   /** The operation that has begun, and whose success is not confirmed. Releases up to 0.3.0 do not write it. */
@@ -77,7 +79,7 @@ export interface RecordStorage {
   };
 }
 
-/** `ocf:heartbeat:IPaddr2` */
+/** The agent's full name, such as `ocf:heartbeat:IPaddr2`. */
 export function agentName({ class: agentClass, provider, type }: ResourceIdentity): string {
   return [agentClass, provider, type].filter((part) => part !== undefined).join(":");
 }
@@ -97,11 +99,15 @@ export function identityOf(id: string, recorded: string): ResourceIdentity {
   return { id, class: agentClass, ...given({ provider }), type: rest.join(":") };
 }
 
-/** A single operation may have another reference in the same parameter. */
+/**
+ * The key of a secret among the pins. It includes the reference, because a single operation may have another reference
+ * in the same parameter.
+ */
 export function secretKey(parameter: string, reference: string): string {
   return `${parameter}=${reference}`;
 }
 
+/** The configured agent and parameters of a call, in the form of a record. */
 export function configuredAs(call: AgentCall): StartRecord {
   const { resource, parameters } = call;
   const clone = given({ cloneMeta: cloneMetaOf(call) });
@@ -123,9 +129,11 @@ export class StartRecords {
   readonly #storage: RecordStorage;
   readonly #boot: string;
   /**
-   * Cached, because every monitor reads its record. Only those that may run, because the others may have been deleted.
+   * A cache, because every monitor reads its record. It holds only the resources that may run, because the others may
+   * have been deleted.
    */
   readonly #entries = new Map<string, Entry>();
+  /** By resource: the operation that was unfinished when this process first read the record. */
   readonly #interrupted = new Map<string, StartRecord["unfinished"]>();
 
   constructor(storage: RecordStorage, boot: string) {
@@ -133,7 +141,7 @@ export class StartRecords {
     this.#boot = boot;
   }
 
-  /** Undefined if it was not started, or by a release that kept no record. */
+  /** The resource's record. Undefined if it was not started, or was started by a release that kept no record. */
   of(resource: string): StartRecord | undefined {
     return this.#entry(resource).record;
   }
@@ -142,14 +150,17 @@ export class StartRecords {
     return this.#entry(resource).mayRun;
   }
 
-  /** The operation that an earlier process has left unfinished. It is told once, like any other failure. */
+  /**
+   * Returns the operation that an earlier process has left unfinished, and forgets it. Like any other failure, it is
+   * reported once.
+   */
   takeInterrupted(resource: string): StartRecord["unfinished"] {
     const interrupted = this.mayRun(resource) ? this.#interrupted.get(resource) : undefined;
     this.#interrupted.delete(resource);
     return interrupted;
   }
 
-  /** By resource. Includes those that could not be written. */
+  /** All records with their resources, including those that could not be written to the storage. */
   all(): [string, StartRecord][] {
     return [...new Set([...this.#storage.instances(), ...this.#entries.keys()])].flatMap((id) => {
       const record = this.of(id);
@@ -162,7 +173,7 @@ export class StartRecords {
     return this.all().map(([id, { type }]) => identityOf(id, type));
   }
 
-  /** Precedes a start. Throws as the storage does, which prevents the start. */
+  /** Writes the record, just before a start. Throws if the storage does, which prevents the start. */
   begin(resource: string, record: StartRecord): void {
     this.#storage
       .of(resource)
@@ -199,6 +210,7 @@ export class StartRecords {
     const text = values.get(RECORD_KEY);
     if (text === undefined && values.get(STARTED_KEY) === undefined) return STOPPED;
 
+    // No service outlives a reboot, so a record of another boot has ended.
     const boot = values.get(BOOT_KEY);
     if (boot !== undefined && boot !== this.#boot) {
       this.forget(resource);
@@ -206,8 +218,8 @@ export class StartRecords {
     }
 
     try {
-      // The record of an earlier release counts for this boot, but not for the next: that could fence the node again
-      // and again.
+      // A record of an earlier release has no boot id. It counts for this boot, but must not count for the next, or it
+      // could get the node fenced again and again.
       if (boot === undefined) values.set(BOOT_KEY, this.#boot);
     } catch {
       // The next process tries again.
@@ -233,7 +245,10 @@ export function cloneMetaOf({ meta }: AgentCall): StartRecord["cloneMeta"] {
   return Object.fromEntries(Object.entries(meta).filter(([name]) => CLONE_META.test(name)));
 }
 
-/** An instance ends as the member of its clone, even if that is no longer configured. */
+/**
+ * The meta attributes for a call. The demotion, stop or probe of a deleted clone's instance gets the recorded
+ * attributes of that clone.
+ */
 export function metaFor({ verb, meta }: AgentCall, { cloneMeta }: StartRecord): AgentCall["meta"] {
   const isEnding = verb === "demote" || verb === "stop" || DELETED_PROBE in meta;
   return isEnding && meta["clone_max"] === undefined ? { ...cloneMeta, ...meta } : meta;

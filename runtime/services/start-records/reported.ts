@@ -14,7 +14,7 @@ export function recordElement({ id, class: agentClass, provider, type }: Resourc
   return element(START_RECORD, { id, class: agentClass, provider, type });
 }
 
-/** Of a <start_record> or an <lrm_resource>. */
+/** The resource and agent that a <start_record> or an <lrm_resource> names. */
 export function identityIn({ attributes }: Element): ResourceIdentity {
   const { id = "", class: agentClass = "", provider, type = "" } = attributes;
   return { id, class: agentClass, ...given({ provider }), type };
@@ -29,11 +29,12 @@ export function unobservedOn(cib: Element, nodeId: string): ResourceIdentity[] {
     .filter(({ id }) => childNamed(histories, "lrm_resource", id) === undefined);
 }
 
-/** Accompanies the deletion of a history. */
+/** The edit that lists a <start_record> in place of a history that is being deleted. */
 export function reportEdit(nodeId: string, history: Element): CibEdit {
   return { edit: "put", parent: lrmPath(nodeId), element: recordElement(identityIn(history)) };
 }
 
+/** The edits that remove a resource's <start_record>, if it is listed. */
 export function withdrawalEdits(cib: Element, nodeId: string, resource: string): CibEdit[] {
   if (childNamed(childNamed(nodeState(cib, nodeId), "lrm"), START_RECORD, resource) === undefined) return [];
   return [{ edit: "delete", path: [...lrmPath(nodeId), { name: START_RECORD, id: resource }] }];

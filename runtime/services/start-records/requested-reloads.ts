@@ -1,4 +1,5 @@
-// The reload that an operator requests. The service keeps its agent and parameters, and a monitor reads the result back.
+// The reload that an operator requests. The service keeps its agent and parameters, and a monitor reads the result
+// back.
 
 import type { AgentCall } from "../calls.ts";
 import type { Attempt, Steps } from "./invocation.ts";
@@ -9,8 +10,9 @@ import { observe } from "./secrets.ts";
 import { isUnsupportedRequest, reload } from "./starts.ts";
 
 /**
- * Only the plan decides whether a changed configuration needs a restart, so the call gets the recorded parameters. After
- * a failed reload it gets those of that attempt, which the plan counts as applied.
+ * Gives a requested reload the recorded agent and parameters, because only the plan decides whether a changed
+ * configuration needs a restart. After a failed reload, the call gets the parameters of that attempt, which the plan
+ * counts as applied.
  */
 export function asRecorded(call: AgentCall, records: StartRecords): AgentCall {
   const { id } = call.resource;
@@ -21,7 +23,10 @@ export function asRecorded(call: AgentCall, records: StartRecords): AgentCall {
   return { ...call, resource: identityOf(id, record.type), parameters };
 }
 
-/** A script's exit code becomes "done" or "error", as for any request. */
+/**
+ * Reloads the service, and checks that it still runs. As for any request, a script's exit code becomes "done" or
+ * "error".
+ */
 export function* requestedReload(job: Job): Steps {
   if (job.record === undefined) return failure("The cluster does not run it there.");
 

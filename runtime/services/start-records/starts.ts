@@ -13,7 +13,7 @@ import { configuredAs, isSame, type StartRecord } from "./records.ts";
 import { invokeConfigured, observe } from "./secrets.ts";
 import { changingVerb } from "./unfinished.ts";
 
-/** Verbs that activate a resource. */
+/** True for the verbs that start a service on this node. */
 export function isStarting(verb: AgentCall["verb"]): boolean {
   return verb === "start" || verb === "migrateFrom";
 }
@@ -22,7 +22,8 @@ export function* start(job: Job): Steps {
   const { call, id, node } = job;
   const configured = configuredAs(call);
 
-  // The new record would replace the only knowledge of how to stop the earlier service.
+  // A service with another record must be seen stopped first. The new record would replace the only knowledge of how to
+  // stop it.
   const earlier = job.asStarted();
   if (earlier !== undefined && !isSame(earlier, configured)) {
     const { outcome, changed } = yield* observe(job, earlier, { configured: call.parameters });
@@ -57,7 +58,7 @@ export function* reload(job: Job): Steps {
   const { terms, secrets, ...invoked } = yield* invokeConfigured(job, withRecordedDefaults(job, configured));
   const attempt = withoutUnappliedChange(invoked, call, job.asStarted());
 
-  // No retry makes the new parameters valid.
+  // A reload that could not call the agent is retried, unless the new parameters are invalid.
   const { outcome } = attempt;
   const isInvalid = outcome.outcome === "error" && outcome.code === "not-configured";
   if (attempt.obstacle !== undefined && !isInvalid) return asRetried(attempt);
@@ -68,14 +69,14 @@ export function* reload(job: Job): Steps {
   return attempt;
 }
 
-/** The operator has requested a reload that the agent or unit does not have, so nothing was tried. */
+/** True if an operator has requested a reload that the agent or unit does not have, so that nothing was tried. */
 export function isUnsupportedRequest({ meta }: AgentCall, outcome: AgentOutcome): boolean {
   return REQUESTED_RELOAD in meta && exitStatusOf(outcome, false).rc === OCF.unimplemented;
 }
 
 /**
- * A plugin's service may run on with its previous parameters. It is monitored with those, until a reload or start
- * replaces the record.
+ * Notes a failed reload in the record. The service may run on with its previous parameters, and is monitored with those
+ * until a reload or start replaces the record. A script's reload is noted only if an operator has requested it.
  */
 export function recordFailedReload(job: Job, reason: string): void {
   const { call, record = configuredAs(call) } = job;
@@ -83,20 +84,27 @@ export function recordFailedReload(job: Job, reason: string): void {
     job.update({ ...record, failedReload: { parameters: call.parameters, reason } });
 }
 
-/** A service that may run keeps its defaults, whatever a later version of its agent has. */
+/**
+ * Adds the recorded defaults to the configuration. A service that may run keeps them, whatever a later version of its
+ * agent has.
+ */
 function withRecordedDefaults({ record }: Job, configured: StartRecord): StartRecord {
   return record?.type === configured.type ? { ...configured, ...given({ defaults: record.defaults }) } : configured;
 }
 
-/** Only a monitor moves the pin of a secret that stays in use. */
+/**
+ * The pins for a new record. A secret that is pinned already keeps its pin, which only a monitor moves. A new secret
+ * gets its current revision.
+ */
 function keptPins({ record }: Job, current: Revisions): Pick<StartRecord, "secrets" | "isRotated"> {
   const pins = Object.entries(current).map(([key, revision]) => [key, record?.secrets?.[key] ?? revision] as const);
   return { secrets: Object.fromEntries(pins), ...given({ isRotated: record?.isRotated }) };
 }
 
 /**
- * The plan follows the history, which may date from a version of the plugin that lacked a parameter or could reload it.
- * The refusal leads to a restart.
+ * Turns a successful reload into a refusal if a changed parameter needs a restart, which then follows. The plan can
+ * miss that: it relies on the history, which may date from a version of the plugin that lacked the parameter or could
+ * reload it.
  */
 function withoutUnappliedChange(
   attempt: Attempt,

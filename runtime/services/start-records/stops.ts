@@ -14,6 +14,10 @@ import { hasSucceeded, readingOf, withOutcome } from "./readings.ts";
 import { configuredAs, identityOf, type StartRecord } from "./records.ts";
 import { type Acted, act, confirmStop, invokeConfigured, observe } from "./secrets.ts";
 
+/**
+ * Performs a stop, a demotion or the source's half of a migration. For a plugin's stop or demotion, notes that the
+ * executor's next monitor is the read-back.
+ */
 export function* end(job: Job, basis: StartRecord): Steps<Acted> {
   const { call, id, node, mayRun } = job;
   const note = (witness?: Revisions): void => {
@@ -42,13 +46,15 @@ export function* stop(job: Job): Steps {
   const isRefused = attempt.obstacle !== undefined || isPermanentError(outcome);
   if (isRefused && !job.mayRun) return withOutcome(attempt, nothingToStop(job, outcome.reason));
 
+  // The stop after a failed start uses that start's parameters. If they have been corrected since, name the way out.
   const isCorrected = basis.isUnproven === true && !sameParameters(basis.parameters, job.call.parameters);
   if (isCorrected && !hasSucceeded(attempt)) {
     const advice = `This used the parameters of its failed start. If nothing runs: ${commandLine("resource", "release", baseId(job.id))}`;
     return withOutcome(attempt, { ...outcome, reason: `${outcome.reason ?? ""} (${advice})`.trim() });
   }
 
-  // The executor reads a plugin's stop back. A script verifies its own, but only if it can log in.
+  // The rest is for a script's successful stop, since the executor reads a plugin's stop back. A script verifies its
+  // own stop, but only if it can log in.
   if (outcome.outcome !== "exit" || outcome.code !== OCF.ok) return attempt;
   if (proof !== undefined) {
     const check = yield* confirmStop(job, basis, witness);
@@ -63,12 +69,14 @@ export function* stop(job: Job): Steps {
   return attempt;
 }
 
+/** The answer to the stop of a resource that has no record, and whose agent cannot run. */
 export function nothingToStop(job: Job, why = ""): AgentOutcome {
   job.forget();
   const reason = `It was never started here, so nothing had to be stopped. ${why}`;
   return { outcome: "state", state: "stopped", reason };
 }
 
+/** Monitors a service after a plugin's stop or demotion. "Stopped" ends the record. */
 export function* readBack(job: Job, { verb, basis, witness }: PendingReadBack): Steps {
   const attempt = yield* verb === "stop" ? confirmStop(job, basis, witness) : observe(job, basis);
   if (attempt.obstacle !== undefined) return asRetried(attempt);

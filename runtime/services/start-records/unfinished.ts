@@ -1,5 +1,6 @@
 // Notes in a start record that an operation has begun and is not confirmed yet. If the node's process ends meanwhile,
-// the next one reports the service as failed, because no monitor can tell that the operation will not take effect later.
+// the next one reports the service as failed, because no monitor can tell that the operation will not take effect
+// later.
 
 import { OCF, withoutDegradation } from "../../model/cib/ocf-codes.ts";
 import type { AgentCall, AgentOutcome } from "../calls.ts";
@@ -30,6 +31,7 @@ const GOALS: Readonly<Record<Verb, readonly number[]>> = {
   migrateFrom: ACTIVE,
 };
 
+/** The call's verb, if it changes the service's state. */
 export function changingVerb({ verb }: AgentCall): Verb | undefined {
   return UNFINISHED_VERBS.find((candidate) => candidate === verb);
 }
@@ -44,12 +46,13 @@ export function unfinishedAfter(call: AgentCall, outcome: AgentOutcome, record: 
   const rc = withoutDegradation(exitStatusOf(outcome, false).rc);
   if (call.verb !== "monitor") return call.verb === unfinished && !isReadBack && rc === OCF.ok ? undefined : unfinished;
 
-  // Any other monitor follows the report of a failure, and may find that the service has survived it.
+  // A read-back confirms only the operation's goal. Any other monitor comes after the failure was reported, and clears
+  // the note if it finds that the service has survived.
   const confirming = isReadBack && call.intervalMs === 0 ? GOALS[unfinished] : ACTIVE;
   return confirming.includes(rc) ? undefined : unfinished;
 }
 
-/** The result of the first probe after the restart. */
+/** The result of the first probe after the node's restart, for an operation that was left unfinished. */
 export function asInterrupted(verb: Verb): Attempt {
   const code = verb === "promote" || verb === "demote" ? OCF.failedPromoted : OCF.genericError;
   const reason = `Its ${NOUNS[verb]} had not succeeded when the node's previous process ended.`;

@@ -1,8 +1,9 @@
-// Implements the virtual fence device `systole:watchdog`, which waits instead of switching.
+// Implements the virtual fence device `systole:watchdog` for members. It switches nothing, but waits until the target
+// must have fenced itself.
 //
-// A node that has promised self-fencing runs nothing once a quorate partition has been without it for the promised
-// time. Each new view restarts the wait, because one of its members may have granted a lease until then. A target that
-// is still a member is first told to reset.
+// A node that has promised self-fencing (own.ts) runs nothing once a quorate partition has been without it for the
+// promised time. Each new view restarts the wait, because one of its members may have granted the target a lease until
+// then. A target that is still a member is first told to reset.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -27,7 +28,10 @@ interface Wait {
   /** The target incarnation. */
   incarnation: Incarnation | undefined;
   readonly totalMs: number;
-  /** When the SBD message was written; undefined until then. */
+  /**
+   * When the reset request was written to the target's slot on the shared disk, or undefined until then. Without a
+   * disk, it is the time of the call.
+   */
   writtenMs: number | undefined;
   /** Undefined while the wait is suspended. */
   untilMs: number | undefined;
@@ -58,6 +62,7 @@ export class WatchdogFences {
     return earliest(...[...this.#waits.values()].map(({ untilMs }) => untilMs));
   }
 
+  /** Answers a call to the device. An "off" is answered later, when its wait has ended. */
   call(
     call: DeviceCall,
     own: { readonly problem?: string | undefined; readonly isResetRequested: boolean },
@@ -67,6 +72,7 @@ export class WatchdogFences {
     if (call.verb === "identity") return respond({ outcome: "identity" });
     if (call.verb === "check")
       return respond(own.problem === undefined ? { outcome: "done" } : { outcome: "error", reason: own.problem });
+
     const { target = "" } = call;
     const node = this.#config.nodes.find(({ name }) => sameText(name, target));
     const promise = node === undefined ? undefined : promiseOfNode(this.#cib, `${node.id}`);
@@ -74,6 +80,7 @@ export class WatchdogFences {
       return respond({ outcome: "error", reason: formatUnarmed(target) });
     }
     if (call.verb === "power") return respond({ outcome: "power", power: this.#power.get(node.id) ?? "on" });
+
     this.#power.set(node.id, "on");
     // A reset node starts by itself.
     if (call.want === "on") return respond({ outcome: "done" });
@@ -92,13 +99,13 @@ export class WatchdogFences {
     const wait: Wait = { callId, node, incarnation: lastSeen, totalMs, writtenMs, untilMs: undefined };
     this.#waits.set(callId, wait);
 
-    // The other half of the time is for the wait that follows the write.
+    // The write gets half of the call's time. The other half is for the wait that follows it.
     const write = { callId, node: name, timeoutMs: timeoutMs / 2, ...given({ incarnation: lastSeen }) };
     const order: WatchdogFenceEffect[] = disk === undefined ? [] : [{ type: "slot-write", disk, ...write }];
     return [...order, ...this.#restartWait(wait, nowMs)];
   }
 
-  /** The SBD write has finished or failed. */
+  /** Handles the end of the write to the shared disk: begins the wait, or fails the call. */
   written(callId: number, problem: string | undefined, nowMs: number): WatchdogFenceEffect[] {
     const wait = this.#waits.get(callId);
     if (wait === undefined) return [];
@@ -120,18 +127,25 @@ export class WatchdogFences {
     return isSame ? [] : [...this.#waits.values()].flatMap((wait) => this.#restartWait(wait, nowMs));
   }
 
+  /**
+   * Counts the wait from now, if the view has quorum and the target is absent. Otherwise the wait is suspended, and a
+   * target that is a member is told to reset.
+   */
   #restartWait(wait: Wait, nowMs: number): WatchdogFenceEffect[] {
     const quorumState = this.#quorumState;
     wait.untilMs = undefined;
     if (quorumState?.established !== true || !quorumState.quorate || wait.writtenMs === undefined) return [];
+
     const member = quorumState.view.members.find(({ id }) => id === wait.node);
     if (member === undefined) {
       wait.untilMs = nowMs + waitMsFor(wait);
       return [];
     }
+
     const { incarnation } = member;
     wait.incarnation ??= incarnation;
-    // After an armed watchdog, no new incarnation starts before a reboot.
+
+    // A later incarnation ends the wait: once a watchdog is armed, no new incarnation starts before a reboot.
     if (incarnation > wait.incarnation) wait.untilMs = nowMs;
     else return [{ type: "reset", node: wait.node, incarnation }];
     return [];

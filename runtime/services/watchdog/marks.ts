@@ -1,4 +1,5 @@
-// Publishes that a node cannot be fenced (model/records/unfenceable.ts). The scheduler then avoids it.
+// Maintains the mark, a node attribute, which says that nothing can fence a node (model/records/unfenceable.ts). The
+// scheduler avoids a marked node.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { lastWritten, type Moment } from "../../model/cib/moment.ts";
@@ -8,7 +9,7 @@ import { WATCHDOG } from "../../model/watchdog.ts";
 import { transientAttribute } from "../attributes/edits.ts";
 import { usableLevels } from "../fence-coverage.ts";
 
-/** Sets or (undefined) removes the mark of this node, or of a remote node. */
+/** Sets the mark of this node, or of the node `remote`. An undefined `loss` removes the mark. */
 export interface MarkEffect {
   readonly type: "mark";
   readonly loss: FencingLoss | undefined;
@@ -30,7 +31,7 @@ export function hasOtherFencing(cib: Element, node: string, moment: Moment = las
 export class OwnMark {
   readonly #nodeId: string;
   #committed: string | undefined;
-  /** What the CIB has, or is about to get. */
+  /** The mark that the CIB has, or is about to get. */
   #expected: string | undefined;
 
   constructor(nodeId: string) {

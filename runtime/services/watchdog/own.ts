@@ -1,11 +1,15 @@
-// Watchdog self-fencing for this node: arms the device, and publishes the promise that others may rely on it.
+// Watchdog self-fencing for this node: arms the device, and publishes the promise on which the other nodes rely.
 //
-// The promise is a CIB attribute, made once the watchdog is armed and withdrawn before it is disarmed. While it stands,
-// resources start only under a valid lease (kernel/watchdog). A node that loses its lease stops its resources, and is
-// reset if that fails.
+// The promise says that this node runs nothing once it has been out of touch for a stated time, the total. It is a node
+// attribute in the CIB, made once the watchdog is armed and withdrawn before it is disarmed. While the promise stands,
+// resources start only under a valid lease. A node that loses its lease stops its resources, and is reset if that
+// fails.
 //
-// A node that loses the shared disk keeps its promise: the lease of the others still ends in time. But it starts nothing
-// before it has read its slot once, because it clears an old reset request then.
+// The network thread holds the lease and decides when to feed the watchdog (kernel/watchdog). This class sends it the
+// terms, which are numbered, and gets back the status of the lease under those terms.
+//
+// A node that loses the shared disk keeps its promise, because its lease from the other members still ends in time. But
+// it starts nothing before it has read its slot once, because that reading clears an old reset request.
 
 import { childNamed, type Element } from "../../kernel/cib/element.ts";
 import { earliest } from "../../kernel/machine.ts";
@@ -72,27 +76,35 @@ export class OwnWatchdog {
   #isQuiet = true;
   #resetRequested = false;
   #device: WatchdogDevice | undefined;
-  /** The total for which the device was last armed. */
+  /** The total time for which the device was last armed. */
   #armedForMs = 0;
   /** This node is leaving with services still running. */
   #isWithdrawing = false;
-  /** See stranded.ts. */
+  /** The members whose unmanaged services would outlast the quorum (stranded.ts). */
   #stranded: readonly NodeId[] = [];
   #moment: Moment | undefined;
-  /** Never reset, or a late status could be mistaken for one about newer terms. */
+  /**
+   * The number of the latest terms. It is never reset, or a late status could be mistaken for one about newer terms.
+   */
   #lastNumber = 0;
   #terms: WatchdogTerms | undefined;
   #lease: LeaseStatus | undefined;
   /** The pending change of the promise. */
   #pendingChange: { readonly id: string; readonly promise: WatchdogPromise | undefined } | undefined;
+  /** The number of changes requested so far, for their ids. */
   #count = 0;
+  /** Something has changed since the last `reconcile`. */
   #isStale = true;
+  /** After a failed change of the promise, the next one waits until then. */
   #pauseUntilMs: number | undefined;
   #armAgainMs: number | undefined;
   #lastReported = "";
-  /** What this node has lost. It lasts until the node holds a lease under its promise again. */
+  /**
+   * What this node has lost: its watchdog or the shared disk. The loss lasts until the node holds a lease under its
+   * promise again.
+   */
   #loss: FencingLoss | undefined;
-  /** Known only during a loss. */
+  /** Whether another device can fence this node. It is computed only during a loss. */
   #hasOtherFencing = false;
 
   constructor(config: OwnWatchdogConfig, cib: Element) {
@@ -101,6 +113,10 @@ export class OwnWatchdog {
     this.setCib(cib);
   }
 
+  /**
+   * The configured use of the watchdog. A derived total is lengthened if the device or the detection timeout needs
+   * that.
+   */
   get #use(): WatchdogUse | undefined {
     const use = this.#configured;
     if (use?.isDerived !== true) return use;
@@ -148,6 +164,7 @@ export class OwnWatchdog {
     return `${this.#config.name} ${cause}, so it could not be fenced in time`;
   }
 
+  /** The problem, if the total time leaves too short a lease with this device. */
   #tooShort(): string | undefined {
     if (this.#use === undefined || (this.#device !== undefined && "problem" in this.#device)) return undefined;
     const isArmedFor = this.#armedForMs === this.#use.totalMs;
@@ -158,7 +175,10 @@ export class OwnWatchdog {
     return `The watchdog of ${this.#config.name} resets after ${timeoutMs / 1000} s at the earliest, so stonith-watchdog-timeout must be ${Math.ceil(leastMs / 1000)} s or more.`;
   }
 
-  /** Restricts activation to a held lease. Undefined means not known yet. */
+  /**
+   * Restricts the view's permission to activate resources. While the others rely on this watchdog, true becomes
+   * undefined ("wait") unless the node holds a lease.
+   */
   gate(allowed: boolean | undefined): boolean | undefined {
     if (allowed !== true || !this.isReliedOn) return allowed;
     return this.#isHeld && this.#terms?.idle === false ? true : undefined;
@@ -248,7 +268,7 @@ export class OwnWatchdog {
     return this.#resetRequested || this.#lease?.resetRequested === true;
   }
 
-  /** Irrevocable. */
+  /** Lets the watchdog reset this machine. The request cannot be revoked. */
   requestReset(): void {
     this.#resetRequested = this.isUsed;
     this.#isStale = true;
@@ -258,7 +278,7 @@ export class OwnWatchdog {
     if (requestId !== this.#pendingChange?.id) return;
     const { promise } = this.#pendingChange;
     if (outcome.outcome === "done") this.#promised = promise;
-    // It may have been committed, and then the others rely on it.
+    // The promise may have been committed, and then the others rely on it.
     else if (outcome.outcome === "unknown" && promise !== undefined)
       this.#uncertain = { promise, view: this.#quorumState?.view.id.number ?? 0 };
     this.#pendingChange = undefined;
@@ -277,14 +297,17 @@ export class OwnWatchdog {
     return this.isUsed && nextMs !== undefined ? Math.max(nowMs, nextMs) : undefined;
   }
 
-  /** Reconciles the device and the promise. */
+  /** Brings the device and the promise in line with the configuration and the view. */
   reconcile(nowMs: number): OwnWatchdogEffect[] {
     const isDue = (atMs: number | undefined) => atMs !== undefined && atMs <= nowMs;
     if (this.#use === undefined) this.#loss = undefined;
     if (!this.isUsed || !(this.#isStale || isDue(this.#pauseUntilMs) || isDue(this.#armAgainMs))) return [];
+
     this.#isStale = false;
     if (isDue(this.#pauseUntilMs)) this.#pauseUntilMs = undefined;
     if (isDue(this.#armAgainMs)) this.#armAgain();
+
+    // The device comes first, because the promise depends on it.
     const effects: OwnWatchdogEffect[] = [];
     const withdraws = this.#isWithdrawing || this.#stranded.includes(this.#config.self);
     const isFit = this.#use !== undefined && this.problem === undefined && !withdraws;
@@ -292,6 +315,7 @@ export class OwnWatchdog {
     const order = this.#order(isFit);
     if (order !== undefined) effects.push(order);
     this.#findLoss();
+
     // An earlier promise stands until it is known whether the device works.
     if (isFit && this.#device === undefined) return effects;
 
@@ -303,7 +327,10 @@ export class OwnWatchdog {
     return effects;
   }
 
-  /** An unread slot counts at once, so that the coordinator knows of it before it plans for a node that has joined. */
+  /**
+   * Updates `#loss`. A slot that has not been read yet counts as a lost disk at once, so that the coordinator knows of
+   * it before it plans for a node that has joined.
+   */
   #findLoss(): void {
     if (this.#use === undefined) return;
 
@@ -318,7 +345,7 @@ export class OwnWatchdog {
     return this.#device !== undefined && "problem" in this.#device;
   }
 
-  /** The driver may have been loaded since. */
+  /** Forgets that the device has failed, so that it is armed again. Its driver may have been loaded since. */
   #armAgain(): void {
     this.#armAgainMs = undefined;
     if (!this.#hasFailed) return;
@@ -326,6 +353,10 @@ export class OwnWatchdog {
     this.#terms = undefined;
   }
 
+  /**
+   * The order that arms or disarms the device, or changes its terms. Undefined if nothing changes. `isFit` means that
+   * the node can and should promise.
+   */
   #order(isFit: boolean): WatchdogOrder | undefined {
     if (this.#hasFailed) return undefined;
     if (!isFit && !this.isReliedOn && !this.#resetRequested) {
@@ -333,6 +364,8 @@ export class OwnWatchdog {
       this.#terms = undefined;
       return { type: "watchdog", timeoutMs: 0 };
     }
+
+    // The shortest total applies, among the configured one and all promises on which another node may rely.
     const all = [this.#use, ...this.#promises].filter((one) => one !== undefined);
     if (all.length === 0) return undefined;
     const totalMs = Math.min(...all.map((one) => one.totalMs));
@@ -348,7 +381,9 @@ export class OwnWatchdog {
     const quorumState = this.#quorumState;
     const disk = this.#use?.disk;
     const promises = this.#promises;
-    // Before it has promised, the node must not be reset; it only tests whether it gets a lease.
+
+    // Only a busy node is reset when its lease ends. Before it has promised, a node becomes busy only once it holds a
+    // lease.
     const isBusy = this.isReliedOn
       ? this.#isPrimary || !this.#isQuiet
       : isFit && this.#isPrimary && this.#lease?.held === true;
@@ -366,27 +401,34 @@ export class OwnWatchdog {
     };
   }
 
+  /** How another partition could get quorum without this node. The lease ends if that may have happened. */
   #otherPartition(): OtherPartition {
     const { self, quorum } = this.#config;
     const state = this.#quorumState;
     const rules = effectiveQuorum(quorum(this.#cib), state?.view);
     const other = otherPartitionOf(rules, self, state);
 
-    // The other half may be a step ahead or behind, unless this one has won the tie.
+    // While the quorum mode changes, the other half may be a step ahead or behind, unless this half has won the tie.
     const hasWonTie = state?.primary === true && state.votes * 2 <= rules.nodeVotes;
     return isModeChanging(this.#cib) && !hasWonTie ? { ...other, half: "any" } : other;
   }
 
-  /** Requests a change of the promise. It promises only what the lease already guarantees. */
+  /**
+   * The request that makes or changes the promise, or withdraws it if `use` is undefined. The node promises only what
+   * its lease already guarantees.
+   */
   #promise(use: WatchdogUse | undefined): ChangeRequest | undefined {
     if (!this.#isPrimary || this.#pendingChange !== undefined || this.#pauseUntilMs !== undefined) return undefined;
+
     const promise = use && { totalMs: use.totalMs, ...given({ disk: use.disk }) };
     const isRead = promise?.disk === undefined || this.#lease?.readsSlot === true;
     const isKept = this.#isHeld && isRead && this.#terms?.idle === false;
     if (isSamePromise(promise, this.#promised) || (promise !== undefined && !isKept)) return undefined;
+
     const { self, name, runId } = this.#config;
     const edits = promiseEdits(this.#cib, `${self}`, promise);
     if (edits.length === 0) return undefined;
+
     this.#count += 1;
     const id = `${runId}${OWN_REQUEST}${this.#count}`;
     this.#pendingChange = { id, promise };

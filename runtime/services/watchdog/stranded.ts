@@ -1,8 +1,8 @@
-// Finds nodes with unmanaged services that a clean stop of others would leave without quorum.
+// Finds stranded nodes: nodes with unmanaged services that the clean stop of other nodes would leave without quorum.
 //
-// Such a node stops nothing, so its watchdog would reset it. It cannot keep feeding either: the others may restart,
-// reach quorum and count it as off. So it withdraws its promise while there is still quorum, and the stopping nodes
-// wait for that. A partitioned node is reset as usual.
+// A stranded node does not stop its services, so its watchdog would reset it. Nor may it keep feeding the watchdog: the
+// other nodes may restart, reach quorum and count it as off. So it withdraws its promise while there is still quorum,
+// and the stopping nodes wait for that. A partitioned node is reset as usual.
 
 import type { Element } from "../../kernel/cib/element.ts";
 import type { NodeId } from "../../kernel/membership/view.ts";
@@ -18,7 +18,7 @@ import { unmanagedServices } from "../controller/maintenance/unmanaged.ts";
 import { activeResources } from "../controller/status/history.ts";
 import { isLeaving } from "../controller/status/node-states.ts";
 
-/** Depends only on the committed CIB and the view, so all members agree. */
+/** The stranded members. The result depends only on the committed CIB and the view, so all members agree on it. */
 export function strandedNodes(
   cib: Element,
   quorumState: QuorumState | undefined,
@@ -32,7 +32,7 @@ export function strandedNodes(
   return members.filter((id) => unmanagedServices(cib, configuration, `${id}`).length > 0);
 }
 
-/** A remote node also keeps its services if its connection is not stopped. */
+/** The stranded remote nodes. If a node's connection is unmanaged, all of its services count, since they stay too. */
 export function strandedRemoteNodes(
   cib: Element,
   quorumState: QuorumState | undefined,
@@ -49,6 +49,7 @@ export function strandedRemoteNodes(
   return [...nodes.keys()].filter((node) => servicesOf(node).length > 0);
 }
 
+/** True if some members are stopping, and the others have no quorum by themselves. */
 function isQuorumEnding(cib: Element, quorumState: QuorumState, quorum: (cib: Element) => QuorumConfig): boolean {
   if (!quorumState.established || !quorumState.primary) return false;
 

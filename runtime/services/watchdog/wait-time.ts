@@ -2,7 +2,7 @@
 
 import type { WatchdogPromise } from "../../model/watchdog.ts";
 
-/** Allows for clock drift. */
+/** The promised time is extended by 2%, to allow for clock drift. */
 const DRIFT = 1.02;
 
 export function waitMsFor({ totalMs }: Pick<WatchdogPromise, "totalMs">): number {

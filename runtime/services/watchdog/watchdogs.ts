@@ -1,4 +1,5 @@
-// The watchdog component: this node's own watchdog, the waits for those of other members, and those of remote nodes.
+// The state machine for watchdog fencing. It joins this node's own watchdog (own.ts), the waits for the watchdogs of
+// other members (fences.ts), and the watchdogs of remote nodes (remote/).
 
 import type { Element } from "../../kernel/cib/element.ts";
 import { earliest, type Machine, type Tick } from "../../kernel/machine.ts";
@@ -23,7 +24,7 @@ export type WatchdogsInput =
   | (LeaseMessage & { readonly from: NodeId })
   | { readonly type: "cib"; readonly cib: Element; readonly moment?: Moment }
   | { readonly type: "standing"; readonly standing: QuorumState }
-  /** Quiet: nothing can be running on this node. */
+  /** `isQuiet` is true if nothing can be running on this node. */
   | { readonly type: "quiet"; readonly isQuiet: boolean }
   /** A call to the device `systole:watchdog`. */
   | { readonly type: "call"; readonly call: DeviceCall }
@@ -42,7 +43,7 @@ export type WatchdogsEffect =
   /** The permission to activate resources may have changed. */
   | { readonly type: "gate" };
 
-/** Intercepts calls to the watchdog device, which never reach the host. */
+/** Turns a call to the watchdog device into an input of this machine. Such calls never reach the plugin host. */
 export function watchdogCallOf(effect: NodeEffect): WatchdogsInput | undefined {
   if (effect.type !== "plugin-call" || effect.kind !== "fence-device") return undefined;
   return [WATCHDOG, PACEMAKER_WATCHDOG].includes(effect.call.device.type)
@@ -98,7 +99,7 @@ export class Watchdogs implements Machine<WatchdogsInput, WatchdogsEffect> {
     return this.#own.gate(may);
   }
 
-  /** Why the gate is closed, if it is. */
+  /** Why `gate` holds activations back, if it does. */
   get obstacle(): string | undefined {
     return this.#own.obstacle;
   }

@@ -1,5 +1,5 @@
-// Renews the watchdog leases of remote nodes. The coordinator and one other member do, so that no single failure ends a
-// lease. Only the coordinator arms, disarms and records promises.
+// Renews the watchdog leases of remote nodes. Two members grant leases, the coordinator and one other, so that no
+// single failure ends a lease. Only the coordinator arms and disarms watchdogs, and records promises.
 
 import { sanitizeMessage } from "../../../kernel/cib/content.ts";
 import type { Element } from "../../../kernel/cib/element.ts";
@@ -20,7 +20,10 @@ import { LeaseLinks } from "./lease-links.ts";
 import { leaseEndpointsIn, recordEdits, recordedPromiseMs, watchFence } from "./records.ts";
 import { type LeaseTerms, leaseTerms } from "./terms.ts";
 
-/** Gathers the records of many nodes in one change, and bounds what a faulty daemon can cause. */
+/**
+ * The minimum time between two changes of the recorded promises. It gathers the records of many nodes in one change,
+ * and bounds the changes that a faulty daemon can cause.
+ */
 const CHANGE_INTERVAL_MS = 250;
 
 export interface GrantsConfig {
@@ -53,6 +56,7 @@ interface Waiter {
   readonly untilMs: number;
 }
 
+/** This member's undertaking to grant `node` no lease, while a member waits for that node's watchdog. */
 interface Withholding extends Waiter {
   readonly node: string;
   readonly isFenced: (cib: Element) => boolean;
@@ -62,12 +66,12 @@ export class LeaseGrants {
   readonly #config: GrantsConfig;
   readonly #emit: (effect: GrantsEffect) => void;
   readonly #links: LeaseLinks;
-  /** By member and call, so that the end of one wait does not lift another. */
+  /** The withholdings, by waiting member and call, so that the end of one wait does not lift another. */
   readonly #withheld = new Map<string, Withholding>();
   readonly #problems = new Map<string, string>();
   /** The nodes whose last request is not answered yet. */
   readonly #asking = new Set<string>();
-  /** The nodes whose record is not as it should be. */
+  /** The nodes whose recorded promise has to change. */
   readonly #unrecorded = new Set<string>();
   #situation: GrantsSituation;
   #use: WatchdogUse | undefined;
@@ -111,7 +115,10 @@ export class LeaseGrants {
     if (node !== undefined) this.#asking.add(node);
   }
 
-  /** Grants nothing until the node is recorded as fenced, or the wait has no time left or has ended with its view. */
+  /**
+   * Tells the node to reset, and stops granting it leases. That lasts until the node is recorded as fenced, or until
+   * the wait has no time left or has ended with its view.
+   */
   withhold(node: string, waiter: Waiter, nowMs: number): void {
     const isLinked = this.#links.requestOf(node) !== undefined;
     if (isLinked && waiter.untilMs > nowMs) this.#links.send(node, { type: "watchdog-reset" });
@@ -128,7 +135,10 @@ export class LeaseGrants {
     if (outcome === "done") for (const node of this.#links.nodes) this.#asking.add(node);
   }
 
-  /** `mayGrant`: no other partition can have given this member up. */
+  /**
+   * Answers the requests for leases, and records promises. `mayGrant` is true if no other partition can have given this
+   * member up.
+   */
   reconcile(mayGrant: boolean, nowMs: number): void {
     this.#mayGrant = mayGrant;
     const over = [...this.#withheld].filter(([, { untilMs }]) => untilMs <= nowMs);
@@ -151,7 +161,10 @@ export class LeaseGrants {
     return this.#mayGrant && this.#isCoordinator && this.#pendingChange === undefined && this.#unrecorded.size > 0;
   }
 
-  /** The links outlast a change of the view, to be ready after it. */
+  /**
+   * Opens a link to each remote node whose lease this member renews, and closes the others. While a view forms, the
+   * existing links stay, to be ready afterwards.
+   */
   #chooseLinks(): void {
     const { quorumState } = this.#situation;
     const isChosen =
@@ -165,7 +178,10 @@ export class LeaseGrants {
     for (const node of this.#problems.keys()) if (!endpoints.has(node)) this.#problems.delete(node);
   }
 
-  /** A node that is known to be off needs no lease. After a restart of all members, nothing is known. */
+  /**
+   * The remote nodes that need a lease. A node that is known to be off needs none. After a restart of all members, no
+   * node is known to be off.
+   */
   #leasedNodes(): RemoteEndpoint[] {
     const { cib, moment } = this.#situation;
     const endpoints = leaseEndpointsIn(configurationAt(cib, moment));
@@ -208,7 +224,10 @@ export class LeaseGrants {
     else if (order !== undefined && this.#pendingChange === undefined) this.#links.send(node, order);
   }
 
-  /** The mark stays as it is while the node arms its watchdog. */
+  /**
+   * Marks the node if nothing can fence it, or removes the mark. The mark stays as it is while the node arms its
+   * watchdog.
+   */
   #mark(node: string, { problem, recordMs = 0 }: LeaseTerms): void {
     if (problem === undefined && recordMs === 0 && this.#use !== undefined) return;
 
@@ -251,8 +270,8 @@ export class LeaseGrants {
 }
 
 /**
- * A member that is still waiting starts over in a new view, and asks again. One that is merely missing may not know of
- * that view.
+ * True if a later primary view has ended the wait. A waiting member that is in that view starts over, and asks again.
+ * One that is missing but not known to be down may still be waiting in the earlier view.
  */
 function isOutdated({ member, viewNumber }: Waiter, { cib, quorumState }: GrantsSituation): boolean {
   if (quorumState?.established !== true || !quorumState.primary || quorumState.view.id.number <= viewNumber)
@@ -262,6 +281,7 @@ function isOutdated({ member, viewNumber }: Waiter, { cib, quorumState }: Grants
   return quorumState.view.members.some(({ id }) => id === member) || (state !== undefined && isDown(state));
 }
 
+/** The two members that grant leases. */
 function grantors({ view, coordinator }: QuorumState): (NodeId | undefined)[] {
   const deputy = view.members.find(({ id }) => id !== coordinator);
   return [coordinator, deputy?.id];

@@ -4,7 +4,7 @@
 import type { LinkEffect, LinkId, LinkInput, RemoteEndpoint } from "../../remote/contract.ts";
 import { LEASE_REQUEST_INTERVAL_MS, type LeaseOrder, type LeaseRequest } from "../../remote/lease-contract.ts";
 
-/** One timer serves all links. */
+/** The interval at which all links are checked, with a single timer. */
 const SWEEP_INTERVAL_MS = 250;
 const SILENCE_MS = 3 * LEASE_REQUEST_INTERVAL_MS;
 
@@ -17,7 +17,7 @@ interface LeaseLink {
   readonly endpoint: RemoteEndpoint;
   id: LinkId | undefined;
   dialAtMs: number;
-  /** The last one on this link. */
+  /** The last request for a lease on this link. */
   request: LeaseRequest | undefined;
 }
 
@@ -47,7 +47,7 @@ export class LeaseLinks {
     return [...this.#byNode.keys()];
   }
 
-  /** Closes all others. */
+  /** Keeps or adds a link to each of these endpoints, and closes all other links. */
   keep(endpoints: ReadonlyMap<string, RemoteEndpoint>): void {
     for (const [node, link] of this.#byNode) {
       const wanted = endpoints.get(node);
@@ -77,7 +77,7 @@ export class LeaseLinks {
     }
   }
 
-  /** Returns the node if it asks for a lease. */
+  /** Handles an event of a link. Returns the node's name if the event is a request for a lease. */
   receive(input: LinkInput, nowMs: number): string | undefined {
     const link = this.#byId.get(input.link);
     if (link === undefined) return undefined;

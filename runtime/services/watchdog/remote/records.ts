@@ -17,13 +17,13 @@ export const leaseEndpointsIn = cachedPerConfiguration((configuration): Readonly
   return new Map(nodes.map(({ name, server = name, port }) => [name, { node: name, server, port }]));
 });
 
-/** The promised time, or `WITHDRAWN`. */
+/** The time that the node has promised, `WITHDRAWN` (terms.ts), or undefined if nothing is recorded. */
 export function recordedPromiseMs(cib: Element, node: string): number | undefined {
   const text = nodeRecord(cib, node, WATCHDOG_PROMISE);
   return text === undefined ? undefined : Number.parseInt(text, 10) || 0;
 }
 
-/** A remote node has no entry in <nodes> until it needs one. */
+/** The edits that record or remove a promise. They add the node's entry in <nodes> if it has none yet. */
 export function recordEdits(cib: Element, node: string, totalMs: number | undefined): readonly CibEdit[] {
   const promise = totalMs === undefined ? undefined : { totalMs };
   if (promise === undefined || configuredNode(cib, node) !== undefined) return promiseEdits(cib, node, promise);

@@ -30,7 +30,10 @@ export class RemoteWatchdogs {
   readonly grants: LeaseGrants;
   readonly #config: RemoteWatchdogsConfig;
   readonly #waits: RemoteWaits;
-  /** The last epoch at the end of each node's wait. It reads as off until it has an owner with a later one. */
+  /**
+   * By node: the latest ownership epoch when its wait ended. The node reads as off until it has an owner with a later
+   * epoch.
+   */
   readonly #offEpochs = new Map<string, number>();
   readonly #effects: RemoteWatchdogsEffect[] = [];
   #situation: GrantsSituation;
@@ -52,6 +55,7 @@ export class RemoteWatchdogs {
     return stranded.some((node) => recordedPromiseMs(cib, node) !== undefined && isConnected(cib, node));
   }
 
+  /** True if the call reads or switches the power of a remote node. */
   isTarget({ verb, target = "" }: DeviceCall): boolean {
     const { cib, moment } = this.#situation;
     return (verb === "power" || verb === "setPower") && leaseEndpointsIn(configurationAt(cib, moment)).has(target);
@@ -92,7 +96,10 @@ export class RemoteWatchdogs {
     this.#effects.push(...this.#waits.abort(callId, this.#situation.quorumState));
   }
 
-  /** `holdsLease`: this member's own watchdog lease, if it needs one. Returns the effects since the last call. */
+  /**
+   * Advances the grants and the waits, and returns the effects since the last call. `holdsLease` is true if this member
+   * holds its own watchdog lease, or needs none.
+   */
   reconcile(holdsLease: boolean, nowMs: number): RemoteWatchdogsEffect[] {
     const { cib, quorumState } = this.#situation;
     this.grants.reconcile(

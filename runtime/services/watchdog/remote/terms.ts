@@ -22,9 +22,9 @@ export interface LeaseSituation {
 export interface LeaseTerms {
   /** The length of the lease to grant, or 0. */
   readonly leaseMs: number;
-  /** What the record should be. */
+  /** What the cluster should record: the promised time, `WITHDRAWN`, or nothing. */
   readonly recordMs: number | undefined;
-  /** Only the coordinator sends it, and only once the record is as it should be. */
+  /** The order to arm or disarm. Only the coordinator sends it, and only once `recordMs` is committed. */
   readonly order?: LeaseOrder;
   /** Why the watchdog cannot fence the node. */
   readonly problem?: string;
@@ -39,6 +39,7 @@ export function leaseTerms(situation: LeaseSituation): LeaseTerms {
     use.isDerived ? leastTotalMs(use.totalMs, detectionTimeoutMs, timeoutMs) : use.totalMs;
   const unchanged = { leaseMs: request.leaseMs, recordMs };
 
+  // The watchdog is armed before any new lease is granted.
   const orderedMs = deviceTimeoutMs(Math.min(totalFor(0), promisedMs));
   const { device } = request;
   if (device === undefined || request.orderedTimeoutMs !== orderedMs)
@@ -53,12 +54,14 @@ export function leaseTerms(situation: LeaseSituation): LeaseTerms {
     return refusal(situation, problem);
   }
 
-  // A longer time is promised before it is used, and a shorter one after.
+  // The promise must always cover the lease. So a longer time is recorded before its lease is granted, and a shorter
+  // time only once the node holds the shorter lease.
   if (totalMs > promisedMs) return { ...unchanged, recordMs: totalMs };
   const grantedMs = Math.floor(leaseMs(totalMs, timeoutMs));
   return { leaseMs: grantedMs, recordMs: request.leaseMs === grantedMs ? totalMs : recordMs };
 }
 
+/** Ends watchdog fencing in three steps: withdraws the promise, disarms the watchdog, and deletes the record. */
 function withdrawal({ request, recordMs }: LeaseSituation): LeaseTerms {
   const { leaseMs: heldMs, orderedTimeoutMs } = request;
   if (recordMs !== undefined && recordMs !== WITHDRAWN) return { leaseMs: heldMs, recordMs: WITHDRAWN };
@@ -66,7 +69,10 @@ function withdrawal({ request, recordMs }: LeaseSituation): LeaseTerms {
   return { leaseMs: 0, recordMs: undefined };
 }
 
-/** A node without a lease is not told to disarm, so that it keeps reporting its device. */
+/**
+ * The terms for a node whose watchdog cannot fence it. A node without a lease is not told to disarm, so that it keeps
+ * reporting its device.
+ */
 function refusal(situation: LeaseSituation, problem: string): LeaseTerms {
   return { ...(situation.request.leaseMs > 0 ? withdrawal(situation) : { leaseMs: 0, recordMs: undefined }), problem };
 }

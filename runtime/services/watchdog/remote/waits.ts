@@ -1,7 +1,7 @@
-// Fences a remote node by its watchdog: the promised time runs once nobody can renew its lease.
+// Fences a remote node by its watchdog: waits for the promised time, counted from when no member can renew its lease.
 //
-// Each member of the view must have confirmed that it grants none, and each member that has left the view must be known
-// to be off.
+// For that, each member of the view must have confirmed that it grants the node no lease, and each member that has left
+// the view must be known to be off.
 
 import type { Element } from "../../../kernel/cib/element.ts";
 import { earliest } from "../../../kernel/machine.ts";
@@ -29,8 +29,9 @@ interface Wait extends RemoteFence {
   readonly isFenced: (cib: Element) => boolean;
   /** The view in which the members were asked. */
   viewNumber: number | undefined;
+  /** The members that have not yet confirmed that they withhold the lease. */
   unconfirmed: Set<NodeId>;
-  /** Undefined while the wait is suspended. */
+  /** When the promised time began to run. Undefined while the wait is suspended. */
   sinceMs: number | undefined;
   untilMs: number | undefined;
 }
@@ -70,7 +71,7 @@ export class RemoteWaits {
     });
   }
 
-  /** Returns the messages that let the members grant leases again. */
+  /** Ends a wait. Returns requests to withhold the lease for 0 ms, which let the members grant it again. */
   abort(callId: number, quorumState: QuorumState | undefined): LeaseSend[] {
     const wait = this.#waits.get(callId);
     this.#waits.delete(callId);
@@ -123,6 +124,7 @@ export class RemoteWaits {
     }));
   }
 
+  /** True if a node outside the view may still be running, and so may still grant leases. */
   #hasLostMember(cib: Element, { view }: QuorumState): boolean {
     return this.#config.nodes.some(({ id }) => {
       const isSeen = nodeState(cib, `${id}`) !== undefined;
